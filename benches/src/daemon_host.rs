@@ -1,4 +1,5 @@
-//! Real hosts for benchmarks: each has its own folder and runs the daemon, with all connections over loopback.
+//! Real hosts for benchmarks: each has its own folder and runs the daemon, with all connections
+//! over loopback.
 
 use std::fs;
 use std::io::{Read, Write};
@@ -23,7 +24,8 @@ const TIMEOUT: Duration = Duration::from_secs(60);
 pub struct Programs(PathBuf);
 
 impl Programs {
-    /// Finds the programs that were built with the same profile as this one. `HIVEMIND_PROGRAMS` can name another folder.
+    /// Finds the programs that were built with the same profile as this one. `HIVEMIND_PROGRAMS`
+    /// can name another folder.
     ///
     /// # Errors
     /// They were not built.
@@ -88,7 +90,8 @@ impl Host {
         Host::set_up(programs, name, &[&["init"], arguments].concat())
     }
 
-    /// Creates the only voter of a cluster from a backup, without the recovery key. Its daemon does not run yet.
+    /// Creates the only voter of a cluster from a backup, without the recovery key. Its daemon does
+    /// not run yet.
     ///
     /// # Errors
     /// `hivemind restore` failed.
@@ -296,14 +299,14 @@ impl Host {
     }
 }
 
-/// Returns a free address. It must stay the same after a restart: two voters that change their addresses at the same time
-/// cannot find each other.
+/// Returns a free address. It must stay the same after a restart: two voters that change their
+/// addresses at the same time cannot find each other.
 pub fn free_address() -> SocketAddr {
     ([127, 0, 0, 1], host::free_port()).into()
 }
 
-/// Tries to commit a command through a local socket: it creates a join token for one host and one second. Returns true
-/// if it was committed.
+/// Tries to commit a command through a local socket: it creates a join token for one host and one
+/// second. Returns true if it was committed.
 ///
 /// # Errors
 /// The daemon does not answer, or the answer is not HTTP.

@@ -26,7 +26,8 @@ pub fn program_path(name: &str, package: &str) -> Result<PathBuf> {
     Ok(path)
 }
 
-/// Prints the median, the 99th percentile and the maximum of some durations. Sorts `times`, which must not be empty.
+/// Prints the median, the 99th percentile and the maximum of some durations. Sorts `times`, which
+/// must not be empty.
 pub fn print_times(what: &str, times: &mut [Duration]) {
     times.sort();
     let percentile = |percent: usize| {
@@ -43,7 +44,8 @@ pub fn print_times(what: &str, times: &mut [Duration]) {
     );
 }
 
-/// Prints the median and the maximum of some readings with the same unit. Sorts `readings`, which must not be empty.
+/// Prints the median and the maximum of some readings with the same unit. Sorts `readings`, which
+/// must not be empty.
 pub fn print_readings(what: &str, unit: &str, readings: &mut [f64]) {
     readings.sort_by(f64::total_cmp);
     let (median, max) = (readings[readings.len() / 2], readings[readings.len() - 1]);

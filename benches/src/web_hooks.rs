@@ -1,6 +1,8 @@
-//! Delivers web-hooks while the leader of the region changes and nodes fail, and checks that none is lost.
+//! Delivers web-hooks while the leader of the region changes and nodes fail, and checks that none
+//! is lost.
 //!
-//! The receivers are programs of their own, which verify each request with the reference library of Standard Webhooks.
+//! The receivers are programs of their own, which verify each request with the reference library of
+//! Standard Webhooks.
 
 use std::collections::BTreeMap;
 use std::net::{IpAddr, Ipv4Addr, SocketAddr, UdpSocket};
@@ -40,7 +42,8 @@ pub struct Load {
     pub failures: usize,
 }
 
-/// Checks what one hook received: every expected revision at least once, and each for the first time after all earlier ones.
+/// Checks what one hook received: every expected revision at least once, and each for the first
+/// time after all earlier ones.
 ///
 /// # Errors
 /// The first violation.
@@ -121,7 +124,8 @@ impl Receiver {
     }
 }
 
-/// An address of this machine that all nodes may use. Only without a network, it is loopback: then no other node can take over.
+/// An address of this machine that all nodes may use. Only without a network, it is loopback: then
+/// no other node can take over.
 fn own_address() -> IpAddr {
     let address = UdpSocket::bind("0.0.0.0:0").and_then(|socket| {
         socket.connect("192.0.2.254:9")?;
@@ -186,7 +190,8 @@ async fn change(client: RegionClient, application: String, changes: usize) -> Re
     let mut revisions = Vec::with_capacity(changes);
     while revisions.len() < changes {
         let body = format!(r#"{{"name":"{application}","config":{}}}"#, revisions.len());
-        // Without a leader, nothing is written. If the result is unknown, the hooks may get one change more.
+        // Without a leader, nothing is written. If the result is unknown, the hooks may get one
+        // change more.
         match client
             .write(
                 &table,

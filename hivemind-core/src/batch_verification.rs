@@ -1,7 +1,7 @@
 //! Verifies a batch of events by the checkpoints that voters signed.
 //!
-//! The chain hashes of the batch are computed first. One signature of the last hash then proves all events before it,
-//! and no event is applied before it is proven.
+//! The chain hashes of the batch are computed first. One signature of the last hash then proves all
+//! events before it, and no event is applied before it is proven.
 
 use thiserror::Error;
 
@@ -11,8 +11,8 @@ use crate::keys::Keys;
 use crate::message::ClusterSnapshot;
 use crate::wire::event::{Checkpoint, LogEvent};
 
-/// Why a batch was rejected. The sender is at fault, or it knows newer voters than this node. Events that were proven
-/// before the error stay applied.
+/// Why a batch was rejected. The sender is at fault, or it knows newer voters than this node.
+/// Events that were proven before the error stay applied.
 #[derive(Clone, Debug, PartialEq, Eq, Error)]
 pub(crate) enum BatchError {
     #[error("event {found} follows event {known}")]
@@ -83,11 +83,11 @@ pub(crate) fn chain_hashes(
     events.iter().map(next).collect()
 }
 
-/// The latest checkpoint by a voter of `cluster_state`, if it matches the events. `last` is the index of the last
-/// event, and `chain_hashes` ends with its hash.
+/// The latest checkpoint by a voter of `cluster_state`, if it matches the events. `last` is the
+/// index of the last event, and `chain_hashes` ends with its hash.
 ///
-/// Checks at most one signature. The caller applies the events up to the checkpoint before it calls this again, so that
-/// a batch cannot appoint the voter that signs it.
+/// Checks at most one signature. The caller applies the events up to the checkpoint before it calls
+/// this again, so that a batch cannot appoint the voter that signs it.
 pub(crate) fn latest_valid_checkpoint<'a>(
     cluster_state: &ClusterState,
     last: Index,

@@ -37,26 +37,31 @@ pub enum Report {
         /// The host whose configs conflict.
         node: NodeId,
     },
-    /// Another node has a config of this host with a seq that this node has not used yet. This node continues above it.
+    /// Another node has a config of this host with a seq that this node has not used yet. This node
+    /// continues above it.
     SeqJumped,
     /// Two nodes have different events at the same index.
     Fork {
-        /// The other node, or this node itself if its control plane commits another event than voters signed before.
+        /// The other node, or this node itself if its control plane commits another event than
+        /// voters signed before.
         with: NodeId,
     },
-    /// A member reported to this node, the leader, that it cannot reach another member. Reported once per failure.
+    /// A member reported to this node, the leader, that it cannot reach another member. Reported
+    /// once per failure.
     FailureReported {
         /// The member that does not answer.
         suspect: NodeId,
         /// The member whose probes fail.
         reporter: NodeId,
     },
-    /// A voter or learner does not follow the log of this node, the leader. Reported once per failure.
+    /// A voter or learner does not follow the log of this node, the leader. Reported once per
+    /// failure.
     NotFollowing {
         /// The voter or learner.
         node: NodeId,
     },
-    /// This new node ignored a cluster state, because none of the voters that admitted it signed it.
+    /// This new node ignored a cluster state, because none of the voters that admitted it signed
+    /// it.
     UntrustedClusterState {
         /// The key of the member that sent it.
         peer: PublicKey,
@@ -70,17 +75,19 @@ pub enum Report {
         /// The address of the process on a copy of the data folder.
         copy: SocketAddr,
     },
-    /// The cluster was recovered after it lost the majority of its voters, and this node follows the new generation.
+    /// The cluster was recovered after it lost the majority of its voters, and this node follows
+    /// the new generation.
     NewGeneration {
         /// The number of the generation.
         generation: u16,
-        /// The changes that this node knew, and that the new generation does not contain, in words. Join tokens and the data of other Raft groups
-        /// are only known to voters.
+        /// The changes that this node knew, and that the new generation does not contain, in words.
+        /// Join tokens and the data of other Raft groups are only known to voters.
         discarded: Vec<String>,
         /// The certificate of a new CA, which the node must trust to reach the new voter.
         new_ca: Option<CertificateBytes>,
     },
-    /// Another node says that the cluster was recovered, without a signature of the recovery key that this node knows.
+    /// Another node says that the cluster was recovered, without a signature of the recovery key
+    /// that this node knows.
     UnconfirmedRecovery {
         /// The key of the other node.
         peer: PublicKey,
@@ -109,7 +116,8 @@ pub enum DropReason {
     KeyMismatch,
     /// The sender is not a member, and only members may send this message.
     NotAMember,
-    /// The sender is a member of another neighborhood, so its key is unknown, and this message requires a known key.
+    /// The sender is a member of another neighborhood, so its key is unknown, and this message
+    /// requires a known key.
     OutOfScope,
     /// The frame comes from an earlier start of its sender.
     StaleBoot,

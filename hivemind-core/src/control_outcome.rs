@@ -22,10 +22,11 @@ pub(crate) enum ControlOutcome {
     OutcomeUnknown,
 }
 
-/// Why an operation was refused. [`Refusal`](crate::wire::command::Refusal) describes the variants that it has too, and has their texts.
+/// Why an operation was refused. [`Refusal`](crate::wire::command::Refusal) describes the variants
+/// that it has too, and has their texts.
 ///
-/// The place of a variant is its number in the encoding. With `remote`, serde derives plain functions. The module `released` adds its
-/// disguise to them, and implements the traits.
+/// The place of a variant is its number in the encoding. With `remote`, serde derives plain
+/// functions. The module `released` adds its disguise to them, and implements the traits.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(remote = "Self", rename = "Refusal")]
 pub(crate) enum ControlRefusal {
@@ -127,8 +128,8 @@ pub(crate) enum ControlRefusal {
 }
 
 impl ControlRefusal {
-    /// Whether the refusal describes a temporary condition of the leader. The leader then did not look into the log,
-    /// which may contain an earlier copy of the proposal.
+    /// Whether the refusal describes a temporary condition of the leader. The leader then did not
+    /// look into the log, which may contain an earlier copy of the proposal.
     pub(crate) fn is_temporary(&self) -> bool {
         matches!(
             self,

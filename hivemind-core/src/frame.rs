@@ -11,7 +11,8 @@ use crate::wire::codec;
 
 /// The protocol version of this build.
 pub const VERSION: u8 = crate::wire::PROTOCOL_VERSION;
-/// The maximum size of a frame in a datagram. With the overhead of QUIC it fits the initial MTU of 1,200 bytes.
+/// The maximum size of a frame in a datagram. With the overhead of QUIC it fits the initial MTU of
+/// 1,200 bytes.
 pub const DATAGRAM_LIMIT: usize = 1_150;
 /// The maximum size of a frame on a stream.
 pub const STREAM_LIMIT: usize = 4 << 20;
@@ -24,13 +25,16 @@ const TYPICAL_FRAME_SIZE: usize = 128;
 pub enum Channel {
     /// A QUIC datagram: unordered and unreliable. At most [`DATAGRAM_LIMIT`] bytes.
     Datagram,
-    /// The long-lived QUIC stream between two nodes: ordered and reliable. At most [`STREAM_LIMIT`] bytes.
+    /// The long-lived QUIC stream between two nodes: ordered and reliable. At most [`STREAM_LIMIT`]
+    /// bytes.
     Ordered,
-    /// A separate QUIC stream with low priority. The frames of one connection keep their order. At most [`STREAM_LIMIT`] bytes.
+    /// A separate QUIC stream with low priority. The frames of one connection keep their order. At
+    /// most [`STREAM_LIMIT`] bytes.
     Bulk,
 }
 
-/// Content above this size in bytes takes [`Channel::Bulk`]. A link of 512 kbit/s needs half a second for it.
+/// Content above this size in bytes takes [`Channel::Bulk`]. A link of 512 kbit/s needs half a
+/// second for it.
 pub(crate) const BULK_BYTES: usize = 32 << 10;
 
 impl Channel {
@@ -44,8 +48,8 @@ impl Channel {
     }
 }
 
-/// A counter that the leader increments regularly while it has a quorum. All nodes pass on the greatest value that they
-/// know. If it stops growing, the cluster has no leader.
+/// A counter that the leader increments regularly while it has a quorum. All nodes pass on the
+/// greatest value that they know. If it stops growing, the cluster has no leader.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub struct LeaderHeartbeat {
     /// The leader's Raft term.
@@ -54,7 +58,8 @@ pub struct LeaderHeartbeat {
     pub count: u64,
 }
 
-/// Information about the sender of a frame. Frames from another cluster, generation or epoch tag are dropped.
+/// Information about the sender of a frame. Frames from another cluster, generation or epoch tag
+/// are dropped.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Header {
     /// The sender's cluster. `None` if the sender has not joined yet.
@@ -67,8 +72,8 @@ pub struct Header {
     pub boot: BootNonce,
     /// The last event that the sender has applied.
     pub index: Index,
-    /// The first 32 bits of the sender's chain hash at this index. If they differ from the receiver's,
-    /// the logs have forked.
+    /// The first 32 bits of the sender's chain hash at this index. If they differ from the
+    /// receiver's, the logs have forked.
     pub chain: u32,
     /// The latest leader heartbeat that the sender knows.
     pub leader_heartbeat: LeaderHeartbeat,

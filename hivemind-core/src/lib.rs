@@ -55,7 +55,8 @@ pub use hivemind_types::{
 #[doc(inline)]
 pub use hivemind_types::{ids, problem, role, settings, view, wire};
 
-/// What only other crates of hivemind need. It is not offered to programs, and may change with any version.
+/// What only other crates of hivemind need. It is not offered to programs, and may change with any
+/// version.
 #[doc(hidden)]
 pub mod internal {
     pub use hivemind_types::internal::{

@@ -1,4 +1,5 @@
-//! What the transport has measured on the connections of this node. Deadlines follow it, so that a slow peer does not count as a failed one.
+//! What the transport has measured on the connections of this node. Deadlines follow it, so that a
+//! slow peer does not count as a failed one.
 
 use std::time::Duration;
 
@@ -15,14 +16,17 @@ use crate::wire::timing::Timing;
 
 /// The maximum number of links to remember.
 const MAX_LINKS: usize = 16_384;
-/// A transfer counts as running for this long after a report of progress: more than two intervals of these reports.
+/// A transfer counts as running for this long after a report of progress: more than two intervals
+/// of these reports.
 const PROGRESS_LIFETIME: Duration = Duration::from_millis(500);
-/// Progress prolongs a wait by at most this time. It may come from other frames, or from a peer that sends slowly on purpose.
+/// Progress prolongs a wait by at most this time. It may come from other frames, or from a peer
+/// that sends slowly on purpose.
 const MAX_EXTENSION: Duration = Duration::from_secs(120);
 /// A body above this size, in bytes, would delay the small messages of a slow link.
 pub(crate) const LARGE_BODY: usize = 8 << 10;
 
-/// The size of a response for a ship, in bytes. A cut of its link wastes an incomplete one, and its hosts ask at the same time.
+/// The size of a response for a ship, in bytes. A cut of its link wastes an incomplete one, and its
+/// hosts ask at the same time.
 pub(crate) const SHIP_RESPONSE: usize = Piece::DEFAULT_BYTES as usize;
 
 /// The maximum size of a response of `own` to `peer`, which asks again for the rest.
@@ -39,19 +43,21 @@ pub(crate) fn response_limit(
     }
 }
 
-/// Whether a piece of `later` bytes can arrive before an earlier one, because only that takes the channel for large frames.
+/// Whether a piece of `later` bytes can arrive before an earlier one, because only that takes the
+/// channel for large frames.
 pub fn may_overtake(later: u64, earlier: u64) -> bool {
     // The request around a piece is smaller than the smallest piece.
     later <= BULK_BYTES as u64 && earlier + Piece::MIN_BYTES > BULK_BYTES as u64
 }
 
-/// The time between two keepalives of a ship: 25 s by default. Many NATs forget a mapping after 30 s.
+/// The time between two keepalives of a ship: 25 s by default. Many NATs forget a mapping after 30
+/// s.
 pub(crate) fn ship_keepalive_interval(settings: &Settings) -> Duration {
     settings.membership.keepalive_interval * 5
 }
 
-/// The voters in the order in which a host of a ship tries them. Each ship has its own, which spreads the ships. Subscribers come first,
-/// because the same connection then carries configs.
+/// The voters in the order in which a host of a ship tries them. Each ship has its own, which
+/// spreads the ships. Subscribers come first, because the same connection then carries configs.
 pub(crate) fn voters_for_ship(state: &ClusterState, own: NodeId) -> Vec<NodeId> {
     let ship = state
         .neighborhood_of(own)
@@ -68,7 +74,8 @@ pub(crate) fn voters_for_ship(state: &ClusterState, own: NodeId) -> Vec<NodeId> 
     voters
 }
 
-/// A neighborhood of a site ashore is cut off after three missing keepalives, one review, and the time for which each host may pause.
+/// A neighborhood of a site ashore is cut off after three missing keepalives, one review, and the
+/// time for which each host may pause.
 pub(crate) fn neighborhood_patience(settings: &Settings) -> Duration {
     settings.membership.keepalive_interval * 3
         + review_interval(settings)
@@ -89,19 +96,22 @@ pub(crate) struct Link {
 }
 
 impl Link {
-    /// When an answer is overdue that was requested at `since`, and may take `patience` on a fast link.
+    /// When an answer is overdue that was requested at `since`, and may take `patience` on a fast
+    /// link.
     pub(crate) fn overdue_at(self, since: Time, patience: Duration) -> Time {
         let busy_until = self.progress_at.map_or(since, |at| at + PROGRESS_LIFETIME);
         // The exchange takes one round trip, and the repair of a lost packet two more.
         busy_until.clamp(since, since + MAX_EXTENSION) + patience + self.round_trip * 3
     }
 
-    /// Whether a frame that was sent at this time may still be on its way. Never true for a fast, idle link.
+    /// Whether a frame that was sent at this time may still be on its way. Never true for a fast,
+    /// idle link.
     pub(crate) fn may_carry(self, sent_at: Time, now: Time) -> bool {
         now < self.overdue_at(sent_at, Duration::ZERO)
     }
 
-    /// Whether a transfer is running. That needs acknowledgements, so packets pass in both directions.
+    /// Whether a transfer is running. That needs acknowledgements, so packets pass in both
+    /// directions.
     pub(crate) fn is_busy(self, now: Time) -> bool {
         self.progress_at
             .is_some_and(|at| now.since(at) < PROGRESS_LIFETIME + self.round_trip * 2)
@@ -115,11 +125,13 @@ pub(crate) struct Links {
     links: OrdMap<PublicKey, Link>,
     /// The keys of the members whose links were ever slow or busy.
     keys: OrdMap<NodeId, PublicKey>,
-    /// On a ship: the voter to which this node keeps its connection, while that works. Requests go there first.
+    /// On a ship: the voter to which this node keeps its connection, while that works. Requests go
+    /// there first.
     pub(crate) home_voter: Option<NodeId>,
     /// On a ship: whether the last voter that this node has tried did not answer.
     pub(crate) is_uplink_down: bool,
-    /// On a ship: the voter that this node tries first after its start, until any has answered or failed.
+    /// On a ship: the voter that this node tries first after its start, until any has answered or
+    /// failed.
     pub(crate) first_voter: Option<NodeId>,
 }
 
@@ -145,7 +157,8 @@ impl Links {
         self.links.get(key).copied().unwrap_or_default()
     }
 
-    /// The link for a request that any peer may answer: the shortest round trip, and the latest progress.
+    /// The link for a request that any peer may answer: the shortest round trip, and the latest
+    /// progress.
     pub(crate) fn to_any(&self) -> Link {
         let round_trip = self
             .links

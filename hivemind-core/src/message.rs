@@ -1,4 +1,5 @@
-//! The messages between nodes, with one enum for each subsystem. These enums cannot grow: a new message is a `NodeMessage`.
+//! The messages between nodes, with one enum for each subsystem. These enums cannot grow: a new
+//! message is a `NodeMessage`.
 
 use std::sync::Arc;
 
@@ -106,12 +107,14 @@ pub enum AdmissionMessage {
     },
     /// The answer to [`AdmissionMessage::Resume`].
     ResumeResponse {
-        /// The membership to which the response refers. The node may have joined again since it sent the request.
+        /// The membership to which the response refers. The node may have joined again since it
+        /// sent the request.
         node: NodeId,
         /// Whether and how the member may continue.
         answer: ResumeResponse,
     },
-    /// The receiver of the request does not know the state that the node needs. It names voters, which know it.
+    /// The receiver of the request does not know the state that the node needs. It names voters,
+    /// which know it.
     Redirect {
         /// The voters to ask instead.
         voters: Vec<MemberInfo>,
@@ -128,14 +131,16 @@ pub enum AdmissionMessage {
         /// The bytes of the chunk.
         bytes: Bytes,
     },
-    /// Requests the next chunk. If the sender no longer has this snapshot, it starts to send a newer one.
+    /// Requests the next chunk. If the sender no longer has this snapshot, it starts to send a
+    /// newer one.
     SnapshotChunkRequest {
         /// The position of the snapshot.
         position: Position,
         /// The offset of the next chunk in bytes.
         offset: u32,
     },
-    /// The granted membership ended before the node could use it. The node must send a new join request.
+    /// The granted membership ended before the node could use it. The node must send a new join
+    /// request.
     GrantExpired {
         /// The nonce of the join request.
         nonce: u64,
@@ -149,11 +154,13 @@ pub enum AdmissionMessage {
 pub enum ResumeResponse {
     /// It is still a member. It pulls the events that it missed.
     Accepted,
-    /// It is still a member, but the events that it missed were compacted. It must request a snapshot.
+    /// It is still a member, but the events that it missed were compacted. It must request a
+    /// snapshot.
     MustResync,
     /// Its membership has ended. It must join again.
     NotAMember,
-    /// The process with this start runs on a copy of the data folder of another running process, which keeps the id.
+    /// The process with this start runs on a copy of the data folder of another running process,
+    /// which keeps the id.
     DuplicateId {
         /// The nonce of the start. Another process with the same key ignores the message.
         boot: BootNonce,
@@ -176,7 +183,8 @@ pub enum MembershipMessage {
     Swim {
         /// The neighborhood of the instance.
         neighborhood: NeighborhoodId,
-        /// The index of the event that created this neighborhood. A different index means another instance.
+        /// The index of the event that created this neighborhood. A different index means another
+        /// instance.
         created: Index,
         /// The encoded foca packet.
         packet: Bytes,
@@ -191,17 +199,19 @@ pub enum MembershipMessage {
         /// The number of the ping.
         token: u64,
     },
-    /// Tells each voter which members the sender cannot reach. It replaces the sender's previous report.
+    /// Tells each voter which members the sender cannot reach. It replaces the sender's previous
+    /// report.
     FailureReport(FailureReport),
-    /// Members of many neighborhoods, from which the receiver chooses its remote peers. The first entry is the sender.
+    /// Members of many neighborhoods, from which the receiver chooses its remote peers. The first
+    /// entry is the sender.
     PeerSample {
         /// At most eight members.
         members: Vec<PeerHint>,
         /// Whether the receiver answers with a sample of its own.
         reply_wanted: bool,
     },
-    /// Tells a voter that a neighborhood is alive. Delegates of the neighborhood send it. The frame header carries
-    /// their position and the latest leader heartbeat.
+    /// Tells a voter that a neighborhood is alive. Delegates of the neighborhood send it. The frame
+    /// header carries their position and the latest leader heartbeat.
     NeighborhoodKeepalive {
         /// The neighborhood of the sender.
         neighborhood: NeighborhoodId,
@@ -211,8 +221,8 @@ pub enum MembershipMessage {
         /// The member of which too few failure reports exist.
         suspect: NodeId,
     },
-    /// The leader tells the other voters which nodes do not follow the log, so that they can show it to operators.
-    /// Repeated while this lasts.
+    /// The leader tells the other voters which nodes do not follow the log, so that they can show
+    /// it to operators. Repeated while this lasts.
     NotFollowing {
         /// The voters and learners, by id. Never empty.
         nodes: Vec<NodeId>,
@@ -222,13 +232,15 @@ pub enum MembershipMessage {
 /// Lasting problems of the members.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum ProblemsMessage {
-    /// Tells each voter the problems of the sender, at most [`MAX_PROBLEMS`](crate::problem::MAX_PROBLEMS). It replaces the former list.
+    /// Tells each voter the problems of the sender, at most
+    /// [`MAX_PROBLEMS`](crate::problem::MAX_PROBLEMS). It replaces the former list.
     Report(Vec<Problem>),
     /// Asks a voter for the problems of all members.
     Request,
     /// The answer to [`ProblemsMessage::Request`].
     Response(Vec<MemberProblem>),
-    /// A voter passes a [`ProblemsMessage::Report`] on to the other voters, because the member may not reach all of them.
+    /// A voter passes a [`ProblemsMessage::Report`] on to the other voters, because the member may
+    /// not reach all of them.
     Forwarded {
         /// The member that sent the report.
         member: NodeId,
@@ -245,7 +257,8 @@ pub const MAX_REPORTED_MEMBERS: usize = 100;
 pub struct FailureReport {
     /// Members that were silent for so long that the sender considers them failed.
     pub failed: Vec<NodeId>,
-    /// Members that missed the last pings. The leader starts to probe them, but they do not have to leave yet.
+    /// Members that missed the last pings. The leader starts to probe them, but they do not have to
+    /// leave yet.
     pub suspected: Vec<NodeId>,
 }
 
@@ -274,7 +287,8 @@ pub enum GroupMessage<C, O> {
         id: ProposalId,
         /// The event index that the reader must have applied. `None`: the group cannot tell now.
         index: Option<Index>,
-        /// The Raft index that a voter must have applied. Not every committed entry produces an event.
+        /// The Raft index that a voter must have applied. Not every committed entry produces an
+        /// event.
         raft_index: u64,
     },
     /// A chunk of a Raft snapshot, from the leader. The first chunk is sent without a request.
@@ -354,8 +368,8 @@ impl<C, O> GroupMessage<C, O> {
 pub struct GroupRequest {
     /// The command or query, which only the group's data understands.
     pub body: Bytes,
-    /// The credential of the client for which the node sends it. `None`: the request has the rights of the node. In the log it is always
-    /// `None`.
+    /// The credential of the client for which the node sends it. `None`: the request has the rights
+    /// of the node. In the log it is always `None`.
     pub credential: Option<PresentedSecret>,
 }
 
@@ -372,7 +386,8 @@ impl<T: Into<Bytes>> From<T> for GroupRequest {
 /// A chunk of a Raft snapshot.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct SnapshotChunk {
-    /// In the first chunk: the raft-rs message as protobuf, without the snapshot's data. Otherwise empty.
+    /// In the first chunk: the raft-rs message as protobuf, without the snapshot's data. Otherwise
+    /// empty.
     pub head: Bytes,
     /// The hash of the whole snapshot's data.
     pub digest: Digest256,
@@ -407,7 +422,8 @@ pub struct EventBatch {
 pub enum EventsMessage {
     /// New events, sent without a request.
     Push(EventBatch),
-    /// Announces the sender's position, which is in the frame header. A receiver that is behind pulls the events.
+    /// Announces the sender's position, which is in the frame header. A receiver that is behind
+    /// pulls the events.
     Announce,
     /// Requests the events after a position.
     Pull {
@@ -432,15 +448,17 @@ pub enum EventsMessage {
 /// Distribution of the hosts' configs.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum ConfigsMessage {
-    /// A config for a subscriber, or for a neighbor that keeps a copy. The answer is [`ConfigsMessage::Stored`].
+    /// A config for a subscriber, or for a neighbor that keeps a copy. The answer is
+    /// [`ConfigsMessage::Stored`].
     Offer {
         /// The config and the member for which it is in force.
         entry: HeldConfig,
-        /// The subscriber that started to distribute it. [`NodeId::NONE`] if the host itself sends it.
+        /// The subscriber that started to distribute it. [`NodeId::NONE`] if the host itself sends
+        /// it.
         root: NodeId,
     },
-    /// The sender has this version and expects that the receiver has it too. The receiver answers with
-    /// [`ConfigsMessage::Stored`] if so, otherwise with [`ConfigsMessage::Fetch`].
+    /// The sender has this version and expects that the receiver has it too. The receiver answers
+    /// with [`ConfigsMessage::Stored`] if so, otherwise with [`ConfigsMessage::Fetch`].
     Advertise {
         /// The member whose config it is.
         member: NodeId,
@@ -457,10 +475,11 @@ pub enum ConfigsMessage {
         version: Option<ConfigVersion>,
     },
     /// Compares the stores of two subscribers. The answer is [`ConfigsMessage::InSync`],
-    /// [`ConfigsMessage::LeafHashes`], [`ConfigsMessage::Versions`] or [`ConfigsMessage::Busy`]. A receiver that is
-    /// behind answers with its own hashes.
+    /// [`ConfigsMessage::LeafHashes`], [`ConfigsMessage::Versions`] or [`ConfigsMessage::Busy`]. A
+    /// receiver that is behind answers with its own hashes.
     Compare {
-        /// The last event that the sender has applied. The comparison ignores members that joined later.
+        /// The last event that the sender has applied. The comparison ignores members that joined
+        /// later.
         index: Index,
         /// One hash for each bucket. Empty if the sender has no configs.
         buckets: Vec<u64>,
@@ -481,7 +500,8 @@ pub enum ConfigsMessage {
     },
     /// Config versions that the sender has.
     Versions {
-        /// The leaves that `held` covers completely. If empty, `held` lists versions that the receiver lacks.
+        /// The leaves that `held` covers completely. If empty, `held` lists versions that the
+        /// receiver lacks.
         leaves: Vec<LeafSelection>,
         /// The versions, ordered by member.
         held: Vec<CompactConfigVersion>,

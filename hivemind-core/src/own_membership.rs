@@ -49,9 +49,11 @@ pub(crate) struct OwnMembership<'a> {
     pub(crate) is_degraded: bool,
     /// `None` while the node knows no members: it has not joined yet, or its cache was lost.
     pub(crate) cluster_state: Option<&'a ClusterState>,
-    /// The epoch that the node follows. After a recovery, it changes before the cluster state does. `None` before the first join is granted.
+    /// The epoch that the node follows. After a recovery, it changes before the cluster state does.
+    /// `None` before the first join is granted.
     pub(crate) epoch: Option<Epoch>,
-    /// The last known position. If the cache was lost, only its epoch is known. `None` before the first join is granted.
+    /// The last known position. If the cache was lost, only its epoch is known. `None` before the
+    /// first join is granted.
     pub(crate) position: Option<Position>,
 }
 
@@ -61,8 +63,9 @@ impl OwnMembership<'_> {
         self.phase == Phase::Member && self.is_degraded
     }
 
-    /// The addresses that the cluster may know. A host of a ship tells them only once it is a member on a ship. Until then, other nodes,
-    /// and all of an older version, would take them for addresses that they can reach.
+    /// The addresses that the cluster may know. A host of a ship tells them only once it is a
+    /// member on a ship. Until then, other nodes, and all of an older version, would take them for
+    /// addresses that they can reach.
     pub(crate) fn declared_addresses(&self, ctx: &Context<'_>) -> &[SocketAddr] {
         let is_aboard = ctx
             .settings
@@ -84,8 +87,8 @@ impl OwnMembership<'_> {
             .is_none_or(|epoch| epoch.history() == state.epoch().history())
     }
 
-    /// Whether another node with this key is a voter, as far as this node knows. Its id may have changed since. The voters of a former
-    /// generation do not count.
+    /// Whether another node with this key is a voter, as far as this node knows. Its id may have
+    /// changed since. The voters of a former generation do not count.
     pub(crate) fn is_known_voter(&self, key: &PublicKey, ctx: &Context<'_>) -> bool {
         let state = self.cluster_state.filter(|state| self.follows(state));
         let is_voter = state.is_some_and(|state| {
@@ -112,7 +115,8 @@ pub(crate) fn is_down(node: NodeId, state: &ClusterState, unreachable: &OrdSet<N
     !state.is_member(node) || state.restarting().contains_key(&node) || unreachable.contains(&node)
 }
 
-/// Whether a host of a ship has followed a recovery, but still has only the state from before. It never voted, so it can go back to that.
+/// Whether a host of a ship has followed a recovery, but still has only the state from before. It
+/// never voted, so it can go back to that.
 pub(crate) fn can_postpone_recovery(identity: &Identity, state: &ClusterState) -> bool {
     identity.recovered_by.is_some()
         && state.epoch().generation < identity.epoch.generation

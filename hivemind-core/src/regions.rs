@@ -1,6 +1,8 @@
-//! The data of a region as a Raft group: streams of records that a quorum has acknowledged, and consumers that read them.
+//! The data of a region as a Raft group: streams of records that a quorum has acknowledged, and
+//! consumers that read them.
 //!
-//! The crate `hivemind-records` has the rules. [`RegionCommand`] lists all changes, and [`RegionQuery`] all questions.
+//! The crate `hivemind-records` has the rules. [`RegionCommand`] lists all changes, and
+//! [`RegionQuery`] all questions.
 
 use bytes::Bytes;
 use hivemind_records::RegionState;

@@ -1,7 +1,8 @@
-//! Rendezvous hashing (Thaler and Ravishankar, 1998): ranks nodes by their responsibility for a subject.
+//! Rendezvous hashing (Thaler and Ravishankar, 1998): ranks nodes by their responsibility for a
+//! subject.
 //!
-//! All nodes compute the same order without communication. If a node joins or leaves, the order of the others
-//! stays the same.
+//! All nodes compute the same order without communication. If a node joins or leaves, the order of
+//! the others stays the same.
 
 use crate::ids::NodeId;
 use crate::rng::split_mix;

@@ -1,4 +1,5 @@
-//! What a machine writes to disk, and what it reads back at its start. The driver does the actual I/O.
+//! What a machine writes to disk, and what it reads back at its start. The driver does the actual
+//! I/O.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::SocketAddr;
@@ -18,8 +19,8 @@ use crate::wire::codec;
 use crate::wire::feature::{self, FeatureName};
 use crate::wire::host_config::SignedConfig;
 
-/// A write that takes longer has failed. The node then stops, because others can replace a voter that is gone, but not
-/// a voter that hangs.
+/// A write that takes longer has failed. The node then stops, because others can replace a voter
+/// that is gone, but not a voter that hangs.
 pub const WRITE_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// The node's identity: one small file, replaced as a whole.
@@ -33,18 +34,22 @@ pub struct Identity {
     pub node: NodeId,
     /// The node's name.
     pub name: NodeName,
-    /// The Raft groups of which the node was a voter or learner under this id, so their logs must exist.
+    /// The Raft groups of which the node was a voter or learner under this id, so their logs must
+    /// exist.
     pub raft_groups: BTreeSet<GroupId>,
     /// The last start of the process.
     pub boot: BootNonce,
-    /// Configs may have been published with a seq up to this one. The next start continues above it.
+    /// Configs may have been published with a seq up to this one. The next start continues above
+    /// it.
     pub reserved_seq: Seq,
-    /// The cluster's recovery key. With it, the node can verify a recovery although it has lost its cache.
+    /// The cluster's recovery key. With it, the node can verify a recovery although it has lost its
+    /// cache.
     pub recovery_key: Option<PublicKey>,
-    /// What operators should know about the last recovery of the cluster: that this node began the new generation, or what it discarded when it
-    /// followed.
+    /// What operators should know about the last recovery of the cluster: that this node began the
+    /// new generation, or what it discarded when it followed.
     pub recovery_notice: Option<Problem>,
-    /// The voter that began the generation, until the node has a cluster state of it. The node may know no other member of it.
+    /// The voter that began the generation, until the node has a cluster state of it. The node may
+    /// know no other member of it.
     pub recovered_by: Option<Box<RecoveredVoter>>,
 }
 
@@ -93,15 +98,17 @@ pub enum Write {
     Identity(Identity),
     /// Changes the log of a Raft group.
     Raft {
-        /// The group. The control plane's log is separate from all others, so that their volume cannot affect it.
+        /// The group. The control plane's log is separate from all others, so that their volume
+        /// cannot affect it.
         group: GroupId,
         /// The change.
         write: RaftWrite,
     },
     /// Removes the logs of all Raft groups. [Slots](GroupId::slot) stay.
     DropRaftLogs {
-        /// Whether to keep those of regions that operators created. If not, the node gives up its id. It has then removed the log of each
-        /// region whose copy it could set aside, so the driver should keep the files of the others for an operator.
+        /// Whether to keep those of regions that operators created. If not, the node gives up its
+        /// id. It has then removed the log of each region whose copy it could set aside, so the
+        /// driver should keep the files of the others for an operator.
         keeps_regions: bool,
     },
     /// Replaces the node's own config.
@@ -119,7 +126,8 @@ impl Write {
     }
 }
 
-/// The batches that must become durable in their order. So the control plane need not wait for the writes of regions.
+/// The batches that must become durable in their order. So the control plane need not wait for the
+/// writes of regions.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Lane {
     /// The log of the control plane, the own config and the cache.
@@ -188,8 +196,8 @@ pub struct RecoveredRaftLog {
 }
 
 impl RecoveredRaftLog {
-    /// The writes that replace the log of a group by this one, whose snapshot is after all former entries. After a crash
-    /// between two of them, the log is valid.
+    /// The writes that replace the log of a group by this one, whose snapshot is after all former
+    /// entries. After a crash between two of them, the log is valid.
     pub(crate) fn writes(&self, group: GroupId) -> Vec<Write> {
         let snapshot = self.snapshot.clone().map(RaftWrite::Snapshot);
         let hard_state = RaftWrite::Append {
@@ -218,7 +226,8 @@ impl RecoveredRaftLog {
                 };
                 self.entries
                     .truncate(self.entries.partition_point(|entry| entry.index < first));
-                // A snapshot from the leader may be ahead of the whole log. The remaining entries must be consecutive.
+                // A snapshot from the leader may be ahead of the whole log. The remaining entries
+                // must be consecutive.
                 if self
                     .entries
                     .last()
@@ -245,7 +254,8 @@ impl RecoveredRaftLog {
 pub struct RecoveredState {
     /// The node's identity, if it had one.
     pub identity: Option<Identity>,
-    /// The log of each Raft group of which the node was a voter or learner, and the content of each [slot](GroupId::slot) as a snapshot.
+    /// The log of each Raft group of which the node was a voter or learner, and the content of each
+    /// [slot](GroupId::slot) as a snapshot.
     pub raft_logs: BTreeMap<GroupId, RecoveredRaftLog>,
     /// The node's own last config.
     pub own_config: Option<SignedConfig>,
@@ -265,7 +275,8 @@ pub(crate) fn operator_change_key(index: u64) -> Bytes {
     key(b'o', index)
 }
 
-/// The format number that the data of a node needs in this cluster. A release that lacks an enabled feature refuses that number.
+/// The format number that the data of a node needs in this cluster. A release that lacks an enabled
+/// feature refuses that number.
 pub fn stored_format(state: &ClusterState) -> u32 {
     let format_of = |name: &FeatureName| match name.as_str() {
         feature::V0_1_3 => 4,
@@ -283,7 +294,8 @@ pub fn stored_format(state: &ClusterState) -> u32 {
 /// The maximum size of a cache entry, in bytes.
 pub(crate) const MAX_CACHE_ENTRY: usize = 32 << 20;
 
-/// The cluster state in a cache, without the latest events. `None` if there is none, or if it is damaged.
+/// The cluster state in a cache, without the latest events. `None` if there is none, or if it is
+/// damaged.
 pub fn cached_cluster_state(cache: &[(Bytes, Bytes)]) -> Option<ClusterState> {
     let (_, saved) = cache.iter().find(|(key, _)| *key == CLUSTER_STATE_KEY)?;
     codec::decode::<ClusterState, MAX_CACHE_ENTRY>(saved).ok()
@@ -291,7 +303,8 @@ pub fn cached_cluster_state(cache: &[(Bytes, Bytes)]) -> Option<ClusterState> {
 
 /// The cache key of the cluster state. Later events are stored separately.
 pub(crate) const CLUSTER_STATE_KEY: Bytes = Bytes::from_static(b"f");
-/// The cache key of what a voter knows about the support of features that are not enabled. Older versions ignore it.
+/// The cache key of what a voter knows about the support of features that are not enabled. Older
+/// versions ignore it.
 pub(crate) const FEATURE_SUPPORT_KEY: Bytes = Bytes::from_static(b"u");
 /// The cache key of the time in which the wall clock has not jumped. Older versions ignore it.
 pub(crate) const STEADY_CLOCK_KEY: Bytes = Bytes::from_static(b"w");

@@ -1,5 +1,5 @@
-//! A simulated network for unit tests: many nodes that each run one subsystem, in virtual time. A seed determines the
-//! whole run.
+//! A simulated network for unit tests: many nodes that each run one subsystem, in virtual time. A
+//! seed determines the whole run.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -18,7 +18,8 @@ use crate::timers::Timer;
 /// The size of the IP, UDP and QUIC headers of a frame, in bytes.
 const PACKET_HEADER_BYTES: usize = 70;
 
-/// What each node of a [`TestNetwork`] runs: the state machine of a subsystem, and what the test records about it.
+/// What each node of a [`TestNetwork`] runs: the state machine of a subsystem, and what the test
+/// records about it.
 pub(crate) trait Subsystem: Sized {
     type Output: Clone;
 
@@ -34,7 +35,8 @@ pub(crate) trait Subsystem: Sized {
         unreachable!("this subsystem did not start the write {number}")
     }
 
-    /// Sees each frame before it leaves, and may change it. If the result is false, the frame is not sent.
+    /// Sees each frame before it leaves, and may change it. If the result is false, the frame is
+    /// not sent.
     fn filter_outgoing(&mut self, _to: NodeId, _frame: &mut Frame, _rng: &mut Rng) -> bool {
         true
     }

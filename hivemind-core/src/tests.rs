@@ -1,4 +1,5 @@
-//! Nothing that nodes store or send changes without a new format number. Private types have such a test in their own module.
+//! Nothing that nodes store or send changes without a new format number. Private types have such a
+//! test in their own module.
 
 use serde::{Deserialize, Serialize};
 

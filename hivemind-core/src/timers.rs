@@ -1,8 +1,9 @@
 //! The timers of one machine. They also show whether the node is late.
 //!
-//! A node is *late* if a timer fired long after it was due, or a frame waited long before
-//! it was read. A late node has not yet read what other nodes sent in the meantime. Their silence therefore proves
-//! nothing, and the node neither counts nor reports it (Lifeguard, arXiv 1707.00788).
+//! A node is *late* if a timer fired long after it was due, or a frame waited long before it was
+//! read. A late node has not yet read what other nodes sent in the meantime. Their silence
+//! therefore proves nothing, and the node neither counts nor reports it (Lifeguard, arXiv
+//! 1707.00788).
 
 use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;
@@ -12,12 +13,15 @@ use crate::links::Links;
 use crate::time::Time;
 use crate::transmit::Transmits;
 
-/// A delay of this length makes the node late. A suspect answers a ping, or is pinged again, in about the same time.
+/// A delay of this length makes the node late. A suspect answers a ping, or is pinged again, in
+/// about the same time.
 const TOLERATED_DELAY: Duration = Duration::from_millis(250);
-/// The node stays late for this long after the last such delay, while it reads the frames that have piled up.
+/// The node stays late for this long after the last such delay, while it reads the frames that have
+/// piled up.
 const RECOVERY: Duration = Duration::from_millis(500);
 
-/// What a machine waits for. Numbers such as `round` identify the request, so that an outdated timer does nothing.
+/// What a machine waits for. Numbers such as `round` identify the request, so that an outdated
+/// timer does nothing.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Timer {
     /// Advances the clock of a Raft group by one tick.
@@ -25,7 +29,8 @@ pub enum Timer {
         /// The group.
         group: GroupId,
     },
-    /// Retries or gives up the proposals and reads that a Raft group has not answered in time, or asks further followers.
+    /// Retries or gives up the proposals and reads that a Raft group has not answered in time, or
+    /// asks further followers.
     RaftRequests {
         /// The group.
         group: GroupId,
@@ -124,7 +129,8 @@ pub struct Timers {
     pub(crate) tick_origin: Option<Time>,
     /// The delays of the network, as `late` is the delay of this node.
     pub(crate) links: Links,
-    /// This is here because no other part of a [`Context`](crate::context::Context) can get a field.
+    /// This is here because no other part of a [`Context`](crate::context::Context) can get a
+    /// field.
     pub(crate) transmits: Transmits,
 }
 
@@ -143,7 +149,8 @@ impl Timers {
         self.next += 1;
     }
 
-    /// Removes one timer that was set for this time. A worker cannot reach the timers of the machine, so the timer may still fire.
+    /// Removes one timer that was set for this time. A worker cannot reach the timers of the
+    /// machine, so the timer may still fire.
     pub(crate) fn cancel(&mut self, at: Time, timer: Timer) {
         let found = self
             .entries
@@ -154,8 +161,9 @@ impl Timers {
         }
     }
 
-    /// The delay of a periodic timer. If its period is a multiple of `tick`, it ends with a tick of the node, so that all such timers share
-    /// their wake-ups. It is then shorter than the period by less than a tick.
+    /// The delay of a periodic timer. If its period is a multiple of `tick`, it ends with a tick of
+    /// the node, so that all such timers share their wake-ups. It is then shorter than the period
+    /// by less than a tick.
     pub(crate) fn align(&mut self, period: Duration, tick: Duration, now: Time) -> Duration {
         if period.is_zero() || !period.as_nanos().is_multiple_of(tick.as_nanos()) {
             return period;

@@ -35,7 +35,8 @@ pub(crate) struct Transmit {
 
 #[derive(Debug, Default)]
 pub(crate) enum Transmits {
-    /// A program drives a subsystem without a machine, and expects the messages in its [`Outbox`](crate::context::Outbox).
+    /// A program drives a subsystem without a machine, and expects the messages in its
+    /// [`Outbox`](crate::context::Outbox).
     #[default]
     InOutbox,
     Queued(VecDeque<Transmit>),

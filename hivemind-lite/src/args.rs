@@ -22,8 +22,9 @@ pub const DNS_PREFIX: &str = "dns";
 
 /// Run a whole hivemind cluster in one process.
 ///
-/// Starts voters, DNS servers and one node per host file on this machine, and answers DNS from the host files.
-/// Then it reads commands from standard input, also those of the tool `hivemind`; type `help` for a list.
+/// Starts voters, DNS servers and one node per host file on this machine, and answers DNS from the
+/// host files. Then it reads commands from standard input, also those of the tool `hivemind`; type
+/// `help` for a list.
 #[derive(Clone, Debug, Parser)]
 #[command(name = "hivemind-lite", version = hivemind_daemon::VERSION, args_conflicts_with_subcommands = true, subcommand_negates_reqs = true)]
 #[command(
@@ -53,10 +54,12 @@ pub enum MovedCommand {
 /// The arguments for running a cluster, as typed.
 #[derive(Clone, Debug, Args)]
 pub struct RunArgs {
-    /// Folder of host files. Each *.toml file describes one host; changes are published when a file is saved
+    /// Folder of host files. Each *.toml file describes one host; changes are published when a file
+    /// is saved
     #[arg(long, value_name = "DIR", required_unless_present = "check")]
     pub hosts: Option<PathBuf>,
-    /// Zone to answer for; can be repeated. The first is the cluster's own, and hosts can publish records in all of them
+    /// Zone to answer for; can be repeated. The first is the cluster's own, and hosts can publish
+    /// records in all of them
     #[arg(long = "zone", value_name = "NAME", default_value = DEFAULT_ZONE)]
     pub zones: Vec<String>,
     /// Number of voters. If it is even, one of them does not vote
@@ -65,19 +68,23 @@ pub struct RunArgs {
     /// Number of DNS servers
     #[arg(long, value_name = "N", default_value_t = 2, value_parser = clap::value_parser!(u16).range(0..=16))]
     pub dns: u16,
-    /// Address of dns1, with or without port. The other DNS servers use the next ports; port 0 means any free ones
+    /// Address of dns1, with or without port. The other DNS servers use the next ports; port 0
+    /// means any free ones
     #[arg(long, value_name = "ADDR", default_value = "127.0.0.1:5300", value_parser = parse_dns_address)]
     pub dns_listen: SocketAddr,
     /// Loopback address of the HTTP API, with or without port; port 0 means any free one
     #[arg(long, value_name = "ADDR", default_value = "127.0.0.1:6553", value_parser = parse_http_address)]
     pub http_listen: SocketAddr,
-    /// Further role for the first voter, or a setting of it, for example hosts_file.path=FILE; can be repeated
+    /// Further role for the first voter, or a setting of it, for example hosts_file.path=FILE; can
+    /// be repeated
     #[arg(long = "role", value_name = "ROLE[.SETTING=VALUE]")]
     pub roles: Vec<String>,
-    /// Run an nginx at this address, in front of an example web server for each service at a loopback address. Port 0 means any free one
+    /// Run an nginx at this address, in front of an example web server for each service at a
+    /// loopback address. Port 0 means any free one
     #[arg(long, value_name = "ADDR", num_args = 0..=1, default_missing_value = "127.0.0.1:8080", value_parser = parse_nginx_address)]
     pub nginx: Option<SocketAddr>,
-    /// Keep the cluster in this folder, and resume it at the next start [default: a temporary folder]
+    /// Keep the cluster in this folder, and resume it at the next start [default: a temporary
+    /// folder]
     #[arg(long, value_name = "DIR")]
     pub data_dir: Option<PathBuf>,
     /// Check host files, or all host files in folders, and exit
@@ -88,21 +95,25 @@ pub struct RunArgs {
     pub verbose: u8,
 }
 
-/// Further arguments of the program. They are not in [`RunArgs`], because other programs construct that.
+/// Further arguments of the program. They are not in [`RunArgs`], because other programs construct
+/// that.
 #[derive(Clone, Debug, Default, Args)]
 #[command(about = None, long_about = None)]
 #[non_exhaustive]
 pub struct ExtraArgs {
-    /// Start a living example: hosts with web servers and health checks, keys, a stream, log messages and a region
+    /// Start a living example: hosts with web servers and health checks, keys, a stream, log
+    /// messages and a region
     #[arg(long, conflicts_with_all = ["hosts", "check"], display_order = 0)]
     pub demo: bool,
-    /// Spread the nodes over the sites oslo and bergen and the ship aurora, by the numbers in their names. Each site gets a DNS server
+    /// Spread the nodes over the sites oslo and bergen and the ship aurora, by the numbers in their
+    /// names. Each site gets a DNS server
     #[arg(long, conflicts_with = "check")]
     pub sites: bool,
     /// Region in which the voters take part, for `hivemind region create NAME`; can be repeated
     #[arg(long = "region", value_name = "NAME", value_parser = RegionName::new)]
     pub regions: Vec<RegionName>,
-    /// Loopback address for tools that were made for Consul. Default: 127.0.0.1:8500, or any port if the HTTP API has port 0
+    /// Loopback address for tools that were made for Consul. Default: 127.0.0.1:8500, or any port
+    /// if the HTTP API has port 0
     #[arg(long, value_name = "ADDRESS")]
     pub consul_listen: Option<SocketAddr>,
 }

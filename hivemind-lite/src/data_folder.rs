@@ -1,4 +1,5 @@
-//! The folder that contains the data of a cluster: a permanent one, or a temporary one that the process removes.
+//! The folder that contains the data of a cluster: a permanent one, or a temporary one that the
+//! process removes.
 //!
 //! ```text
 //! DIR/format         identifies the folder and its version
@@ -211,7 +212,8 @@ impl DataFolder {
         })
     }
 
-    /// Creates a temporary folder, which is removed when this is dropped. Also removes the folders of killed processes.
+    /// Creates a temporary folder, which is removed when this is dropped. Also removes the folders
+    /// of killed processes.
     ///
     /// # Errors
     /// The system's folder for temporary files cannot be written.
@@ -219,7 +221,8 @@ impl DataFolder {
         DataFolder::temporary_in(&std::env::temp_dir())
     }
 
-    /// Removes a temporary folder now. A task that shares this value may not drop it before the process ends.
+    /// Removes a temporary folder now. A task that shares this value may not drop it before the
+    /// process ends.
     pub(crate) fn remove_if_temporary(&self) {
         // After an error, the next process removes it.
         let _ = self.temporary.as_ref().map(fs::remove_dir_all);
@@ -280,7 +283,8 @@ impl DataFolder {
     /// Prepares the first start. Deletes the nodes of an interrupted one.
     ///
     /// # Errors
-    /// The folder cannot be written, or contains nodes that may belong to a cluster. These are not deleted.
+    /// The folder cannot be written, or contains nodes that may belong to a cluster. These are not
+    /// deleted.
     pub fn begin_bootstrap(&self) -> Result<(), DataFolderError> {
         let bootstrapping = self.path.join(BOOTSTRAPPING_FILE);
         if !bootstrapping.exists()
@@ -433,8 +437,8 @@ fn lock(folder: &Path) -> Result<File, DataFolderError> {
     })
 }
 
-/// Removes the temporary folders of killed processes, which are no longer locked. Ignores errors, since a
-/// folder may belong to another user.
+/// Removes the temporary folders of killed processes, which are no longer locked. Ignores errors,
+/// since a folder may belong to another user.
 fn remove_abandoned_folders(parent: &Path) {
     for entry in fs::read_dir(parent).into_iter().flatten().flatten() {
         if !entry

@@ -1,4 +1,5 @@
-//! `--demo`: a small shop. Its hosts have web servers and health checks, and it keeps writing orders and log messages.
+//! `--demo`: a small shop. Its hosts have web servers and health checks, and it keeps writing
+//! orders and log messages.
 
 use std::fmt::Write as _;
 use std::net::SocketAddr;
@@ -28,7 +29,8 @@ const HOSTS: [(&str, &str, u8); 4] = [
 ];
 const ORDER_INTERVAL: Duration = Duration::from_secs(2);
 const FILL_ATTEMPTS: usize = 5;
-/// It can be repeated. If it has reached its end before, it changes nothing, so a data folder keeps the changes of the user.
+/// It can be repeated. If it has reached its end before, it changes nothing, so a data folder keeps
+/// the changes of the user.
 const SHOP: &str = "\
     hivemind kv show settings/colour && exit
     set -e

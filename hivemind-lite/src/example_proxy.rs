@@ -1,6 +1,8 @@
-//! `--nginx`: a real nginx in front of example web servers, so that a change of a host file is visible in a browser.
+//! `--nginx`: a real nginx in front of example web servers, so that a change of a host file is
+//! visible in a browser.
 //!
-//! The first voter gets the role `nginx`. Each service at a loopback address gets a web server that names its host.
+//! The first voter gets the role `nginx`. Each service at a loopback address gets a web server that
+//! names its host.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;

@@ -1,4 +1,5 @@
-//! A small web server that stands for a service of a host. `POST /fail` makes it answer with errors, until `POST /recover`.
+//! A small web server that stands for a service of a host. `POST /fail` makes it answer with
+//! errors, until `POST /recover`.
 
 use std::borrow::Borrow;
 use std::future::pending;

@@ -1,4 +1,5 @@
-//! The program `hivemind-lite`. Under the names `hivemind` and `hivemind-node`, it is the tool and the daemon, so a release has one file.
+//! The program `hivemind-lite`. Under the names `hivemind` and `hivemind-node`, it is the tool and
+//! the daemon, so a release has one file.
 
 use std::fmt::Debug;
 use std::os::unix::process::CommandExt as _;
@@ -80,7 +81,8 @@ fn start_and_run(args: &RunArgs, extra: &ExtraArgs, output: &'static TerminalOut
     code
 }
 
-/// Starts the log on standard error. By default it contains only errors, and warnings about host files and DNS.
+/// Starts the log on standard error. By default it contains only errors, and warnings about host
+/// files and DNS.
 fn start_log(verbose: u8, output: &'static TerminalOutput) {
     let (libraries, nodes, roles) = match verbose {
         0 => (LevelFilter::ERROR, LevelFilter::ERROR, LevelFilter::WARN),
@@ -109,7 +111,8 @@ fn start_log(verbose: u8, output: &'static TerminalOutput) {
         .init();
 }
 
-/// Writes a field of a log line. Escapes control characters, so that a value cannot fake other lines.
+/// Writes a field of a log line. Escapes control characters, so that a value cannot fake other
+/// lines.
 fn write_field(line: &mut Writer<'_>, field: &Field, value: &dyn Debug) -> std::fmt::Result {
     let value = Printable(format_args!("{value:?}"));
     match field.name() {

@@ -1,4 +1,5 @@
-//! The message after the start: whether all nodes are ready, the addresses of the servers, and `dig` commands to try.
+//! The message after the start: whether all nodes are ready, the addresses of the servers, and
+//! `dig` commands to try.
 
 use std::fmt::Write as _;
 use std::net::{IpAddr, SocketAddr};
@@ -10,8 +11,9 @@ use hivemind_sections::RecordData;
 use crate::cluster::StartupProgress;
 use crate::display::count;
 
-/// Formats the message after this `progress`, for a cluster with these voters, DNS servers, HTTP address and hosts. `zone` is the cluster's own zone,
-/// and `duration` the time that the start took.
+/// Formats the message after this `progress`, for a cluster with these voters, DNS servers, HTTP
+/// address and hosts. `zone` is the cluster's own zone, and `duration` the time that the start
+/// took.
 pub fn ready_message(
     progress: &StartupProgress,
     voters: usize,

@@ -1,6 +1,7 @@
 //! The roles of the cluster. Only this file names their crates.
 //!
-//! Hosts and DNS servers are nodes of their own, which the other modules start and watch. The first voter can perform any further role.
+//! Hosts and DNS servers are nodes of their own, which the other modules start and watch. The first
+//! voter can perform any further role.
 
 use std::collections::BTreeMap;
 
@@ -22,7 +23,8 @@ pub use hivemind_host::{
 pub use hivemind_nginx::PrivateNginx;
 pub use hivemind_observer::Observer;
 
-/// The roles that the user can add to the first voter. To add one, add its crate to `Cargo.toml`, and its descriptor here.
+/// The roles that the user can add to the first voter. To add one, add its crate to `Cargo.toml`,
+/// and its descriptor here.
 pub const ROLES: &[RoleDescriptor] = &[
     hivemind_hosts_file::ROLE,
     hivemind_nginx::ROLE,

@@ -30,9 +30,11 @@ const FAILURE: u8 = 1;
 /// The exit status for invalid arguments.
 pub const USAGE_ERROR: u8 = 2;
 
-/// If the start takes longer, the prompt appears, and a message shows what is missing, again after each such interval.
+/// If the start takes longer, the prompt appears, and a message shows what is missing, again after
+/// each such interval.
 const SLOW_START: Duration = Duration::from_secs(5);
-/// With more hosts, the nodes can be too slow for each other. Measured with a release build on two cores.
+/// With more hosts, the nodes can be too slow for each other. Measured with a release build on two
+/// cores.
 const MAX_HOSTS: usize = 500;
 
 /// Why the cluster did not start, or ended.
@@ -57,8 +59,8 @@ enum RunError {
     },
 }
 
-/// Checks host files and prints their errors to standard output. The exit status is 0 if all files are valid, 1 if there are
-/// errors, and 2 for invalid arguments.
+/// Checks host files and prints their errors to standard output. The exit status is 0 if all files
+/// are valid, 1 if there are errors, and 2 for invalid arguments.
 pub fn check(args: &RunArgs, output: &TerminalOutput) -> ExitCode {
     let rules = match args.rules() {
         Ok(rules) => rules,
@@ -81,7 +83,8 @@ pub fn check(args: &RunArgs, output: &TerminalOutput) -> ExitCode {
     ExitCode::from(FAILURE)
 }
 
-/// Runs a cluster until the user or a signal stops it. The tool `hivemind` reaches it only over HTTP.
+/// Runs a cluster until the user or a signal stops it. The tool `hivemind` reaches it only over
+/// HTTP.
 pub async fn run(options: RunOptions, output: &'static TerminalOutput) -> ExitCode {
     exit_code(
         try_run(options, Extras::default(), None, output).await,
@@ -89,7 +92,8 @@ pub async fn run(options: RunOptions, output: &'static TerminalOutput) -> ExitCo
     )
 }
 
-/// Like [`run`], with all features of the program `hivemind-lite`. Only that can call it, because it starts itself as the tool.
+/// Like [`run`], with all features of the program `hivemind-lite`. Only that can call it, because
+/// it starts itself as the tool.
 pub async fn run_program(
     args: &RunArgs,
     extra: &ExtraArgs,
@@ -173,7 +177,8 @@ pub async fn run_program(
     )
 }
 
-/// Binds an address without listening. So a server can still take it, but the system gives its port to no other socket.
+/// Binds an address without listening. So a server can still take it, but the system gives its port
+/// to no other socket.
 fn reserve(address: SocketAddr) -> std::io::Result<TcpSocket> {
     let socket = if address.is_ipv4() {
         TcpSocket::new_v4()
@@ -272,9 +277,9 @@ impl Start<'_> {
             display::count(initial_hosts.len(), "host")
         ));
         if initial_hosts.len() > MAX_HOSTS {
-            cluster
-                .output()
-                .notice(&format!("one process runs up to about {MAX_HOSTS} hosts; with more, some may not join or stay members"));
+            cluster.output().notice(&format!(
+                "one process runs up to about {MAX_HOSTS} hosts; with more, some may not join or stay members"
+            ));
         }
         // The demo has web servers of its own.
         let servers = self.proxy.filter(|_| self.demo.is_none());
@@ -296,8 +301,8 @@ impl Start<'_> {
         }
     }
 
-    /// Waits until the cluster is ready, or until a slow start makes no progress. Then prints a summary. If the cluster is not
-    /// ready then, also waits for that, and says so.
+    /// Waits until the cluster is ready, or until a slow start makes no progress. Then prints a
+    /// summary. If the cluster is not ready then, also waits for that, and says so.
     async fn print_ready_message(&self, hosts: &[HostFile]) -> Result<(), RunError> {
         let Start {
             cluster,
@@ -362,7 +367,8 @@ impl Start<'_> {
     }
 }
 
-/// Waits until the cluster is ready, and shows the progress. If there is a quorum, it only waits as long as there is progress.
+/// Waits until the cluster is ready, and shows the progress. If there is a quorum, it only waits as
+/// long as there is progress.
 async fn wait_until_ready(cluster: &Cluster) -> Result<StartupProgress, RunError> {
     let output = cluster.output();
     let (sender, mut progress) = watch::channel(StartupProgress::default());
@@ -406,6 +412,8 @@ async fn publish_changes(
         }
         cluster.apply_update(change).await;
     }
-    cluster.output().error("cannot watch the folder of host files any more; restart hivemind-lite to publish further changes");
+    cluster
+        .output()
+        .error("cannot watch the folder of host files any more; restart hivemind-lite to publish further changes");
     std::future::pending().await
 }

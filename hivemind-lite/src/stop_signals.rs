@@ -18,7 +18,8 @@ pub(crate) struct StopSignals {
     interrupts: Interrupts,
 }
 
-/// The time from which SIGINT is meant for this process. `None` while another program uses the terminal.
+/// The time from which SIGINT is meant for this process. `None` while another program uses the
+/// terminal.
 #[derive(Clone)]
 pub(crate) struct Interrupts(watch::Sender<Option<Instant>>);
 

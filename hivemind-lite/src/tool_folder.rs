@@ -1,4 +1,5 @@
-//! The folder through which the tool `hivemind` reaches this process. Only this user can open it, and it is removed at the end.
+//! The folder through which the tool `hivemind` reaches this process. Only this user can open it,
+//! and it is removed at the end.
 //!
 //! ```text
 //! lock           locked while the process runs, and contains its id
@@ -42,7 +43,10 @@ impl ToolFolder {
                 })?)
             };
         create(user_folder()).map_err(|error| {
-            format!("cannot use {}: {error}; set XDG_RUNTIME_DIR to a short path that only you can open", user_folder().display())
+            format!(
+                "cannot use {}: {error}; set XDG_RUNTIME_DIR to a short path that only you can open",
+                user_folder().display()
+            )
         })
     }
 

@@ -12,10 +12,12 @@ fn git(arguments: &[&str]) -> Option<String> {
     Some(String::from_utf8(output.stdout).ok()?.trim().to_owned())
 }
 
-/// The commit of the checkout. A copy of the source may be inside another repository, which does not track it.
+/// The commit of the checkout. A copy of the source may be inside another repository, which does
+/// not track it.
 fn commit_of_checkout() -> Option<String> {
     git(&["ls-files", "--error-unmatch", "build.rs"])?;
-    // Each commit changes one of them. Cargo would run this script for every build if it watched a missing file.
+    // Each commit changes one of them. Cargo would run this script for every build if it watched a
+    // missing file.
     let branch = git(&["symbolic-ref", "HEAD"]).unwrap_or_else(|| "HEAD".to_owned());
     let files = ["HEAD", "logs/HEAD", &branch]
         .into_iter()

@@ -1,7 +1,8 @@
-//! Keys, locks, streams and services, through a running node or over HTTP. Start at [`RegionClient`].
+//! Keys, locks, streams and services, through a running node or over HTTP. Start at
+//! [`RegionClient`].
 //!
-//! The node finds the voters of the region, and repeats requests that were lost. If it is a voter itself, it answers queries from its own
-//! copy.
+//! The node finds the voters of the region, and repeats requests that were lost. If it is a voter
+//! itself, it answers queries from its own copy.
 //!
 //! ```no_run
 //! # async fn example(node: &hivemind_node::NodeHandle) -> Result<(), hivemind_node::Error> {

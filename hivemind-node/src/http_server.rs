@@ -20,8 +20,8 @@ impl HttpListener {
         hivemind_server::HttpListener::bind(settings).map(HttpListener)
     }
 
-    /// Also serves a Unix socket. Its clients have all rights; only root, this user and its group can open it. Replaces the socket file of
-    /// a process that has ended, but no other file.
+    /// Also serves a Unix socket. Its clients have all rights; only root, this user and its group
+    /// can open it. Replaces the socket file of a process that has ended, but no other file.
     ///
     /// # Errors
     /// [`UnixSocketError`].
@@ -29,7 +29,8 @@ impl HttpListener {
         self.0.with_socket(path).map(HttpListener)
     }
 
-    /// Whether responses also have the names of JSON fields and metrics that version 96024b3 had. Default: no.
+    /// Whether responses also have the names of JSON fields and metrics that version 96024b3 had.
+    /// Default: no.
     #[must_use]
     pub fn with_former_names(self, has_former_names: bool) -> Self {
         HttpListener(self.0.with_former_names(has_former_names))
@@ -45,7 +46,8 @@ impl HttpListener {
         self.0.settings().plaintext.clone()
     }
 
-    /// Serves a node and delivers its web-hooks, until the server is stopped or dropped. If the node stops first, the server reports that.
+    /// Serves a node and delivers its web-hooks, until the server is stopped or dropped. If the
+    /// node stops first, the server reports that.
     pub fn serve(self, handle: NodeHandle) -> HttpServer {
         let WebHookDeliverer(web_hooks) =
             WebHookDeliverer::start(handle.clone(), self.0.settings());
@@ -69,7 +71,8 @@ impl HttpServer {
         self.server.local_addr()
     }
 
-    /// Stops the server: open requests may finish within two seconds. When this returns, all tasks have ended and the address is free.
+    /// Stops the server: open requests may finish within two seconds. When this returns, all tasks
+    /// have ended and the address is free.
     pub async fn stop(self) {
         tokio::join!(self.server.stop(), self.web_hooks.stop());
     }
@@ -77,12 +80,14 @@ impl HttpServer {
 
 /// Delivers web-hooks on a node without an [`HttpServer`]. Dropping it stops it without waiting.
 ///
-/// The voters share the web-hooks of nodes that have failed. So each voter needs either a server or this.
+/// The voters share the web-hooks of nodes that have failed. So each voter needs either a server or
+/// this.
 #[derive(Debug)]
 pub struct WebHookDeliverer(WebHookTask);
 
 impl WebHookDeliverer {
-    /// Starts to deliver as a server with these settings does. Call it in a tokio runtime with time and io enabled.
+    /// Starts to deliver as a server with these settings does. Call it in a tokio runtime with time
+    /// and io enabled.
     pub fn start(node: NodeHandle, settings: &HttpSettings) -> Self {
         WebHookDeliverer(WebHookTask::start(node, web_hook_settings(settings)))
     }

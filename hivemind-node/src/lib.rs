@@ -1,6 +1,7 @@
 #![doc = include_str!("../README.md")]
 
-// This crate only chooses what is public. The code is in the crates beside it. Hidden names were public in a released version.
+// This crate only chooses what is public. The code is in the crates beside it. Hidden names were
+// public in a released version.
 pub mod client;
 pub mod http;
 #[cfg(feature = "http")]

@@ -1,5 +1,6 @@
-//! Cargo enables only the features that the selected packages need. So each `cargo test -p NAME` would compile its own variant of
-//! most dependencies. `./test` always selects this package too, which needs all features, and so all selections share one build.
+//! Cargo enables only the features that the selected packages need. So each `cargo test -p NAME`
+//! would compile its own variant of most dependencies. `./test` always selects this package too,
+//! which needs all features, and so all selections share one build.
 
 use std::collections::BTreeSet;
 use std::process::Command;

@@ -1,6 +1,8 @@
-//! What must hold for any input of our own parsers. `./test` checks it with seeded inputs, and `tests/fuzz/run` with a fuzzer.
+//! What must hold for any input of our own parsers. `./test` checks it with seeded inputs, and
+//! `tests/fuzz/run` with a fuzzer.
 //!
-//! Each function returns whether the parser has accepted the input. The files in `examples` have one valid input in each line.
+//! Each function returns whether the parser has accepted the input. The files in `examples` have
+//! one valid input in each line.
 
 use std::time::Duration;
 
@@ -101,7 +103,8 @@ pub(crate) fn quantity(input: &[u8]) -> bool {
     duration.is_some() || size.is_some()
 }
 
-/// The input is a subject, `|`, and a filter. The filter selects what a plain definition does, within its prefix.
+/// The input is a subject, `|`, and a filter. The filter selects what a plain definition does,
+/// within its prefix.
 pub(crate) fn subject(input: &[u8]) -> bool {
     fn selects(filter: &[&str], subject: &[&str]) -> bool {
         match (filter, subject) {

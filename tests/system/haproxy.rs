@@ -1,4 +1,5 @@
-//! Runs the role in a real cluster, with the real HAProxy. A test of your own role can look like this one.
+//! Runs the role in a real cluster, with the real HAProxy. A test of your own role can look like
+//! this one.
 #![allow(clippy::unwrap_used, reason = "a test's helpers fail as tests do")]
 
 use std::fs;
@@ -32,7 +33,8 @@ impl Drop for Haproxy {
     }
 }
 
-/// Starts an HTTP server that answers with its port. It listens on all addresses, because each test cluster has its own.
+/// Starts an HTTP server that answers with its port. It listens on all addresses, because each test
+/// cluster has its own.
 fn start_server() -> u16 {
     let listener = TcpListener::bind("0.0.0.0:0").unwrap();
     let port = listener.local_addr().unwrap().port();
@@ -79,7 +81,8 @@ async fn haproxy_sends_requests_to_the_hosts_that_are_up() {
     let commands = [
         ("path", backends.clone()),
         ("check", format!("haproxy -c -f {main} -f $HIVEMIND_FILE")),
-        // This ends when a new process has loaded the file. A signal would be lost while HAProxy starts or reloads.
+        // This ends when a new process has loaded the file. A signal would be lost while HAProxy
+        // starts or reloads.
         (
             "reload",
             format!("haproxy -D -f {main} -f {backends} -p {pid} -sf $(cat {pid})"),

@@ -43,8 +43,8 @@ fn find_nondeterminism(files: &[File]) -> Vec<Finding> {
     .collect()
 }
 
-/// A role computes its desired state without I/O. The code that applies it is behind the feature `io` of the role's crate, or at the end
-/// of the file, from `impl Apply` on.
+/// A role computes its desired state without I/O. The code that applies it is behind the feature
+/// `io` of the role's crate, or at the end of the file, from `impl Apply` on.
 fn find_io_in_roles(files: &[File]) -> Vec<Finding> {
     const BANNED: [&str; 7] = [
         "tokio",
@@ -100,8 +100,8 @@ fn is_behind_io(file: &File, files: &[File]) -> bool {
     declared.contains(&format!("{IO}\nmod {module};"))
 }
 
-/// Removes the line after each `cfg` of the feature. Literals are already replaced by spaces, so the name of the
-/// feature is missing.
+/// Removes the line after each `cfg` of the feature. Literals are already replaced by spaces, so
+/// the name of the feature is missing.
 fn without_io(code: &str) -> String {
     let lines: Vec<&str> = code.lines().collect();
     let is_marked = |at: usize| {

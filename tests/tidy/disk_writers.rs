@@ -1,4 +1,5 @@
-//! Each source file of a node or role that writes files has a decision about the budget of the disk.
+//! Each source file of a node or role that writes files has a decision about the budget of the
+//! disk.
 
 use super::tracked_files::{File, Finding, tracked_files};
 use super::{assert_no_findings, assert_rule_detects, rust_source};
@@ -37,7 +38,8 @@ enum Decision {
     AskedBy(&'static str),
     /// Its files are small, and the lowest floor of the budget is for them.
     Small,
-    /// It moves or replaces data that the folder has already. A refusal would lose that data, or keep its room.
+    /// It moves or replaces data that the folder has already. A refusal would lose that data, or
+    /// keep its room.
     Moves,
     /// It writes outside the data folder.
     Outside,

@@ -1,5 +1,6 @@
-//! Checks that a test runs each script in `testdata`, that the manuals explain each console command, and that the files
-//! that ARCHITECTURE.md, the manuals and the messages name exist, also in the installed manual.
+//! Checks that a test runs each script in `testdata`, that the manuals explain each console
+//! command, and that the files that ARCHITECTURE.md, the manuals and the messages name exist, also
+//! in the installed manual.
 
 use super::tracked_files::{File, Finding};
 use super::{assert_no_findings, assert_rule_detects};
@@ -10,7 +11,8 @@ const METRICS: &str = "docs/reference/metrics.md";
 /// Each line has a file or a pattern, and the folder in which the release installs it.
 const PACKAGE: &str = "hivemind-node/packaging/files";
 
-/// A script counts as used if a test of its crate names its folder and its file, with or without `.txt`.
+/// A script counts as used if a test of its crate names its folder and its file, with or without
+/// `.txt`.
 fn unused_scripts(files: &[File]) -> Vec<Finding> {
     let scripts = files
         .iter()
@@ -150,7 +152,8 @@ fn text_of<'a>(path: &str, files: &'a [File]) -> &'a str {
         .map_or("", |file| &file.text)
 }
 
-/// Whether a link such as `docs/reference/http.md#errors` leads to a folder, or to a file and one of its headings.
+/// Whether a link such as `docs/reference/http.md#errors` leads to a folder, or to a file and one
+/// of its headings.
 fn is_target(link: &str, files: &[File]) -> bool {
     let (path, anchor) = link
         .split_once('#')
@@ -181,7 +184,8 @@ fn is_target(link: &str, files: &[File]) -> bool {
         .any(|file| file.path == path && has_anchor(file) || file.path.starts_with(&folder))
 }
 
-/// Finds the manuals, headings, systemd units and packaged files that a message or a manual names, and that do not exist.
+/// Finds the manuals, headings, systemd units and packaged files that a message or a manual names,
+/// and that do not exist.
 fn missing_recommended_files(files: &[File]) -> Vec<Finding> {
     let package = text_of(PACKAGE, files);
     let is_packaged = |name: &str, folder: &str| {
@@ -291,7 +295,8 @@ fn pages_outside_the_index(files: &[File]) -> Vec<Finding> {
         .collect()
 }
 
-/// The page is generated from one daemon, so it would miss a metric that only exists in another situation.
+/// The page is generated from one daemon, so it would miss a metric that only exists in another
+/// situation.
 fn unlisted_metrics(files: &[File]) -> Vec<Finding> {
     let page = text_of(METRICS, files);
     let is_product =

@@ -1,4 +1,5 @@
-//! The folders of `hivemind-records` are floors: a file imports only from its own floor and from lower ones.
+//! The folders of `hivemind-records` are floors: a file imports only from its own floor and from
+//! lower ones.
 
 use super::imports::{imported_paths, module_path};
 use super::tracked_files::{File, Finding};
@@ -32,7 +33,8 @@ fn find_upward_imports(files: &[File]) -> Vec<Finding> {
         let Some(inside) = file.path.strip_prefix(RECORDS) else {
             continue;
         };
-        // The root is above all floors. A name that a file takes from there could come from any of them.
+        // The root is above all floors. A name that a file takes from there could come from any of
+        // them.
         if inside == "lib.rs" {
             continue;
         }

@@ -1,4 +1,5 @@
-//! Forbids marks of unfinished work, ignored tests, and routes that bypass `hivemind_client::routes`.
+//! Forbids marks of unfinished work, ignored tests, and routes that bypass
+//! `hivemind_client::routes`.
 
 use super::tracked_files::{File, Finding};
 use super::{assert_no_findings, assert_rule_detects, rust_source};

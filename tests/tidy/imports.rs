@@ -18,7 +18,8 @@ const SUBSYSTEMS: [&str; 8] = [
     "configs",
     "role",
 ];
-/// The only files that name the crates of roles: the lists of the daemon, of hivemind-lite and of the simulator.
+/// The only files that name the crates of roles: the lists of the daemon, of hivemind-lite and of
+/// the simulator.
 const ROLE_LISTS: [&str; 3] = [
     "hivemind-node/daemon/src/roles.rs",
     "hivemind-lite/src/roles.rs",
@@ -31,7 +32,8 @@ fn rust_files_in<'a>(files: &'a [File], folder: &'a str) -> impl Iterator<Item =
         .filter(move |file| file.is_rust() && file.path.starts_with(folder))
 }
 
-/// Returns the top-level modules that code imports from its own crate: `x` in `crate::x`, and `x` and `y` in `crate::{x, y::z}`.
+/// Returns the top-level modules that code imports from its own crate: `x` in `crate::x`, and `x`
+/// and `y` in `crate::{x, y::z}`.
 fn imported_modules(code: &str) -> Vec<String> {
     code.split("crate::")
         .skip(1)
@@ -182,7 +184,8 @@ fn circular_imports_in(files: &[File], source: &str) -> Vec<Finding> {
         .collect()
 }
 
-/// Finds imports of a subsystem or of `machine` in another subsystem or in a base module of the core.
+/// Finds imports of a subsystem or of `machine` in another subsystem or in a base module of the
+/// core.
 fn find_subsystem_imports(files: &[File]) -> Vec<Finding> {
     let check = |file: &File| {
         let inside = &file.path[CORE.len()..];
@@ -231,8 +234,8 @@ fn inner_crates_of_node() -> Vec<String> {
         .collect()
 }
 
-/// Finds dependencies that would make an edit rebuild too much. Roles need only the types, `api` and `client`. Only the programs need the
-/// tool, and the tool does not need the server.
+/// Finds dependencies that would make an edit rebuild too much. Roles need only the types, `api`
+/// and `client`. Only the programs need the tool, and the tool does not need the server.
 fn find_forbidden_dependencies(files: &[File]) -> Vec<Finding> {
     let inner_crates = inner_crates_of_node();
     let mut not_for_roles = vec!["hivemind-core", "hivemind-records", "hivemind-node"];

@@ -1,4 +1,5 @@
-//! Generates docs/reference/messages.md. The code gives the messages and their sections; the page keeps the explanation of each.
+//! Generates docs/reference/messages.md. The code gives the messages and their sections; the page
+//! keeps the explanation of each.
 
 use std::collections::BTreeSet;
 
@@ -30,7 +31,8 @@ fn is_checked(file: &File) -> bool {
             .any(|folder| file.path.starts_with(folder))
 }
 
-/// Returns the last string literal among the direct arguments of a call. `call` begins after the opening parenthesis.
+/// Returns the last string literal among the direct arguments of a call. `call` begins after the
+/// opening parenthesis.
 fn message_literal(call: &str) -> Option<String> {
     let (mut depth, mut last, mut chars) = (1, None, call.chars());
     while let Some(c) = chars.next() {

@@ -1,5 +1,6 @@
-//! Checks project rules on all files that git tracks (after tigerbeetle's `tidy.zig`). Each rule is a function from
-//! files to findings. Its test applies it to bad and good samples first, then to the workspace.
+//! Checks project rules on all files that git tracks (after tigerbeetle's `tidy.zig`). Each rule is
+//! a function from files to findings. Its test applies it to bad and good samples first, then to
+//! the workspace.
 
 mod determinism;
 mod disk_writers;

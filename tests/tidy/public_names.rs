@@ -1,4 +1,5 @@
-//! Lists what a program that embeds a node finds in the documentation of `hivemind-node`, so that nothing is added there by accident.
+//! Lists what a program that embeds a node finds in the documentation of `hivemind-node`, so that
+//! nothing is added there by accident.
 
 use std::collections::BTreeSet;
 
@@ -22,7 +23,8 @@ const ROOT: &str = "
 /// The names in its module `testing`.
 const TESTING: &str = "MAX_NODES TestCluster TestClusterError TestClusterOptions Views";
 
-/// Returns the documented public names of a module: everything except hidden items and those of the daemon and the tool.
+/// Returns the documented public names of a module: everything except hidden items and those of the
+/// daemon and the tool.
 fn public_names(file: &File) -> BTreeSet<String> {
     let code = without_comments(file);
     let mut names = BTreeSet::new();

@@ -1,4 +1,5 @@
-//! The inside works on the declared requests of regions, and decides by types. Released shapes and their English stay at the edge.
+//! The inside works on the declared requests of regions, and decides by types. Released shapes and
+//! their English stay at the edge.
 
 use super::tracked_files::{File, Finding};
 use super::{assert_no_findings, assert_rule_detects, rust_source};
@@ -21,7 +22,8 @@ const CALLS: [&str; 5] = [
     "later::decode_result(",
 ];
 
-/// The files outside the modules `released` that define or implement a released signature with one of them.
+/// The files outside the modules `released` that define or implement a released signature with one
+/// of them.
 const SIGNATURES: [&str; 5] = [
     "hivemind-core/records/src/region/replication.rs",
     "hivemind-core/src/regions.rs",

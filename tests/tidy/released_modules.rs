@@ -1,4 +1,5 @@
-//! The frozen enums of a crate, and the disguises of what they lack, stay in its module `released`. The rest works on open enums.
+//! The frozen enums of a crate, and the disguises of what they lack, stay in its module `released`.
+//! The rest works on open enums.
 
 use super::imports::paths_in_tree;
 use super::tracked_files::{File, Finding, tracked_files};
@@ -81,7 +82,8 @@ const SEARCHES: [&str; 6] = [
     ".split_once(",
 ];
 
-/// The production code of a file, without the lines that only export released items under their old paths.
+/// The production code of a file, without the lines that only export released items under their old
+/// paths.
 pub(crate) fn without_released_exports(file: &File) -> String {
     let code = rust_source::production_code(file);
     let lines = code.lines().map(|line| {

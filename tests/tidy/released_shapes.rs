@@ -1,4 +1,5 @@
-//! The released shapes of services each show only some instances. A reader that uses one would miss the others.
+//! The released shapes of services each show only some instances. A reader that uses one would miss
+//! the others.
 
 use super::tracked_files::{File, Finding};
 use super::{assert_no_findings, assert_rule_detects, rust_source};

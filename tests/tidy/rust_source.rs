@@ -1,4 +1,5 @@
-//! Removes comments, literals and test code from Rust source, so that rules only see the code they are about.
+//! Removes comments, literals and test code from Rust source, so that rules only see the code they
+//! are about.
 
 use super::tracked_files::File;
 
@@ -67,7 +68,8 @@ fn end_of_comment_or_literal(chars: &[char], at: usize) -> usize {
                 .collect();
             find(chars, at + 2 + hashes, |rest| rest.starts_with(&closing)) + closing.len()
         }
-        // A character literal, not a lifetime: it has an escape, or its closing quote is two characters later.
+        // A character literal, not a lifetime: it has an escape, or its closing quote is two
+        // characters later.
         ('\'', '\\') => find(chars, at + 3, |rest| rest[0] == '\'') + 1,
         ('\'', _) if next(2) == '\'' => at + 3,
         _ => at,

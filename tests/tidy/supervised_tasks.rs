@@ -7,7 +7,8 @@ const CHECKED_FOLDERS: [&str; 3] = ["hivemind-node/", "hivemind-lite/src/", "rol
 /// The tool and the helpers for tests have no tasks that outlive their caller.
 const UNCHECKED_FOLDERS: [&str; 2] = ["hivemind-node/cli/", "hivemind-node/runtime/src/testing/"];
 
-/// Finds tasks and threads that are started without a word about their supervisor in the line before, or in the next three.
+/// Finds tasks and threads that are started without a word about their supervisor in the line
+/// before, or in the next three.
 fn unsupervised_tasks(files: &[File]) -> Vec<Finding> {
     const WHY: &str = "run this task with a `hivemind_supervisor::Supervisor`, or write `// Not supervised: REASON` before it";
     let check = |file: &File| {

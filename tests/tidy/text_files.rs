@@ -1,5 +1,5 @@
-//! Limits the length of source files, and forbids vague file names, trailing spaces and paths of one
-//! developer's machine.
+//! Limits the length of source files, and forbids vague file names, trailing spaces and paths of
+//! one developer's machine.
 
 use super::tracked_files::{File, Finding};
 use super::{assert_no_findings, assert_rule_detects};

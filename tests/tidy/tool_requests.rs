@@ -1,4 +1,5 @@
-//! The tool sends and repeats its requests with `hivemind_client`, and decides by the types of errors.
+//! The tool sends and repeats its requests with `hivemind_client`, and decides by the types of
+//! errors.
 
 use super::tracked_files::{File, Finding};
 use super::{assert_no_findings, assert_rule_detects, rust_source};
@@ -40,7 +41,8 @@ const RESTRICTIONS: [Restriction; 4] = [
     },
     Restriction {
         is_restricted: searches_message,
-        // `hivemind explain` searches the texts of the cluster's problems, which have no fields for their subjects.
+        // `hivemind explain` searches the texts of the cluster's problems, which have no fields for
+        // their subjects.
         allowed_in: &["services/explain.rs"],
         advice: "decide by the variant or problem type of an error, not by its text",
     },

@@ -27,7 +27,8 @@ impl File {
         self.path.ends_with(".rs")
     }
 
-    /// Whether the file contains only test code: it is in a `tests` folder, or is named `tests.rs` or `fixture.rs`.
+    /// Whether the file contains only test code: it is in a `tests` folder, or is named `tests.rs`
+    /// or `fixture.rs`.
     pub(crate) fn is_test(&self) -> bool {
         self.path.starts_with("hivemind-core/types/src/testing/")
             || self
@@ -84,7 +85,8 @@ fn root() -> PathBuf {
         .to_owned()
 }
 
-/// Returns all text files that git tracks, with their content in the work tree. Omits those of releases, which no rule may change.
+/// Returns all text files that git tracks, with their content in the work tree. Omits those of
+/// releases, which no rule may change.
 pub(crate) fn tracked_files() -> &'static [File] {
     static FILES: OnceLock<Vec<File>> = OnceLock::new();
     FILES.get_or_init(read_files)

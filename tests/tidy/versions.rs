@@ -1,4 +1,5 @@
-//! The manual describes today's product. Only the pages about upgrades name versions and features, so that no other reader must learn them.
+//! The manual describes today's product. Only the pages about upgrades name versions and features,
+//! so that no other reader must learn them.
 
 use hivemind_core::wire::feature;
 

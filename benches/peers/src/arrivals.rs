@@ -1,4 +1,5 @@
-//! The row `arrivals`: the systems take turns under [independent callers](crate::callers) on all three nodes.
+//! The row `arrivals`: the systems take turns under [independent callers](crate::callers) on all
+//! three nodes.
 
 use anyhow::Result;
 
@@ -120,7 +121,8 @@ fn systems<'a>(
     systems
 }
 
-/// Prints the medians of the rounds. A ratio divides hivemind's median by that of the system in its line.
+/// Prints the medians of the rounds. A ratio divides hivemind's median by that of the system in its
+/// line.
 async fn take_turns(
     options: &Options,
     operation: &str,

@@ -1,6 +1,8 @@
-//! Callers that do not wait for each other: requests arrive as a Poisson process, each at a random node.
+//! Callers that do not wait for each other: requests arrive as a Poisson process, each at a random
+//! node.
 //!
-//! A latency counts from the planned time of its request. So a system that stalls cannot hide that by slowing the callers.
+//! A latency counts from the planned time of its request. So a system that stalls cannot hide that
+//! by slowing the callers.
 
 use std::hash::{BuildHasher as _, BuildHasherDefault, DefaultHasher};
 use std::sync::Arc;
@@ -117,7 +119,8 @@ impl Load<'_> {
 
     /// Runs one turn. The same `round` gives each system the same times and nodes.
     pub(crate) fn run(self, per_second: u64, duration: Duration, round: u64) -> Result<Outcome> {
-        // The timers of tokio have steps of 1 ms. So this thread keeps the time, and one other sends the requests.
+        // The timers of tokio have steps of 1 ms. So this thread keeps the time, and one other
+        // sends the requests.
         tokio::task::block_in_place(|| {
             let runtime = tokio::runtime::Builder::new_multi_thread()
                 .worker_threads(1)
@@ -144,7 +147,8 @@ impl Load<'_> {
 
             let deadline = (planned + TIMEOUT).into();
             let mut outcome = Outcome::default();
-            // The last call is awaited first, so that this loop takes no CPU time from requests in flight.
+            // The last call is awaited first, so that this loop takes no CPU time from requests in
+            // flight.
             for call in calls.into_iter().rev() {
                 match runtime.block_on(async { tokio::time::timeout_at(deadline, call).await?? }) {
                     Ok(time) => outcome.times.push(time),

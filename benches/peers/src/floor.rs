@@ -1,4 +1,5 @@
-//! The least time that a put can take: a round trip to the leader, one from there to a follower, and one fdatasync.
+//! The least time that a put can take: a round trip to the leader, one from there to a follower,
+//! and one fdatasync.
 
 use std::fs::File;
 use std::io::Write as _;

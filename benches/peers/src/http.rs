@@ -1,4 +1,5 @@
-//! A small client of hivemind's HTTP API. It shares the cores with the servers, so it does as little as possible.
+//! A small client of hivemind's HTTP API. It shares the cores with the servers, so it does as
+//! little as possible.
 
 use std::sync::Mutex;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -21,7 +22,8 @@ impl HttpClient {
         }
     }
 
-    /// Returns the body of a successful response. `target` is the method with the path, and each header ends its line.
+    /// Returns the body of a successful response. `target` is the method with the path, and each
+    /// header ends its line.
     pub(crate) async fn request(
         &self,
         target: &str,
@@ -87,7 +89,8 @@ impl Connection {
         Ok(line)
     }
 
-    /// Sends a request, and reads the head of a successful response. Returns the length of its body, if it has one.
+    /// Sends a request, and reads the head of a successful response. Returns the length of its
+    /// body, if it has one.
     async fn send(&mut self, target: &str, headers: &str, body: &[u8]) -> Result<Option<usize>> {
         let common = "host: localhost\r\ncontent-type: application/octet-stream\r\n";
         let mut request = format!(

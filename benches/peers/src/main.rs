@@ -1,6 +1,8 @@
-//! Measures the same operations on regions, etcd and NATS JetStream, each with three nodes on this machine, and prints the ratios.
+//! Measures the same operations on regions, etcd and NATS JetStream, each with three nodes on this
+//! machine, and prints the ratios.
 //!
-//! Install `etcd-server`, `nats-server`, `protobuf-compiler` and `libprotobuf-dev`. In the root of the repository:
+//! Install `etcd-server`, `nats-server`, `protobuf-compiler` and `libprotobuf-dev`. In the root of
+//! the repository:
 //!
 //! `cargo build --release -p hivemind-node -p hivemind-benches && cargo run --release --manifest-path benches/peers/Cargo.toml -- [ROW…] [OPTION…]`
 //!
@@ -17,7 +19,8 @@
 //! | `watch` | the time from a put to the last of 100 watchers, against etcd |
 //! | `fill` | 100,000 keys: memory, and the time from the restart of all servers to the first put, against etcd |
 //!
-//! Without rows, it runs all. `HIVEMIND_PROGRAMS` can name a folder with other programs than those in `target/release`.
+//! Without rows, it runs all. `HIVEMIND_PROGRAMS` can name a folder with other programs than those
+//! in `target/release`.
 //!
 //! | option | meaning | default |
 //! |---|---|---|
@@ -30,8 +33,10 @@
 //! | `--peers NAME,…` | the other systems, or `none` | etcd,jetstream-synced,jetstream |
 //! | `--released FOLDER` | adds the programs of an earlier version, which `benches/build-released` builds | |
 //!
-//! The systems take turns in each row, so that a busy machine slows all of them. Values have 256 bytes. In `rates`, each client waits for its last answer.
-//! JetStream by default acknowledges a message before it is synced to disk. It also runs with `sync_interval: always`. etcd and hivemind sync first.
+//! The systems take turns in each row, so that a busy machine slows all of them. Values have 256
+//! bytes. In `rates`, each client waits for its last answer. JetStream by default acknowledges a
+//! message before it is synced to disk. It also runs with `sync_interval: always`. etcd and
+//! hivemind sync first.
 
 mod activity;
 mod arrivals;

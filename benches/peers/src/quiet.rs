@@ -1,4 +1,5 @@
-//! The rows about a quiet cluster: `idle`, `lone`, `delay` and `failover`. Today's programs take turns with the released ones.
+//! The rows about a quiet cluster: `idle`, `lone`, `delay` and `failover`. Today's programs take
+//! turns with the released ones.
 
 use std::time::{Duration, Instant};
 
@@ -128,7 +129,8 @@ async fn lone(voters: &Voters, duration: Duration, round: u64) -> Result<Figures
     Ok(figures)
 }
 
-/// The time from the start of a put at the leader to its event. No later write helps the event along.
+/// The time from the start of a put at the leader to its event. No later write helps the event
+/// along.
 async fn delay(voters: &Voters, duration: Duration) -> Result<Figures> {
     let ports = voters.leader_first().await?.map(|node| voters.ports[node]);
     let writer = HttpClient::new(ports[0]);

@@ -100,7 +100,8 @@ pub(crate) async fn compare(options: &Options, peers: &mut Peers) -> Result<()> 
     Ok(())
 }
 
-/// The medians of the rounds. A ratio divides hivemind's rate by this system's rate in the same round.
+/// The medians of the rounds. A ratio divides hivemind's rate by this system's rate in the same
+/// round.
 fn columns(readings: &[Reading], own: &[Reading]) -> String {
     let of = |field: fn(&Reading) -> f64| median(readings.iter().map(field));
     format!(

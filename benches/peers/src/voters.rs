@@ -10,7 +10,8 @@ use serde_json::Value;
 use crate::http::HttpClient;
 use crate::{Server, run, start};
 
-/// The first ports for HTTP, of today's programs and of the released ones. Those for peers are 10 higher.
+/// The first ports for HTTP, of today's programs and of the released ones. Those for peers are 10
+/// higher.
 pub(crate) const PORT: u16 = 12_400;
 pub(crate) const RELEASED_PORT: u16 = 12_405;
 
@@ -69,7 +70,8 @@ impl Voters {
         self.start_daemon(node).await
     }
 
-    /// Starts the daemon that is missing at this position of `servers`, and waits until the cluster is healthy.
+    /// Starts the daemon that is missing at this position of `servers`, and waits until the cluster
+    /// is healthy.
     pub(crate) async fn start_daemon(&mut self, node: usize) -> Result<()> {
         let daemon = self.programs.join("hivemind-node").display().to_string();
         self.servers.insert(

@@ -1,9 +1,11 @@
-//! Compares the query rate of our DNS server with Debian's knot, and with a server that only echoes, on one machine.
+//! Compares the query rate of our DNS server with Debian's knot, and with a server that only
+//! echoes, on one machine.
 //!
-//! `dns_against_knot [--names N] [--type A|SRV] [--changes N] [--repeats N] [--seconds N]` (defaults: 1000, A, 0, 5, 4). With `--changes`,
-//! that many hosts a second publish a new config to our server during the load; knot's zone never changes. Needs the Debian packages `knot`
-//! and `dnsperf`, and two CPUs: one for the server, one for the load. The servers take turns. Prints a table and one line of JSON with
-//! the medians.
+//! `dns_against_knot [--names N] [--type A|SRV] [--changes N] [--repeats N] [--seconds N]`
+//! (defaults: 1000, A, 0, 5, 4). With `--changes`, that many hosts a second publish a new config to
+//! our server during the load; knot's zone never changes. Needs the Debian packages `knot` and
+//! `dnsperf`, and two CPUs: one for the server, one for the load. The servers take turns. Prints a
+//! table and one line of JSON with the medians.
 
 use std::fmt::Write as _;
 use std::io::{BufRead, BufReader, IoSlice, Write as _};
@@ -307,7 +309,8 @@ fn wait_until_answering(server: &mut Child, address: SocketAddr) -> Result<()> {
 /// The result of one load run.
 struct LoadResult {
     per_second: f64,
-    /// CPU time of the server per query, in microseconds. Other processes affect it less than the rate.
+    /// CPU time of the server per query, in microseconds. Other processes affect it less than the
+    /// rate.
     cpu_us: f64,
 }
 

@@ -1,7 +1,9 @@
-//! Lets a real voter and a real DNS server hold the state of many members: `large_cluster [MEMBERS]`, by default 100,000.
+//! Lets a real voter and a real DNS server hold the state of many members:
+//! `large_cluster [MEMBERS]`, by default 100,000.
 //!
-//! Each member is enrolled and joins with a key of its own, and has a signed config with an address and a service. But none of them runs: their
-//! address is a socket of this program that never answers. The configs are written to the data folder of the DNS server.
+//! Each member is enrolled and joins with a key of its own, and has a signed config with an address
+//! and a service. But none of them runs: their address is a socket of this program that never
+//! answers. The configs are written to the data folder of the DNS server.
 
 use std::net::{Ipv4Addr, SocketAddr, UdpSocket};
 use std::sync::Arc;

@@ -1,9 +1,10 @@
-//! Fills the region `global` of three real daemons with a log and a table, and measures it at that size.
+//! Fills the region `global` of three real daemons with a log and a table, and measures it at that
+//! size.
 //!
 //! `cargo build --release -p hivemind-node -p hivemind-benches && target/release/large_region [GIGABYTES [MILLIONS_OF_KEYS]]`
 //!
-//! The default is 10 GB of records of 4 KiB, and 10 million keys in random order with 256 bytes each. That needs 45 GB in the folder for
-//! temporary files.
+//! The default is 10 GB of records of 4 KiB, and 10 million keys in random order with 256 bytes
+//! each. That needs 45 GB in the folder for temporary files.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};

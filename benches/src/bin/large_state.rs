@@ -1,7 +1,9 @@
-//! Compares the cost of a command on an empty state machine with that on a large one in plain collections.
+//! Compares the cost of a command on an empty state machine with that on a large one in plain
+//! collections.
 //!
-//! `large_state [MIB]` takes three minutes with the default of 120 MiB. Three voters and their clients share this process, and all its
-//! CPU time counts. The exit status is 1 if a command costs more than twice as much, waits for two seconds, or if there is an election.
+//! `large_state [MIB]` takes three minutes with the default of 120 MiB. Three voters and their
+//! clients share this process, and all its CPU time counts. The exit status is 1 if a command costs
+//! more than twice as much, waits for two seconds, or if there is an election.
 
 use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicU64, Ordering::Relaxed};

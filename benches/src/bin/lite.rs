@@ -1,15 +1,16 @@
-//! Measures `hivemind-lite` as its users see it: the time until it is ready, and the time from an edit of a host file
-//! to the new DNS answer.
+//! Measures `hivemind-lite` as its users see it: the time until it is ready, and the time from an
+//! edit of a host file to the new DNS answer.
 //!
 //! `cargo build --release -p hivemind-lite && cargo run --release -p hivemind-benches --bin lite -- [--starts N] [--edits N]`
 //!
-//! With `--grow HOSTS [--runs N]` it measures only how long it takes until all nodes are members, and how many running
-//! nodes the cluster evicts by mistake within 20 s after that.
+//! With `--grow HOSTS [--runs N]` it measures only how long it takes until all nodes are members,
+//! and how many running nodes the cluster evicts by mistake within 20 s after that.
 //!
-//! With `--churn ROUNDS` it measures only the memory after all hosts were killed and started again, that many times.
+//! With `--churn ROUNDS` it measures only the memory after all hosts were killed and started again,
+//! that many times.
 //!
-//! It expects the release build of `hivemind-lite` in its own folder. All connections use loopback. Each result is one
-//! line of text and one line of JSON.
+//! It expects the release build of `hivemind-lite` in its own folder. All connections use loopback.
+//! Each result is one line of text and one line of JSON.
 
 use std::fs;
 use std::io::{BufRead, BufReader, Lines, Read, Write};
@@ -78,7 +79,8 @@ fn main() -> Result<()> {
     Ok(())
 }
 
-/// Measures how long a large cluster takes to be ready, and its memory and CPU time while it is idle.
+/// Measures how long a large cluster takes to be ready, and its memory and CPU time while it is
+/// idle.
 fn measure_large_cluster(program: &Path) -> Result<()> {
     let folder = tempfile::tempdir()?;
     write_hosts(folder.path(), LARGE_CLUSTER)?;
@@ -101,7 +103,8 @@ fn measure_large_cluster(program: &Path) -> Result<()> {
     Ok(())
 }
 
-/// Measures the memory of a new cluster, and after each round in which all hosts are killed and started again.
+/// Measures the memory of a new cluster, and after each round in which all hosts are killed and
+/// started again.
 fn measure_churn(program: &Path, rounds: usize) -> Result<()> {
     let folder = tempfile::tempdir()?;
     write_hosts(folder.path(), RESTARTED_HOSTS)?;
@@ -123,7 +126,8 @@ fn measure_churn(program: &Path, rounds: usize) -> Result<()> {
     Ok(())
 }
 
-/// Starts a cluster several times, and prints how long each start took and which running nodes were evicted.
+/// Starts a cluster several times, and prints how long each start took and which running nodes were
+/// evicted.
 fn measure_growth(program: &Path, hosts: usize, runs: usize) -> Result<()> {
     let (mut times, mut evicted) = (Vec::new(), 0);
     for run in 1..=runs {

@@ -1,8 +1,10 @@
-//! Measures how a real nginx follows the cluster: with real daemons, and clients that repeat a GET once if a reused connection was closed.
+//! Measures how a real nginx follows the cluster: with real daemons, and clients that repeat a GET
+//! once if a reused connection was closed.
 //!
 //! `nginx [--changes N] [--kills N]` (defaults: 100, 30). Prints:
 //!
-//! - how many requests were lost while instances came, went, got other weights, were drained, and broken routes were published
+//! - how many requests were lost while instances came, went, got other weights, were drained, and
+//!   broken routes were published
 //! - the time from the change of a host file to the first response of the new instance
 //! - the time from the kill of a host to the last response of its service
 //!
@@ -147,14 +149,18 @@ fn change_instances(
     for number in 0..changes / 2 {
         let member = &members[number % HOSTS];
         match number % 5 {
-            // A route that the proxy has to leave out: its certificate does not exist, or another host has the name.
+            // A route that the proxy has to leave out: its certificate does not exist, or another
+            // host has the name.
             3 => {
                 let certificate = if number.is_multiple_of(2) {
                     "certificate = \"missing\"\n"
                 } else {
                     ""
                 };
-                member.publish(0, &format!("[[http]]\nnames = [\"a.org\"]\npath = \"/x\"\nservice = \"y\"\n{certificate}"))?;
+                member.publish(
+                    0,
+                    &format!("[[http]]\nnames = [\"a.org\"]\npath = \"/x\"\nservice = \"y\"\n{certificate}"),
+                )?;
             }
             4 => drop(voter.run_cli(&["drain", &member.name])?),
             _ => member.publish(0, "")?,

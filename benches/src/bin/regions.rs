@@ -1,4 +1,5 @@
-//! Measures the region `global` of three real daemons, through a client that is a member of the cluster but does not vote.
+//! Measures the region `global` of three real daemons, through a client that is a member of the
+//! cluster but does not vote.
 //!
 //! `cargo build --release -p hivemind-node -p hivemind-benches && target/release/regions [ROW…] [--seconds N] [--warm-up WRITES] [--in-flight N,…] [--http]`
 //!
@@ -17,12 +18,15 @@
 //! | `join` | the time in which a new host becomes a member, while the cluster is idle and during 64 puts at a time |
 //! | `fill` | 100,000 keys: memory, and the time from the restart of all voters to the first put |
 //!
-//! Puts and appends are measured after 300,000 of them, when histories are full and files are merged.
+//! Puts and appends are measured after 300,000 of them, when histories are full and files are
+//! merged.
 //!
-//! With `--http`, the client uses HTTP instead, on the Unix socket of the first voter. Without rows, it runs all. Each result is one line of text and one line of JSON. CPU times are those of all servers together, and of the
-//! client.
+//! With `--http`, the client uses HTTP instead, on the Unix socket of the first voter. Without
+//! rows, it runs all. Each result is one line of text and one line of JSON. CPU times are those of
+//! all servers together, and of the client.
 //!
-//! With `--turns`, it reads lines such as `put 64` from standard input, and ends each result with an empty line. `benches/peers` uses that.
+//! With `--turns`, it reads lines such as `put 64` from standard input, and ends each result with
+//! an empty line. `benches/peers` uses that.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};

@@ -1,5 +1,6 @@
-//! Runs commands on real daemons. Measures the time from `hivemind run -- true` to its summary, and then checks the states of runs during
-//! which the node that took the request, the leader and a target are killed.
+//! Runs commands on real daemons. Measures the time from `hivemind run -- true` to its summary, and
+//! then checks the states of runs during which the node that took the request, the leader and a
+//! target are killed.
 //!
 //! `cargo build --release -p hivemind-node -p hivemind-benches && target/release/runs [HOSTS [TIMED_RUNS [RUNS_WITH_KILLS]]]`
 
@@ -128,7 +129,8 @@ fn run_with_kills(hosts: &mut [Host], key: &str, runs: usize) -> Result<()> {
                 .parse::<usize>()
                 .ok()
         };
-        // The region may have another leader than the cluster, so every second round kills the next voter.
+        // The region may have another leader than the cluster, so every second round kills the next
+        // voter.
         let leader = (poll(&hosts[0], &["voters", "--json"], leader_of)? + round % 2) % VOTERS;
         for number in 0..RUNS_AT_ONCE.min(runs - ids.len()) {
             let domain = format!("domain{}", number % 3);

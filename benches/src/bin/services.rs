@@ -1,4 +1,5 @@
-//! Measures how long DNS answers contain an instance that cannot serve requests, with 20 real daemons.
+//! Measures how long DNS answers contain an instance that cannot serve requests, with 20 real
+//! daemons.
 //!
 //! `cargo build --profile dist -p hivemind-node -p hivemind-benches && target/dist/services [ROW…] [--samples N]`
 //!
@@ -22,7 +23,8 @@ use hivemind_benches::daemon_host::{Host, Programs};
 use hivemind_benches::measurement_output::print_times;
 
 const USAGE: &str = "usage: services [health|kill]… [--samples N]";
-/// Number of hosts with the service. The checks of the last one never fail, so that the answer is never the fallback to all instances.
+/// Number of hosts with the service. The checks of the last one never fail, so that the answer is
+/// never the fallback to all instances.
 const HOSTS: u8 = 20;
 /// Interval between two DNS queries, which is the precision of the results.
 const QUERY_INTERVAL: Duration = Duration::from_millis(2);

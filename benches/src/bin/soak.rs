@@ -2,8 +2,9 @@
 //!
 //! `cargo run --release -p hivemind-benches --bin soak -- --seeds 1000..2000 --duration 12 --out chaos.json`
 //!
-//! The default is `--scenario chaos` with `--faults chaos`; `overload` and `gray-failure` are also possible. One world
-//! runs per thread. The exit status is not 0 if a seed had a violation; the file is written in any case.
+//! The default is `--scenario chaos` with `--faults chaos`; `overload` and `gray-failure` are also
+//! possible. One world runs per thread. The exit status is not 0 if a seed had a violation; the
+//! file is written in any case.
 
 use std::fs;
 use std::ops::Range;

@@ -1,4 +1,5 @@
-//! Measures how long 10,000 watchers on one daemon need to get each change. Fails if one misses a change.
+//! Measures how long 10,000 watchers on one daemon need to get each change. Fails if one misses a
+//! change.
 //!
 //! Usage: `watchers [COUNT]`
 

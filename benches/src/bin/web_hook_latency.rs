@@ -1,9 +1,10 @@
-//! Measures the time from a change of an application to the first request to its web-hook, with three real daemons.
+//! Measures the time from a change of an application to the first request to its web-hook, with
+//! three real daemons.
 //!
 //! `cargo build --release -p hivemind-node -p hivemind-benches && target/release/web_hook_latency [SAMPLES]`
 //!
-//! The time starts before the change is sent, so it includes that a majority writes the change to disk. The hook and the changes use different
-//! voters.
+//! The time starts before the change is sent, so it includes that a majority writes the change to
+//! disk. The hook and the changes use different voters.
 
 use std::io::{BufRead as _, BufReader, Read as _, Write as _};
 use std::net::TcpListener;

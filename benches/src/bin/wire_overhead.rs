@@ -1,11 +1,13 @@
-//! Measures the bytes that the transport adds to a frame: IP, UDP and QUIC with its acknowledgements.
+//! Measures the bytes that the transport adds to a frame: IP, UDP and QUIC with its
+//! acknowledgements.
 //!
-//! `wire_overhead [--frames N] [--length BYTES]` (defaults: 200, 80). Two endpoints on loopback exchange frames like
-//! two idle neighbors: one sends a request, the other answers, then both are silent.
+//! `wire_overhead [--frames N] [--length BYTES]` (defaults: 200, 80). Two endpoints on loopback
+//! exchange frames like two idle neighbors: one sends a request, the other answers, then both are
+//! silent.
 //!
-//! The bytes come from the counters of the interface `lo`, so nothing else may use it: `unshare -rn sh -c 'ip link set
-//! lo up && target/release/wire_overhead'`. Prints one line of JSON per channel. The simulator uses these figures
-//! (`tests/sim/src/traffic.rs`).
+//! The bytes come from the counters of the interface `lo`, so nothing else may use it:
+//! `unshare -rn sh -c 'ip link set lo up && target/release/wire_overhead'`. Prints one line of JSON
+//! per channel. The simulator uses these figures (`tests/sim/src/traffic.rs`).
 
 use std::net::SocketAddr;
 use std::sync::Arc;
@@ -19,7 +21,8 @@ use hivemind_node::certificates::CertificateAuthority;
 use hivemind_node::node_keys::Ed25519Keys;
 use hivemind_node::transport::{Inbox, Transport, TransportEvent, TransportSettings};
 
-/// Pause between two exchanges. It exceeds the longest delay of an acknowledgement (25 ms, RFC 9000 section 18.2).
+/// Pause between two exchanges. It exceeds the longest delay of an acknowledgement (25 ms, RFC 9000
+/// section 18.2).
 const PAUSE: Duration = Duration::from_millis(60);
 /// Bytes that Linux counts for each loopback packet in addition to the IP packet.
 const ETHERNET_HEADER: u64 = 14;

@@ -1,7 +1,9 @@
-//! Measures how long a node takes to build its new DNS zone, and its new configuration of nginx, after a change of one of many hosts.
+//! Measures how long a node takes to build its new DNS zone, and its new configuration of nginx,
+//! after a change of one of many hosts.
 //!
-//! `zone_change [--hosts N] [--changes N]` (defaults: 10000, 400). The time covers only the role, from the changed
-//! view to the new zone or to the text of the configuration. Prints a table and one line of JSON per row.
+//! `zone_change [--hosts N] [--changes N]` (defaults: 10000, 400). The time covers only the role,
+//! from the changed view to the new zone or to the text of the configuration. Prints a table and
+//! one line of JSON per row.
 
 use std::net::Ipv4Addr;
 use std::path::Path;

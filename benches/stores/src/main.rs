@@ -1,6 +1,8 @@
-//! Writes random keys to sled, redb and fjall, as the checkpoints of a region would, and prints a table.
+//! Writes random keys to sled, redb and fjall, as the checkpoints of a region would, and prints a
+//! table.
 //!
-//! Usage: `hivemind-stores [KEYS [SECONDS]]`. Each store gets a process of its own, which ends like a crash. It stops early when its time is over.
+//! Usage: `hivemind-stores [KEYS [SECONDS]]`. Each store gets a process of its own, which ends like
+//! a crash. It stops early when its time is over.
 
 use std::os::unix::fs::MetadataExt as _;
 use std::path::Path;
@@ -136,7 +138,8 @@ fn disk_bytes(path: &Path) -> Result<u64> {
     }
 }
 
-/// Prints the number of keys, the rates of all and of the last tenth, the longest commit, and the memory. Does not close the store.
+/// Prints the number of keys, the rates of all and of the last tenth, the longest commit, and the
+/// memory. Does not close the store.
 fn fill(name: &str, folder: &Path, keys: u64, limit: Duration) -> Result<()> {
     let (store, start, mut commits) = (Store::open(name, folder)?, Instant::now(), Vec::new());
     while (commits.len() as u64) < keys / BATCH && start.elapsed() < limit {

@@ -1,16 +1,21 @@
-//! The data of a region: streams of records that a quorum has acknowledged, and consumers that read them.
+//! The data of a region: streams of records that a quorum has acknowledged, and consumers that read
+//! them.
 //!
 //! A region is a Raft group, and [`RegionState`] is the data that it replicates.
 //!
-//! - A [`Record`] has a subject, a body, and a revision. The revision counts the records of the region.
-//! - A stream is a log of records with a limit of age, number or size. If [`StreamConfig::is_table`] is set, the limits apply only to records
-//!   that a newer one of the same subject has replaced. Such a stream is a key-value table with a history.
-//! - A [session](later::Session) holds keys until it ends. A [transaction](later::Transaction) reads, checks and writes several keys at once.
+//! - A [`Record`] has a subject, a body, and a revision. The revision counts the records of the
+//!   region.
+//! - A stream is a log of records with a limit of age, number or size. If
+//!   [`StreamConfig::is_table`] is set, the limits apply only to records that a newer one of the
+//!   same subject has replaced. Such a stream is a key-value table with a history.
+//! - A [session](later::Session) holds keys until it ends. A [transaction](later::Transaction)
+//!   reads, checks and writes several keys at once.
 //! - A consumer is a durable position in a stream that several readers can share.
-//! - A [`Run`] is a command to hosts, with the state of each. The region writes a record about each run and result to the stream [`RUNS_STREAM`].
+//! - A [`Run`] is a command to hosts, with the state of each. The region writes a record about each
+//!   run and result to the stream [`RUNS_STREAM`].
 //!
-//! [`RegionCommand`] lists all changes, and [`RegionQuery`] all questions. Every read says up to which revision it is complete, and whether records were
-//! removed that the reader has not seen.
+//! [`RegionCommand`] lists all changes, and [`RegionQuery`] all questions. Every read says up to
+//! which revision it is complete, and whether records were removed that the reader has not seen.
 
 mod file_jobs;
 mod handlers;
@@ -50,7 +55,8 @@ pub use state::snapshot::files_of_snapshot;
 
 #[doc(hidden)]
 pub mod internal {
-    //! What only other crates of the workspace need. It is not offered to programs, and can change in any release.
+    //! What only other crates of the workspace need. It is not offered to programs, and can change
+    //! in any release.
 
     pub use crate::handlers::consul_switch::CONSUL_SWITCH_TABLE;
     pub use crate::handlers::problem_hooks::{PROBLEM_HOOK_CONSUMERS, PROBLEM_HOOK_KEYS};
@@ -104,17 +110,19 @@ pub mod internal {
 }
 
 pub mod later {
-    //! The commands and queries that were added after the first release, and their encoding. All need the feature `records-2`.
+    //! The commands and queries that were added after the first release, and their encoding. All
+    //! need the feature `records-2`.
 
     pub use crate::region::released::refusal_of_long_subject;
     pub use crate::request::released::later::*;
 }
 
 pub mod store {
-    //! The files in which a region keeps its records. A file never changes, and its hash is its name.
+    //! The files in which a region keeps its records. A file never changes, and its hash is its
+    //! name.
     //!
-    //! This crate does no I/O itself: the driver of a node implements [`Files`]. A failed read returns a [`ReadError`], and marks its file
-    //! for the [repair](crate::repair).
+    //! This crate does no I/O itself: the driver of a node implements [`Files`]. A failed read
+    //! returns a [`ReadError`], and marks its file for the [repair](crate::repair).
 
     pub use crate::region::file_backed::FileBacked;
     #[cfg(any(test, feature = "testing"))]

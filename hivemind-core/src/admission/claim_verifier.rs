@@ -1,14 +1,16 @@
 //! Decides whether to believe what other nodes claim about this node's membership.
 //!
-//! A malicious member must not be able to stop a node, make a voter discard its Raft log, or lead a node into a forged
-//! cluster. A claim is therefore accepted if a voter that this node knows makes it: the cluster state lists the keys of
-//! the voters, and they decide about memberships anyway. If another member makes the claim, this node asks the voters.
+//! A malicious member must not be able to stop a node, make a voter discard its Raft log, or lead a
+//! node into a forged cluster. A claim is therefore accepted if a voter that this node knows makes
+//! it: the cluster state lists the keys of the voters, and they decide about memberships anyway. If
+//! another member makes the claim, this node asks the voters.
 //!
-//! All voters that a node knows may be gone, for example after a long downtime. A node that has lost the leader
-//! therefore also accepts a claim that three members make, or that one member has repeated for [`CLAIM_TIMEOUT`]
-//! without a contradiction by a voter. A node that seems to have a leader needs both, because any member can forward a
-//! forged leader heartbeat. A node that knows no members, because it joins for the first time or lost its cache, trusts
-//! every node with a certificate of the cluster.
+//! All voters that a node knows may be gone, for example after a long downtime. A node that has
+//! lost the leader therefore also accepts a claim that three members make, or that one member has
+//! repeated for [`CLAIM_TIMEOUT`] without a contradiction by a voter. A node that seems to have a
+//! leader needs both, because any member can forward a forged leader heartbeat. A node that knows
+//! no members, because it joins for the first time or lost its cache, trusts every node with a
+//! certificate of the cluster.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::SocketAddr;
@@ -57,8 +59,8 @@ pub(super) struct ClaimVerifier {
     first_voters: Vec<PublicKey>,
     /// The addresses of the seeds. `None` while no seed is known but some are expected.
     pub(super) seeds: Option<Vec<SocketAddr>>,
-    /// The voter that began the generation which this node is about to follow. Until then, the voters in the node's cluster state have
-    /// no authority.
+    /// The voter that began the generation which this node is about to follow. Until then, the
+    /// voters in the node's cluster state have no authority.
     pub(super) recovered_by: Option<RecoveredVoter>,
     claims: BTreeMap<Claim, PendingClaim>,
     asked_at: Option<Time>,
@@ -72,11 +74,12 @@ impl ClaimVerifier {
         }
     }
 
-    /// Adds a claim of `peer`. Returns how many members have made it, and how long ago the first one did.
+    /// Adds a claim of `peer`. Returns how many members have made it, and how long ago the first
+    /// one did.
     fn add(&mut self, peer: PublicKey, claim: Claim, now: Time) -> (usize, Duration) {
         if let Claim::VoterKeys(_) = claim {
-            // Each peer can claim only one set of voters at a time. Otherwise it could displace the claims of others
-            // with many invented sets.
+            // Each peer can claim only one set of voters at a time. Otherwise it could displace the
+            // claims of others with many invented sets.
             let others = self
                 .claims
                 .iter_mut()
@@ -162,8 +165,8 @@ impl ClaimVerifier {
         is_accepted
     }
 
-    /// Whether to accept that another process uses this id, although this node knows no members. Other nodes answer
-    /// only the later process, so this one would otherwise ask forever.
+    /// Whether to accept that another process uses this id, although this node knows no members.
+    /// Other nodes answer only the later process, so this one would otherwise ask forever.
     fn verify_duplicate_without_cluster_state(&mut self, peer: PublicKey, now: Time) -> bool {
         let (members, age) = self.add(peer, Claim::DuplicateId, now);
         // As long as no seed is known, the number of nodes that could respond is unknown too.
@@ -171,8 +174,8 @@ impl ClaimVerifier {
         members >= REQUIRED_MEMBERS.min(could_respond).max(1) || age >= CLAIM_TIMEOUT
     }
 
-    /// Whether a snapshot belongs to the cluster that this node knows, or that admitted it. If no known voter signed or sent it,
-    /// its set of voters is a claim of `peer`.
+    /// Whether a snapshot belongs to the cluster that this node knows, or that admitted it. If no
+    /// known voter signed or sent it, its set of voters is a claim of `peer`.
     pub(super) fn verify_cluster(
         &mut self,
         peer: PublicKey,
@@ -215,8 +218,8 @@ impl ClaimVerifier {
         self.verify(peer, claim, own, ctx)
     }
 
-    /// Asks all known voters and seeds whether this node is still a member. The known voters may all have new ids or be gone.
-    /// Limited in rate, because any member can cause it.
+    /// Asks all known voters and seeds whether this node is still a member. The known voters may
+    /// all have new ids or be gone. Limited in rate, because any member can cause it.
     pub(super) fn ask_voters(&mut self, own: &OwnMembership<'_>, ctx: &mut Context<'_>) {
         if self
             .asked_at

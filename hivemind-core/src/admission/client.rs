@@ -1,5 +1,5 @@
-//! Requests to join, to resume after a restart, or to resync, repeats the request until there is an answer, and decides
-//! what follows from it.
+//! Requests to join, to resume after a restart, or to resync, repeats the request until there is an
+//! answer, and decides what follows from it.
 
 use std::net::SocketAddr;
 use std::time::Duration;
@@ -49,7 +49,8 @@ struct Attempt {
     grant_accepted: bool,
     /// A member requested a new snapshot. It continues to work meanwhile.
     member_needs_snapshot: bool,
-    /// The join was granted, but the new membership has ended already. The next request has a new nonce.
+    /// The join was granted, but the new membership has ended already. The next request has a new
+    /// nonce.
     grant_expired: bool,
     responses: JoinResponses,
     /// When the request was last sent.
@@ -116,8 +117,9 @@ impl Admission {
         self.client.claims.clear();
     }
 
-    /// The node follows the generation that this voter has begun. The voter's signature on a cluster state counts, and it answers requests.
-    /// Forgets the request in the former generation, and a grant that is being written.
+    /// The node follows the generation that this voter has begun. The voter's signature on a
+    /// cluster state counts, and it answers requests. Forgets the request in the former generation,
+    /// and a grant that is being written.
     pub(crate) fn follow_generation(&mut self, voter: RecoveredVoter) {
         let previous = self.client.attempt.previous;
         self.finish_request();
@@ -132,7 +134,8 @@ impl Admission {
         self.client.claims.on_voter_frame();
     }
 
-    /// `peer` no longer has the events that this node lacks. Returns whether to believe that the voters lack them too.
+    /// `peer` no longer has the events that this node lacks. Returns whether to believe that the
+    /// voters lack them too.
     pub(crate) fn on_events_compacted(
         &mut self,
         peer: PublicKey,
@@ -152,8 +155,9 @@ impl Admission {
         self.send_request(self.client.attempt.number, own, ctx);
     }
 
-    /// Whether this node should act as a member with the state that it has, because no answer comes. Its site must work while it is cut off,
-    /// even if all its hosts have restarted. If the membership has ended, the first member that knows will say so.
+    /// Whether this node should act as a member with the state that it has, because no answer
+    /// comes. Its site must work while it is cut off, even if all its hosts have restarted. If the
+    /// membership has ended, the first member that knows will say so.
     pub(crate) fn may_continue_alone(&self, own: &OwnMembership<'_>, ctx: &Context<'_>) -> bool {
         let Some(state) = own
             .cluster_state
@@ -219,8 +223,8 @@ impl Admission {
         match own.phase {
             _ if is_receiving => {}
             Phase::Joining => {
-                // The nonce changes only now. If the report that the grant has expired was false, the grant had time
-                // to arrive until now.
+                // The nonce changes only now. If the report that the grant has expired was false,
+                // the grant had time to arrive until now.
                 if std::mem::take(&mut self.client.attempt.grant_expired) {
                     self.client.attempt.nonce = None;
                 }
@@ -250,8 +254,9 @@ impl Admission {
         }
     }
 
-    /// Asks whether this node is still a member, if it hears no leader. Its membership may have ended, or a copy of its
-    /// disk may have taken its place. Other nodes send nothing else to it then.
+    /// Asks whether this node is still a member, if it hears no leader. Its membership may have
+    /// ended, or a copy of its disk may have taken its place. Other nodes send nothing else to it
+    /// then.
     pub(super) fn ask_if_still_a_member(&mut self, own: &OwnMembership<'_>, ctx: &mut Context<'_>) {
         if !own.has_lost_leader() {
             self.client.asked_at = None;
@@ -266,7 +271,8 @@ impl Admission {
             self.client.asked_at = Some(ctx.now.time);
             let has_searched = ctx.now.time.since(self.client.searched_at) < SEARCH_INTERVAL;
             match self.refused_by.take().zip(own.position) {
-                // That connection is open. After a restore, each attempt to reach a former voter costs a handshake.
+                // That connection is open. After a restore, each attempt to reach a former voter
+                // costs a handshake.
                 Some((peer, position)) if has_searched => {
                     ctx.transmit_to(
                         Recipient::Key(peer),
@@ -374,7 +380,8 @@ impl Admission {
                 }
                 recipients_of_ship(&members, state, ctx)
             }
-            // After a restart, the future home voter is enough. Without an answer, the host continues anyway, and tries the others.
+            // After a restart, the future home voter is enough. Without an answer, the host
+            // continues anyway, and tries the others.
             Some(state)
                 if own.phase == Phase::Resuming
                     && own.follows(state)
@@ -641,7 +648,8 @@ impl Admission {
                     .verify(peer, Claim::NotAMember, own, ctx)
                     .then_some(self.end_of_membership())
             }
-            // After a crash, the cache may be older than this membership. It may know no member that could send the missing events.
+            // After a crash, the cache may be older than this membership. It may know no member
+            // that could send the missing events.
             ResumeResponse::Accepted
                 if own.phase == Phase::Resuming
                     && own
@@ -707,7 +715,8 @@ impl Admission {
         if own.cluster_state.is_some_and(is_older) {
             return None;
         }
-        // A neighbor aboard that lacks the same events may answer first. That must not end the request.
+        // A neighbor aboard that lacks the same events may answer first. That must not end the
+        // request.
         let has_no_news = |known: &ClusterState| {
             known.is_aboard(ctx.node)
                 && known.is_sufficient_for(ctx.node)
@@ -747,7 +756,8 @@ impl Admission {
     }
 }
 
-/// Those of the reachable `members` that a host of a ship asks. Each new connection ashore costs kilobytes, so it asks the same few.
+/// Those of the reachable `members` that a host of a ship asks. Each new connection ashore costs
+/// kilobytes, so it asks the same few.
 fn recipients_of_ship(
     members: &[NodeId],
     state: &ClusterState,
@@ -761,7 +771,8 @@ fn recipients_of_ship(
         return recipients;
     }
     recipients.extend(ctx.rng.sample(&Vec::from_iter(state.voters()), 1));
-    // If all voters are lost, another member knows the address of the restored one. Firewalls let a ship reach the subscribers.
+    // If all voters are lost, another member knows the address of the restored one. Firewalls let a
+    // ship reach the subscribers.
     ashore.retain(|node| !state.is_voter(*node) && !state.has_failed(*node));
     ashore.sort_by_key(|node| {
         !state
@@ -772,7 +783,8 @@ fn recipients_of_ship(
     recipients
 }
 
-/// The time within which a correct member answers a join request. It gives up on the control plane after half of it.
+/// The time within which a correct member answers a join request. It gives up on the control plane
+/// after half of it.
 fn join_response_timeout(ctx: &Context<'_>) -> Duration {
     ctx.settings.raft.proposal_timeout * 2 + ctx.timers.links.to_any().round_trip
 }

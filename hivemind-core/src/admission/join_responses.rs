@@ -1,7 +1,8 @@
-//! Responses to a join request that this node cannot verify: a refusal, an expired grant, or a redirect
-//! to other members.
+//! Responses to a join request that this node cannot verify: a refusal, an expired grant, or a
+//! redirect to other members.
 //!
-//! A malicious member can send false ones. Each member therefore counts only once, however often it responds.
+//! A malicious member can send false ones. Each member therefore counts only once, however often it
+//! responds.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -25,8 +26,9 @@ pub(super) struct JoinResponses {
 }
 
 impl JoinResponses {
-    /// `peer` refuses the request. Returns whether to accept the refusal: if enough of the `reachable` members refuse,
-    /// or if no other response arrives within `timeout`, in which a correct member responds.
+    /// `peer` refuses the request. Returns whether to accept the refusal: if enough of the
+    /// `reachable` members refuse, or if no other response arrives within `timeout`, in which a
+    /// correct member responds.
     pub(super) fn on_refused(
         &mut self,
         peer: PublicKey,
@@ -40,16 +42,16 @@ impl JoinResponses {
         self.refused.len() >= REQUIRED_REFUSALS.min(reachable).max(1) || now.since(since) >= timeout
     }
 
-    /// `peer` reports that the request cannot be decided now. Refusals of other members may then be false, unless
-    /// `peer` has refused too.
+    /// `peer` reports that the request cannot be decided now. Refusals of other members may then be
+    /// false, unless `peer` has refused too.
     pub(super) fn on_retry_later(&mut self, peer: &PublicKey) {
         if !self.refused.contains_key(peer) {
             self.only_refused_since = None;
         }
     }
 
-    /// `peer` reports that the grant has expired. Returns whether to accept that: only once per `timeout`, because a
-    /// new request invalidates the grant of the old one.
+    /// `peer` reports that the grant has expired. Returns whether to accept that: only once per
+    /// `timeout`, because a new request invalidates the grant of the old one.
     pub(super) fn on_grant_expired(
         &mut self,
         peer: PublicKey,

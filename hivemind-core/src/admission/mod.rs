@@ -1,4 +1,5 @@
-//! Makes this node a member and keeps its membership current, and helps other nodes to do the same. The control plane decides which nodes may join.
+//! Makes this node a member and keeps its membership current, and helps other nodes to do the same.
+//! The control plane decides which nodes may join.
 //!
 //! | module | job |
 //! |---|---|
@@ -58,7 +59,8 @@ pub(crate) enum Output {
     Resync,
     /// The node is still a member, and continues from this snapshot.
     Install(Box<ClusterSnapshot>),
-    /// The membership has ended on request, but this node did not receive the event. The node stops.
+    /// The membership has ended on request, but this node did not receive the event. The node
+    /// stops.
     Left,
     /// The membership has ended for another reason. The node joins again.
     Rejoin,
@@ -90,8 +92,8 @@ pub(crate) struct Admission {
     server: Server,
     return_announcement: ReturnAnnouncement,
     settings_update: SettingsUpdate,
-    /// The node is known to be a member still: it bootstrapped the cluster, its join was granted, another member said
-    /// so, or a quorum follows it.
+    /// The node is known to be a member still: it bootstrapped the cluster, its join was granted,
+    /// another member said so, or a quorum follows it.
     membership_confirmed: bool,
     /// The node proposed to end its own membership, and was not refused.
     leave_requested: bool,
@@ -145,13 +147,15 @@ impl Admission {
         self.leave_requested = false;
     }
 
-    /// A member refuses this host of a ship. A false notice only slows it down until a voter answers.
+    /// A member refuses this host of a ship. A false notice only slows it down until a voter
+    /// answers.
     pub(crate) fn on_ship_refused(&mut self, peer: PublicKey, refusal: ControlRefusal) {
         self.refused_by = Some(peer);
         self.refusal = Some(refusal);
     }
 
-    /// Whether this node is refused. Without a leader, it then sends nothing ashore but the question whether it is still a member.
+    /// Whether this node is refused. Without a leader, it then sends nothing ashore but the
+    /// question whether it is still a member.
     pub(crate) fn is_refused(&self) -> bool {
         self.refusal.is_some()
     }
@@ -169,7 +173,8 @@ impl Admission {
         }
     }
 
-    /// Sends what is due: the question whether this node is still a member, and on a voter the notice of a new generation.
+    /// Sends what is due: the question whether this node is still a member, and on a voter the
+    /// notice of a new generation.
     pub(crate) fn handle_check_timer(&mut self, own: &OwnMembership<'_>, ctx: &mut Context<'_>) {
         self.ask_if_still_a_member(own, ctx);
         let Some(state) = own.cluster_state else {
@@ -194,7 +199,8 @@ impl Admission {
         self.return_announcement.start(own, ctx)
     }
 
-    /// Those of them that are due again. `is_pending`: the node still waits for the outcome of the last ones.
+    /// Those of them that are due again. `is_pending`: the node still waits for the outcome of the
+    /// last ones.
     pub(crate) fn repeat_return(
         &mut self,
         is_pending: bool,
@@ -204,7 +210,8 @@ impl Admission {
         self.return_announcement.repeat(is_pending, own, ctx)
     }
 
-    /// The operation that tells the cluster the roles, the vote and the features of this node, if one is due.
+    /// The operation that tells the cluster the roles, the vote and the features of this node, if
+    /// one is due.
     pub(crate) fn announce_settings(
         &mut self,
         own: &OwnMembership<'_>,

@@ -1,7 +1,8 @@
-//! Reports the hosts that the cluster turns away although it has issued their token or their certificate.
+//! Reports the hosts that the cluster turns away although it has issued their token or their
+//! certificate.
 //!
-//! Such a host is not a member, so it cannot report that itself. The member that has passed its request on does. A stranger with a token
-//! of its own making causes no problem.
+//! Such a host is not a member, so it cannot report that itself. The member that has passed its
+//! request on does. A stranger with a token of its own making causes no problem.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -16,7 +17,8 @@ use crate::time::Time;
 use crate::wire::access::Label;
 use crate::wire::control_operation::ControlOperation;
 
-/// The maximum number of hosts. A further one replaces the host that was refused last, so that the others get old enough to be reported.
+/// The maximum number of hosts. A further one replaces the host that was refused last, so that the
+/// others get old enough to be reported.
 const MAX_HOSTS: usize = 256;
 /// The maximum number of hosts that a problem names.
 const MAX_NAMED: usize = 3;
@@ -64,7 +66,8 @@ impl RefusedJoin {
 pub(crate) struct RefusedJoins(BTreeMap<NodeName, RefusedJoin>);
 
 impl RefusedJoins {
-    /// Handles the outcome of any proposal of this node. `label_of` knows the tokens that the cluster has issued.
+    /// Handles the outcome of any proposal of this node. `label_of` knows the tokens that the
+    /// cluster has issued.
     pub(crate) fn on_outcome(
         &mut self,
         operation: &ControlOperation,

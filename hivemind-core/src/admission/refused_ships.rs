@@ -1,8 +1,9 @@
 //! Keeps from the hosts of a ship what would stop them, and reports why they cannot return.
 //!
-//! A node stops if it learns of a feature that it lacks, or follows a generation that has not admitted it. A ship has no operator for that.
-//! So the other members drop the frames of such a host, which then works as if it were cut off. This needs no help from the host, so it
-//! also protects older versions. An evicted host is never refused here: it must learn of its eviction.
+//! A node stops if it learns of a feature that it lacks, or follows a generation that has not
+//! admitted it. A ship has no operator for that. So the other members drop the frames of such a
+//! host, which then works as if it were cut off. This needs no help from the host, so it also
+//! protects older versions. An evicted host is never refused here: it must learn of its eviction.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -28,9 +29,11 @@ use crate::wire::site::Location;
 const MAX_PEERS: usize = 16_384;
 /// The minimum time between two notices to a refused host.
 const NOTICE_INTERVAL: Duration = Duration::from_secs(20);
-/// A refusal is a problem for at least this time. By then, the voters have marked a member as cut off.
+/// A refusal is a problem for at least this time. By then, the voters have marked a member as cut
+/// off.
 const MIN_LIFETIME: Duration = Duration::from_secs(130);
-/// A voter remembers a host that is not admitted for this time, because its link may be down for most of the day.
+/// A voter remembers a host that is not admitted for this time, because its link may be down for
+/// most of the day.
 const FORGOTTEN_LIFETIME: Duration = Duration::from_hours(24);
 /// A host follows a signed recovery within this time.
 const FOLLOW_TIME: Duration = Duration::from_secs(30);
@@ -129,7 +132,8 @@ impl RefusedShips {
         }
     }
 
-    /// The enabled features that the process of a member aboard lacks. A member that is out of scope may be aboard too.
+    /// The enabled features that the process of a member aboard lacks. A member that is out of
+    /// scope may be aboard too.
     pub(crate) fn missing_features(
         &self,
         peer: &PublicKey,
@@ -156,7 +160,8 @@ impl RefusedShips {
             .collect()
     }
 
-    /// Whether a frame must be dropped. `is_decided` says whether this node knows that the key of the peer may join, or is revoked.
+    /// Whether a frame must be dropped. `is_decided` says whether this node knows that the key of
+    /// the peer may join, or is revoked.
     pub(crate) fn refuses(
         &mut self,
         peer: PublicKey,
@@ -221,7 +226,8 @@ impl RefusedShips {
         }
     }
 
-    /// Tells a host to retry slowly. The notice answers no request to join, so version 0.1.2 ignores it.
+    /// Tells a host to retry slowly. The notice answers no request to join, so version 0.1.2
+    /// ignores it.
     fn notify(&mut self, peer: PublicKey, refusal: ControlRefusal, ctx: &mut Context<'_>) {
         let Some(host) = self
             .hosts

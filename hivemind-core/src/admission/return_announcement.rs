@@ -14,7 +14,8 @@ pub(super) struct ReturnAnnouncement {
 }
 
 impl ReturnAnnouncement {
-    /// Returns the commands that announce everything that the cluster state does not yet say about this node.
+    /// Returns the commands that announce everything that the cluster state does not yet say about
+    /// this node.
     pub(super) fn start(
         &mut self,
         own: &OwnMembership<'_>,
@@ -24,12 +25,13 @@ impl ReturnAnnouncement {
         self.missing_commands(own, ctx)
     }
 
-    /// Returns the commands to propose again, because a proposal may be lost. `is_pending`: this node still waits for
-    /// the outcome of the last ones.
+    /// Returns the commands to propose again, because a proposal may be lost. `is_pending`: this
+    /// node still waits for the outcome of the last ones.
     ///
-    /// Also starts a new announcement if something is missing although nothing was pending. This happens if a restart that was
-    /// announced before this start is committed only now, for example after the whole cluster was stopped, or if a process on a copy of
-    /// the data folder announced its own addresses.
+    /// Also starts a new announcement if something is missing although nothing was pending. This
+    /// happens if a restart that was announced before this start is committed only now, for example
+    /// after the whole cluster was stopped, or if a process on a copy of the data folder announced
+    /// its own addresses.
     pub(super) fn repeat(
         &mut self,
         is_pending: bool,

@@ -1,5 +1,5 @@
-//! Answers requests of other nodes to join, to resume or to resync, and notifies those that do not know about their
-//! membership.
+//! Answers requests of other nodes to join, to resume or to resync, and notifies those that do not
+//! know about their membership.
 
 use std::cmp::Ordering;
 use std::collections::BTreeMap;
@@ -36,8 +36,8 @@ const MAX_NOTICES: usize = 256;
 /// The approximate size of a member in a snapshot, in bytes.
 const MEMBER_SIZE: usize = 200;
 
-/// A join request that this node handles for a joiner. There is at most one per key, so that a single node cannot fill
-/// the queue and the log.
+/// A join request that this node handles for a joiner. There is at most one per key, so that a
+/// single node cannot fill the queue and the log.
 #[derive(Clone, Copy, Debug)]
 struct PendingJoin {
     peer: PublicKey,
@@ -59,8 +59,8 @@ struct Grant {
 #[derive(Debug, Default)]
 pub(super) struct Server {
     joins: Vec<PendingJoin>,
-    /// When this node last notified each peer that the peer is not a member, or must resync. Keys cannot be forged,
-    /// unlike ids.
+    /// When this node last notified each peer that the peer is not a member, or must resync. Keys
+    /// cannot be forged, unlike ids.
     notices: BTreeMap<PublicKey, Time>,
     /// The last announcement of a new generation.
     announced: Option<(Epoch, Time)>,
@@ -68,8 +68,9 @@ pub(super) struct Server {
 }
 
 impl Admission {
-    /// Handles a join request. Returns it if this node must propose it. `log` is `None` if this node cannot do that now.
-    /// `is_granted`: the control plane of this node has granted the request already.
+    /// Handles a join request. Returns it if this node must propose it. `log` is `None` if this
+    /// node cannot do that now. `is_granted`: the control plane of this node has granted the
+    /// request already.
     pub(crate) fn handle_join_request(
         &mut self,
         peer: PublicKey,
@@ -152,7 +153,8 @@ impl Admission {
                         deadline,
                     }),
                 });
-                // New requests of the joiner are ignored while its grant is pending, so the grant must expire.
+                // New requests of the joiner are ignored while its grant is pending, so the grant
+                // must expire.
                 ctx.timers.set(deadline, Timer::PendingRequests);
                 if let Some(log) = log {
                     self.answer_granted_joins(log, ctx);
@@ -293,7 +295,8 @@ impl Admission {
         }
     }
 
-    /// Sends the next chunk of a large snapshot. If this node no longer has the snapshot, it starts with a newer one.
+    /// Sends the next chunk of a large snapshot. If this node no longer has the snapshot, it starts
+    /// with a newer one.
     ///
     /// # Errors
     /// [`DropReason::NotAMember`] if the peer is not a member.
@@ -322,8 +325,8 @@ impl Admission {
         Ok(())
     }
 
-    /// Notifies a former member that its membership has ended, unless it has newer events than this node. `last` is
-    /// its last event.
+    /// Notifies a former member that its membership has ended, unless it has newer events than this
+    /// node. `last` is its last event.
     pub(crate) fn notify_not_a_member(
         &mut self,
         from: NodeId,
@@ -335,7 +338,8 @@ impl Admission {
         if last > log.cluster_state().position().index || !self.may_notify(peer, ctx.now.time) {
             return;
         }
-        // The events that ended its membership, so that an evicted node does not join again by itself.
+        // The events that ended its membership, so that an evicted node does not join again by
+        // itself.
         if let Some(batch) = log.events_for_former_member(last, ctx) {
             ctx.transmit_to(
                 Recipient::Key(peer),
@@ -372,11 +376,13 @@ impl Admission {
         }
     }
 
-    /// Handles a frame of this cluster from another generation. One of the two nodes has to follow the other. If that is the sender, this node
-    /// informs it. Otherwise, this node answers, so that the sender informs it: the sender may have no other reason to expect that, because the
+    /// Handles a frame of this cluster from another generation. One of the two nodes has to follow
+    /// the other. If that is the sender, this node informs it. Otherwise, this node answers, so
+    /// that the sender informs it: the sender may have no other reason to expect that, because the
     /// members of the former generation may have removed it, and send it nothing.
     ///
-    /// A node that hears no leader informs no other node. Its generation may be lost too, and former voters must then be able to continue the cluster.
+    /// A node that hears no leader informs no other node. Its generation may be lost too, and
+    /// former voters must then be able to continue the cluster.
     pub(crate) fn on_other_generation(
         &mut self,
         peer: PublicKey,
@@ -423,8 +429,9 @@ impl Admission {
         }
     }
 
-    /// A voter announces from time to time that a new generation has begun. It tells the members that have not followed yet, and the lost
-    /// voters: if these were only cut off, but for long, both sides have removed each other's members and exchange no other message.
+    /// A voter announces from time to time that a new generation has begun. It tells the members
+    /// that have not followed yet, and the lost voters: if these were only cut off, but for long,
+    /// both sides have removed each other's members and exchange no other message.
     pub(super) fn announce_generation(&mut self, state: &ClusterState, ctx: &mut Context<'_>) {
         let Some(signed) = state.recovery() else {
             return;

@@ -1,7 +1,9 @@
-//! Tells the cluster which roles, vote and features this node has now, if that differs from its membership.
+//! Tells the cluster which roles, vote and features this node has now, if that differs from its
+//! membership.
 //!
-//! The cluster may refuse a role, the vote or the site, because the host was not admitted for it. The node then announces the rest, shows the
-//! difference as a problem, and tries again from time to time: an operator may have allowed it since.
+//! The cluster may refuse a role, the vote or the site, because the host was not admitted for it.
+//! The node then announces the rest, shows the difference as a problem, and tries again from time
+//! to time: an operator may have allowed it since.
 
 use std::collections::BTreeSet;
 use std::time::Duration;

@@ -1,9 +1,11 @@
 //! Transfers cluster snapshots between nodes, large ones in chunks.
 //!
-//! A snapshot with 10,000 members is too large for one frame. The receiver requests one chunk after the other. All
-//! chunks belong to the same position of the event log, so the transfer can continue after a pause.
+//! A snapshot with 10,000 members is too large for one frame. The receiver requests one chunk after
+//! the other. All chunks belong to the same position of the event log, so the transfer can continue
+//! after a pause.
 //!
-//! A ship gets small chunks, and keeps them when its link fails. If the same sender answers a later request, the transfer continues.
+//! A ship gets small chunks, and keeps them when its link fails. If the same sender answers a later
+//! request, the transfer continues.
 
 use std::collections::VecDeque;
 use std::time::Duration;
@@ -32,7 +34,8 @@ const PATIENCE: Duration = Duration::from_secs(10);
 const CHUNK: usize = 256 << 10;
 /// The maximum size of a snapshot, in bytes: about 200,000 members.
 const MAX_SNAPSHOT: usize = 32 << 20;
-/// A transfer is abandoned if the sender restarts it this often, because the sender's position keeps changing.
+/// A transfer is abandoned if the sender restarts it this often, because the sender's position
+/// keeps changing.
 const MAX_RESTARTS: u32 = 8;
 /// The number of encoded snapshots that are kept for receivers.
 const MAX_OUTGOING: usize = 4;
@@ -175,9 +178,9 @@ impl SnapshotReceiver {
         self.incoming.as_ref().map(|incoming| incoming.from)
     }
 
-    /// Continues the transfer if chunks keep arriving. Otherwise abandons it and returns false. The node then repeats
-    /// its request. A sender whose snapshot was rejected is skipped once, so that it cannot always be the first to
-    /// answer.
+    /// Continues the transfer if chunks keep arriving. Otherwise abandons it and returns false. The
+    /// node then repeats its request. A sender whose snapshot was rejected is skipped once, so that
+    /// it cannot always be the first to answer.
     pub(super) fn resume(&mut self, ctx: &mut Context<'_>) -> bool {
         if std::mem::take(&mut self.chunk_received) && self.request_next_chunk(ctx) {
             return true;
@@ -200,7 +203,8 @@ impl SnapshotReceiver {
         let Some(incoming) = self.incoming.take() else {
             return;
         };
-        // Each further chance costs the sender a chunk, so it cannot keep other senders out for ever.
+        // Each further chance costs the sender a chunk, so it cannot keep other senders out for
+        // ever.
         let deserves_chance = incoming.chunk < CHUNK
             && incoming.bytes.len() > incoming.starts as usize * incoming.chunk;
         if deserves_chance
@@ -279,7 +283,8 @@ impl SnapshotReceiver {
             .map_err(DropReason::Wire)
     }
 
-    /// Requests the next chunk of the incoming snapshot. Returns false if no transfer is in progress.
+    /// Requests the next chunk of the incoming snapshot. Returns false if no transfer is in
+    /// progress.
     fn request_next_chunk(&mut self, ctx: &mut Context<'_>) -> bool {
         let Some(incoming) = &self.incoming else {
             return false;
@@ -292,7 +297,8 @@ impl SnapshotReceiver {
         true
     }
 
-    /// The incoming snapshot to which a chunk of `from` belongs. `None` if the chunk must be ignored.
+    /// The incoming snapshot to which a chunk of `from` belongs. `None` if the chunk must be
+    /// ignored.
     fn incoming_from(
         &mut self,
         from: PublicKey,
@@ -326,7 +332,8 @@ impl SnapshotReceiver {
             .filter(|incoming| incoming.from == from)
     }
 
-    /// Ends the incoming transfer and returns its bytes. Nothing more is accepted from its sender in this attempt.
+    /// Ends the incoming transfer and returns its bytes. Nothing more is accepted from its sender
+    /// in this attempt.
     fn take_incoming(&mut self) -> Vec<u8> {
         let incoming = self.incoming.take();
         self.rejected_sender = incoming.as_ref().map(|incoming| incoming.from);
@@ -335,8 +342,8 @@ impl SnapshotReceiver {
 }
 
 impl IncomingSnapshot {
-    /// Appends a chunk if it is the next one. Requires chunks of full size, so that a malicious sender cannot
-    /// prolong the transfer.
+    /// Appends a chunk if it is the next one. Requires chunks of full size, so that a malicious
+    /// sender cannot prolong the transfer.
     fn append(&mut self, position: Position, total: usize, offset: usize, bytes: &[u8]) -> bool {
         let is_next =
             self.position == position && self.total == total && self.bytes.len() == offset;

@@ -1,8 +1,9 @@
 //! Anti-entropy: two subscribers make their stores equal.
 //!
-//! One sends the hashes of its buckets. The other answers with the hashes of the leaves in the buckets that differ. The
-//! first lists its versions in the leaves that differ. Then each side fetches the configs that it lacks. If the stores
-//! are equal, this takes one datagram and an answer.
+//! One sends the hashes of its buckets. The other answers with the hashes of the leaves in the
+//! buckets that differ. The first lists its versions in the leaves that differ. Then each side
+//! fetches the configs that it lacks. If the stores are equal, this takes one datagram and an
+//! answer.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -18,15 +19,17 @@ use crate::time::Time;
 use crate::timers::Timer;
 use crate::wire::host_config::{CompactConfigVersion, LeafHashes, LeafSelection};
 
-/// The approximate number of versions that one exchange lists. Further differences are left for the next one.
+/// The approximate number of versions that one exchange lists. Further differences are left for the
+/// next one.
 const VERSIONS_PER_EXCHANGE: usize = 2_048;
-/// The maximum number of versions in a received list. A sender chooses the leaves by its own store, and the other side
-/// may hold more in them.
+/// The maximum number of versions in a received list. A sender chooses the leaves by its own store,
+/// and the other side may hold more in them.
 const MAX_LISTED_VERSIONS: usize = 16 * VERSIONS_PER_EXCHANGE;
-/// The maximum number of exchanges with one peer without a pause. They only continue while they make progress.
+/// The maximum number of exchanges with one peer without a pause. They only continue while they
+/// make progress.
 const MAX_CONSECUTIVE_EXCHANGES: u32 = 64;
-/// The maximum number of peers that wait for an exchange. After a partition, a few are enough, because all peers of one
-/// side hold the same.
+/// The maximum number of peers that wait for an exchange. After a partition, a few are enough,
+/// because all peers of one side hold the same.
 const MAX_QUEUED_PEERS: usize = 4;
 /// The number of unresponsive peers that get a message in each round.
 const PINGS_PER_ROUND: usize = 4;
@@ -95,8 +98,8 @@ impl AntiEntropy {
 }
 
 impl Configs {
-    /// A periodic round of a subscriber: gives up late requests, then continues the first synchronization or starts an
-    /// exchange.
+    /// A periodic round of a subscriber: gives up late requests, then continues the first
+    /// synchronization or starts an exchange.
     pub fn handle_compare_timer(
         &mut self,
         round: u64,
@@ -185,7 +188,8 @@ impl Configs {
         }
     }
 
-    /// A peer answers again. Both sides may have missed configs, and other unresponsive peers may be back too.
+    /// A peer answers again. Both sides may have missed configs, and other unresponsive peers may
+    /// be back too.
     pub(super) fn peer_returned(
         &mut self,
         peer: NodeId,
@@ -254,8 +258,8 @@ impl Configs {
         ctx.transmit(peer, channel, request);
     }
 
-    /// Calls `read` with the part of the hash tree that this node and `peer` have in common, without members that
-    /// joined after `up_to`.
+    /// Calls `read` with the part of the hash tree that this node and `peer` have in common,
+    /// without members that joined after `up_to`.
     fn with_common_tree<T>(
         &self,
         peer: NodeId,
@@ -304,7 +308,8 @@ impl Configs {
             .as_ref()
             .is_some_and(|outgoing| outgoing.peer == sender && !outgoing.is_answered);
         if is_crossing {
-            // Both started an exchange. The one with the later position answers, because it knows all members of the other.
+            // Both started an exchange. The one with the later position answers, because it knows
+            // all members of the other.
             if index > own || (index == own && ctx.node < sender) {
                 return;
             }
@@ -358,7 +363,8 @@ impl Configs {
         ctx.transmit(sender, channel, NodeMessage::Configs(answer));
     }
 
-    /// Whether this node exchanges configs with another peer. Two exchanges of the same configs would double the cost.
+    /// Whether this node exchanges configs with another peer. Two exchanges of the same configs
+    /// would double the cost.
     fn is_busy_with_another(&self, sender: NodeId, ctx: &Context<'_>) -> bool {
         let patience = ctx.settings.configs.offer_retry;
         let is_active = |incoming: &IncomingExchange| {
@@ -368,7 +374,8 @@ impl Configs {
             || self.fetches.is_fetching_elsewhere(sender)
     }
 
-    /// The peer has nothing that this node lacks, apart from current fetches. `complete`: whether it has finished its first synchronization.
+    /// The peer has nothing that this node lacks, apart from current fetches. `complete`: whether
+    /// it has finished its first synchronization.
     pub(super) fn handle_in_sync(
         &mut self,
         sender: NodeId,
@@ -400,8 +407,8 @@ impl Configs {
         }
     }
 
-    /// Answers the leaf hashes of a peer with the versions in the leaves that differ. Returns false if the message is
-    /// invalid.
+    /// Answers the leaf hashes of a peer with the versions in the leaves that differ. Returns false
+    /// if the message is invalid.
     pub(super) fn handle_leaf_hashes(
         &mut self,
         sender: NodeId,
@@ -456,9 +463,9 @@ impl Configs {
         true
     }
 
-    /// Handles the versions of a peer, and fetches newer ones. If `leaves` is empty, these are versions that this node
-    /// lacks. Otherwise they are all in these leaves, and the answer lists versions that the peer lacks. Returns false
-    /// if the message is invalid.
+    /// Handles the versions of a peer, and fetches newer ones. If `leaves` is empty, these are
+    /// versions that this node lacks. Otherwise they are all in these leaves, and the answer lists
+    /// versions that the peer lacks. Returns false if the message is invalid.
     pub(super) fn handle_versions(
         &mut self,
         sender: NodeId,
@@ -542,7 +549,8 @@ impl Configs {
         }
     }
 
-    /// Ends the exchange with `sender` once all missing configs have arrived, and starts the next one.
+    /// Ends the exchange with `sender` once all missing configs have arrived, and starts the next
+    /// one.
     pub(super) fn continue_exchange(
         &mut self,
         sender: NodeId,

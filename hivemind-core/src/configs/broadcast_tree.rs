@@ -1,9 +1,10 @@
 //! Forwards a config to all its subscribers, along broadcast trees.
 //!
-//! The subscribers form a ring by id. A host offers its config to two of them, and each becomes the root of a tree that
-//! all subscribers compute alike. A node forwards the config in the tree through which it arrived first, and only a
-//! notice (an *advert*) in the other one. A node that missed the config fetches it when it gets the advert. This is the
-//! idea of Plumtree (Leitão, Pereira, Rodrigues, 2007).
+//! The subscribers form a ring by id. A host offers its config to two of them, and each becomes the
+//! root of a tree that all subscribers compute alike. A node forwards the config in the tree
+//! through which it arrived first, and only a notice (an *advert*) in the other one. A node that
+//! missed the config fetches it when it gets the advert. This is the idea of Plumtree (Leitão,
+//! Pereira, Rodrigues, 2007).
 
 use std::collections::BTreeMap;
 
@@ -15,8 +16,8 @@ use crate::message::ConfigsMessage;
 use crate::node_message::NodeMessage;
 use crate::wire::host_config::{ConfigVersion, HeldConfig};
 
-/// The maximum number of trees in which a node forwards one version: the two of the host, and some of nodes that
-/// fetched the config.
+/// The maximum number of trees in which a node forwards one version: the two of the host, and some
+/// of nodes that fetched the config.
 const MAX_ROOTS: usize = 8;
 /// The maximum number of offers that wait for an acknowledgement.
 const MAX_UNACKNOWLEDGED: usize = 8_192;
@@ -33,7 +34,8 @@ pub(super) struct BroadcastTrees {
 }
 
 impl BroadcastTrees {
-    /// Marks `version` as forwarded in the tree of `root`. Returns false if it was already, or in too many trees.
+    /// Marks `version` as forwarded in the tree of `root`. Returns false if it was already, or in
+    /// too many trees.
     fn mark_forwarded(&mut self, member: NodeId, version: ConfigVersion, root: NodeId) -> bool {
         let forwarded = self
             .forwarded
@@ -78,7 +80,8 @@ impl BroadcastTrees {
     }
 }
 
-/// The children of `parent` in the tree of `root`. The tree numbers the ring breadth first, starting at the root.
+/// The children of `parent` in the tree of `root`. The tree numbers the ring breadth first,
+/// starting at the root.
 fn children(ring: &[NodeId], root: NodeId, parent: NodeId, fanout: usize) -> Vec<NodeId> {
     // A node that is not in the ring, because it joined or left just now, counts as the next one.
     let position = |node: NodeId| {
@@ -121,7 +124,8 @@ impl Configs {
         }
     }
 
-    /// Handles an advert: fetches the config if this node lacks it, or else acknowledges it and forwards the advert.
+    /// Handles an advert: fetches the config if this node lacks it, or else acknowledges it and
+    /// forwards the advert.
     pub(super) fn handle_advertise(
         &mut self,
         sender: NodeId,
@@ -150,8 +154,8 @@ impl Configs {
         }
     }
 
-    /// A config arrived. Forwards it in the trees whose adverts came before it: the config in the first one if it
-    /// `is_news`, and an advert in the others.
+    /// A config arrived. Forwards it in the trees whose adverts came before it: the config in the
+    /// first one if it `is_news`, and an advert in the others.
     pub(super) fn forward_announced(
         &mut self,
         member: NodeId,
@@ -171,7 +175,8 @@ impl Configs {
         }
     }
 
-    /// Forwards the config of `member` in the tree of `root`, once. If not `is_full`, it only sends an advert.
+    /// Forwards the config of `member` in the tree of `root`, once. If not `is_full`, it only sends
+    /// an advert.
     pub(super) fn forward(
         &mut self,
         member: NodeId,
@@ -224,7 +229,8 @@ impl Configs {
         let mut parents = vec![top];
         while let Some(parent) = parents.pop() {
             for child in children(&ring, root, parent, ctx.settings.configs.forward_fanout) {
-                // The host and this node have the config, so continue below them. Each id is in a tree only once.
+                // The host and this node have the config, so continue below them. Each id is in a
+                // tree only once.
                 if child == member || child == ctx.node {
                     parents.push(child);
                 } else if self.is_unavailable(child, cluster) {

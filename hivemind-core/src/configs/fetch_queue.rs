@@ -1,5 +1,5 @@
-//! Queues the configs that this node must fetch. Each is fetched from one source at a time, with one request in flight
-//! per source.
+//! Queues the configs that this node must fetch. Each is fetched from one source at a time, with
+//! one request in flight per source.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -24,12 +24,14 @@ pub(super) struct FetchQueue {
     by_source: BTreeMap<NodeId, SourceQueue>,
     /// The source of each config in the queue.
     source_of: BTreeMap<NodeId, NodeId>,
-    /// Sources whose last response was missing or held nothing new. Their configs may be fetched elsewhere at the same time.
+    /// Sources whose last response was missing or held nothing new. Their configs may be fetched
+    /// elsewhere at the same time.
     unreliable: BTreeSet<NodeId>,
 }
 
 impl FetchQueue {
-    /// Queues configs to fetch from `source`, unless they are already queued for another reliable source.
+    /// Queues configs to fetch from `source`, unless they are already queued for another reliable
+    /// source.
     pub(super) fn enqueue(
         &mut self,
         source: NodeId,
@@ -96,8 +98,9 @@ impl FetchQueue {
         Some(requested)
     }
 
-    /// Handles a response: the configs of `received` came, and `source` does not have those of `missing`. Configs in
-    /// neither list did not fit, and are requested again. `any_news`: whether any config was newer than the one here.
+    /// Handles a response: the configs of `received` came, and `source` does not have those of
+    /// `missing`. Configs in neither list did not fit, and are requested again. `any_news`: whether
+    /// any config was newer than the one here.
     pub(super) fn handle_response(
         &mut self,
         source: NodeId,

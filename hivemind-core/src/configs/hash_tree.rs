@@ -1,6 +1,8 @@
-//! A hash tree (Merkle tree) over the versions in a store, with two levels: buckets, and leaves within a bucket.
+//! A hash tree (Merkle tree) over the versions in a store, with two levels: buckets, and leaves
+//! within a bucket.
 //!
-//! Two stores are compared by their hashes, so the cost depends on the differences, not on the number of configs.
+//! Two stores are compared by their hashes, so the cost depends on the differences, not on the
+//! number of configs.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -12,12 +14,15 @@ use crate::wire::host_config::{CompactConfigVersion, ConfigVersion, LeafHashes, 
 pub(crate) const HASH_TREE_BUCKETS: usize = 64;
 /// The binary logarithm of the maximum number of leaves in a bucket.
 const MAX_LEAVES_LOG2: u8 = 8;
-/// A bucket with at most this many versions has one leaf. More hashes would save less than their round trip costs.
+/// A bucket with at most this many versions has one leaf. More hashes would save less than their
+/// round trip costs.
 const MAX_UNSPLIT_BUCKET: usize = 12;
-/// The average number of versions in a leaf. A hash is a fifth of the size of a version, so this number is small.
+/// The average number of versions in a leaf. A hash is a fifth of the size of a version, so this
+/// number is small.
 const VERSIONS_PER_LEAF: usize = 2;
 
-/// The bucket of a member, and the bits that choose its leaf there. Any set of ids is spread evenly.
+/// The bucket of a member, and the bits that choose its leaf there. Any set of ids is spread
+/// evenly.
 fn position_of(member: NodeId) -> (usize, u64) {
     let mut mixed = member.as_u64();
     let mixed = split_mix(&mut mixed);
@@ -125,7 +130,8 @@ impl HashTree {
     }
 }
 
-/// The part of a hash tree that two subscribers can compare: the hosts that both know and subscribe to.
+/// The part of a hash tree that two subscribers can compare: the hosts that both know and subscribe
+/// to.
 pub(super) struct HashTreeView<'a> {
     pub(super) tree: &'a HashTree,
     /// Selects the hosts. `None` selects all.
@@ -158,7 +164,8 @@ impl HashTreeView<'_> {
         }
     }
 
-    /// The number of leaves, as a power of two, in which to compare a bucket with one whose hash is `theirs`.
+    /// The number of leaves, as a power of two, in which to compare a bucket with one whose hash is
+    /// `theirs`.
     fn width_log2(&self, bucket: u8, theirs: u64) -> u8 {
         let held = self.versions_in(usize::from(bucket)).count();
         if theirs == 0 || held <= MAX_UNSPLIT_BUCKET {
@@ -168,8 +175,9 @@ impl HashTreeView<'_> {
         u8::try_from(wanted).map_or(MAX_LEAVES_LOG2, |wanted| wanted.min(MAX_LEAVES_LOG2))
     }
 
-    /// The buckets whose hashes differ from `theirs`, each with the hashes of its leaves, up to about `limit` versions; and
-    /// whether more buckets differ. A bucket with only one leaf hash must be listed as a whole.
+    /// The buckets whose hashes differ from `theirs`, each with the hashes of its leaves, up to
+    /// about `limit` versions; and whether more buckets differ. A bucket with only one leaf hash
+    /// must be listed as a whole.
     pub(super) fn differing_buckets(
         &self,
         theirs: &[u64],
@@ -196,14 +204,15 @@ impl HashTreeView<'_> {
         let mut hashes = vec![0_u32; 1 << width_log2];
         for held in self.versions_in(usize::from(bucket)) {
             let leaf = &mut hashes[usize::from(leaf_index(held.member, width_log2))];
-            // Half of a hash is enough. If two different leaves have the same one, the hashes of their buckets still differ.
+            // Half of a hash is enough. If two different leaves have the same one, the hashes of
+            // their buckets still differ.
             *leaf = leaf.wrapping_add(entry_hash(held) as u32);
         }
         hashes
     }
 
-    /// The leaves whose hashes differ from `theirs`. `None` if `theirs` is invalid. If a bucket differs, but none of
-    /// its leaves does, this is the whole bucket.
+    /// The leaves whose hashes differ from `theirs`. `None` if `theirs` is invalid. If a bucket
+    /// differs, but none of its leaves does, this is the whole bucket.
     pub(super) fn differing_leaves(&self, theirs: &[LeafHashes]) -> Option<Vec<LeafSelection>> {
         let one = |theirs: &LeafHashes| {
             let width = theirs.hashes.len();

@@ -1,5 +1,5 @@
-//! The first synchronization of a subscriber. It compares its store with a peer that has all configs. If there is none,
-//! it fetches them from the hosts and their replicas.
+//! The first synchronization of a subscriber. It compares its store with a peer that has all
+//! configs. If there is none, it fetches them from the hosts and their replicas.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -8,10 +8,12 @@ use crate::cluster_state::ClusterState;
 use crate::context::Context;
 use crate::ids::{NeighborhoodId, NodeId, SectionKind};
 
-/// After this many rounds without an answer, the synchronization ends. Hosts that return will offer their configs. It goes on if the node has
-/// no config of another host and got no answer at all: roles must not take that for an empty cluster.
+/// After this many rounds without an answer, the synchronization ends. Hosts that return will offer
+/// their configs. It goes on if the node has no config of another host and got no answer at all:
+/// roles must not take that for an empty cluster.
 const MAX_ROUNDS_WITHOUT_ANSWER: u32 = 5;
-/// Up to this many hosts are asked directly, because they have the latest version. For more, a replica answers for many.
+/// Up to this many hosts are asked directly, because they have the latest version. For more, a
+/// replica answers for many.
 const MAX_HOSTS_ASKED_DIRECTLY: usize = 64;
 /// The maximum number of neighborhoods that are asked in one round.
 const NEIGHBORHOODS_PER_ROUND: usize = 256;
@@ -96,8 +98,8 @@ impl Configs {
         }
     }
 
-    /// Starts to compare with a peer that subscribes to all kinds of this node, preferably with one of the roles that this node
-    /// bootstraps from. If the peers are exhausted, asks the hosts.
+    /// Starts to compare with a peer that subscribes to all kinds of this node, preferably with one
+    /// of the roles that this node bootstraps from. If the peers are exhausted, asks the hosts.
     pub(super) fn choose_sync_source(
         &mut self,
         cluster: &ClusterContext<'_>,
@@ -164,7 +166,8 @@ impl Configs {
         }
     }
 
-    /// Whether this node has a site, and no peer in another one can supply configs. Those of its own site must then be enough.
+    /// Whether this node has a site, and no peer in another one can supply configs. Those of its
+    /// own site must then be enough.
     fn is_site_alone(&self, cluster: &ClusterContext<'_>, ctx: &Context<'_>) -> bool {
         let has_site = cluster.state.site_of(ctx.node).is_some();
         has_site
@@ -182,7 +185,8 @@ impl Configs {
         }
     }
 
-    /// This node now holds all that the peer `source` holds. `complete`: whether that is everything.
+    /// This node now holds all that the peer `source` holds. `complete`: whether that is
+    /// everything.
     pub(super) fn sync_source_compared(
         &mut self,
         source: NodeId,
@@ -199,7 +203,8 @@ impl Configs {
         }
     }
 
-    /// Asks hosts for their configs, or a replica for many of them, including those of hosts that this node cannot reach.
+    /// Asks hosts for their configs, or a replica for many of them, including those of hosts that
+    /// this node cannot reach.
     fn fetch_from_hosts(&mut self, cluster: &ClusterContext<'_>, ctx: &mut Context<'_>) {
         let InitialSync::FromHosts(fetch) = &mut self.initial_sync else {
             return;
@@ -240,8 +245,8 @@ impl Configs {
         }
     }
 
-    /// Handles the answer of a host or replica: the configs of `received` came, and `sender` does not have those of
-    /// `missing`.
+    /// Handles the answer of a host or replica: the configs of `received` came, and `sender` does
+    /// not have those of `missing`.
     pub(super) fn handle_host_response(
         &mut self,
         sender: NodeId,
@@ -338,7 +343,8 @@ impl Configs {
     }
 }
 
-/// The first neighborhoods with hosts in `open`: each with its members in [`placement::replica_order`], and its hosts in `open`.
+/// The first neighborhoods with hosts in `open`: each with its members in
+/// [`placement::replica_order`], and its hosts in `open`.
 fn group_by_neighborhood(
     cluster_state: &ClusterState,
     open: &BTreeSet<NodeId>,

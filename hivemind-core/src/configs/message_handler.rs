@@ -131,7 +131,8 @@ impl Configs {
         }
     }
 
-    /// Fetches the configs of `members` from `source`, unless they are being fetched from another node.
+    /// Fetches the configs of `members` from `source`, unless they are being fetched from another
+    /// node.
     pub(super) fn fetch(
         &mut self,
         source: NodeId,
@@ -157,7 +158,8 @@ impl Configs {
         }
     }
 
-    /// Requests configs from another node. Other nodes may only send configs that this node requested.
+    /// Requests configs from another node. Other nodes may only send configs that this node
+    /// requested.
     pub(super) fn request_configs(
         &mut self,
         source: NodeId,
@@ -172,7 +174,8 @@ impl Configs {
         );
     }
 
-    /// Sends the requested configs. If they do not fit in one message, the sender requests the rest again.
+    /// Sends the requested configs. If they do not fit in one message, the sender requests the rest
+    /// again.
     fn handle_fetch(
         &mut self,
         sender: NodeId,
@@ -214,7 +217,8 @@ impl Configs {
     ) {
         let (mut received, mut any_news) = (BTreeSet::new(), false);
         let mut requested = self.requested.remove(&sender).unwrap_or_default();
-        // The sender must not choose how much work its answer causes. So only requested members count, each once.
+        // The sender must not choose how much work its answer causes. So only requested members
+        // count, each once.
         let missing: Vec<NodeId> = missing
             .iter()
             .copied()

@@ -1,9 +1,11 @@
-//! Distributes the configs of hosts to the nodes that subscribe to them, without a leader or quorum.
+//! Distributes the configs of hosts to the nodes that subscribe to them, without a leader or
+//! quorum.
 //!
-//! A host publishes its config with a sequence number (seq) that only the host raises. It sends each version to a few
-//! *subscribers*, which forward it to all others (`broadcast_tree`) and regularly compare what they hold
-//! (`anti_entropy`). It also sends it to a few neighbors, the *replicas*, so that the config survives the host and
-//! all subscribers (`placement`). Two subscribers are *peers* if there is a kind of section that both subscribe to.
+//! A host publishes its config with a sequence number (seq) that only the host raises. It sends
+//! each version to a few *subscribers*, which forward it to all others (`broadcast_tree`) and
+//! regularly compare what they hold (`anti_entropy`). It also sends it to a few neighbors, the
+//! *replicas*, so that the config survives the host and all subscribers (`placement`). Two
+//! subscribers are *peers* if there is a kind of section that both subscribe to.
 
 mod anti_entropy;
 mod broadcast_tree;
@@ -108,9 +110,11 @@ pub struct Configs {
     neighborhood: OrdSet<NodeId>,
     /// The hosts that were down at the last event.
     absent_hosts: OrdMap<NodeId, AbsentHost>,
-    /// Hosts that said that they have no config. They are not asked again, because they send the first one themselves.
+    /// Hosts that said that they have no config. They are not asked again, because they send the
+    /// first one themselves.
     hosts_without_config: BTreeSet<NodeId>,
-    /// The current rounds of the timers for offers and comparisons. Timers of earlier rounds do nothing.
+    /// The current rounds of the timers for offers and comparisons. Timers of earlier rounds do
+    /// nothing.
     offer_round: u64,
     compare_round: u64,
     outputs: VecDeque<Output>,
@@ -131,8 +135,8 @@ impl ClusterContext<'_> {
 }
 
 impl Configs {
-    /// Continues from the node's own config and the reserved seqs on disk. At most `max_waiting` configs are kept for
-    /// members that have not joined yet.
+    /// Continues from the node's own config and the reserved seqs on disk. At most `max_waiting`
+    /// configs are kept for members that have not joined yet.
     pub fn new(own: Option<SignedConfig>, reserved: Seq, max_waiting: usize) -> Self {
         Configs {
             store: ConfigStore::new(max_waiting),
@@ -168,7 +172,8 @@ impl Configs {
         self.store.of_absent_hosts()
     }
 
-    /// Sets the rule for the parts that ships use, and the services to which this node is limited aboard.
+    /// Sets the rule for the parts that ships use, and the services to which this node is limited
+    /// aboard.
     pub(crate) fn set_used_parts(&mut self, rule: UsedPart, services: Option<BTreeSet<String>>) {
         self.used_parts = UsedParts::new(rule);
         self.ship_interest.services = services;
@@ -274,8 +279,9 @@ impl Configs {
         }
     }
 
-    /// Call this before the cluster state `old` is replaced by `new` without the events between them. A host that
-    /// joined again in the meantime keeps its config under its new id. Then call [`Configs::handle_new_cluster_state`].
+    /// Call this before the cluster state `old` is replaced by `new` without the events between
+    /// them. A host that joined again in the meantime keeps its config under its new id. Then call
+    /// [`Configs::handle_new_cluster_state`].
     pub fn keep_configs_of_rejoined(
         &mut self,
         old: &ClusterState,
@@ -324,7 +330,8 @@ impl Configs {
         self.update_neighborhood(cluster, ctx);
     }
 
-    /// Like [`handle_new_cluster_state`](Self::handle_new_cluster_state), while the membership of this node goes on.
+    /// Like [`handle_new_cluster_state`](Self::handle_new_cluster_state), while the membership of
+    /// this node goes on.
     pub(crate) fn handle_skipped_events(
         &mut self,
         cluster: &ClusterContext<'_>,
@@ -335,7 +342,8 @@ impl Configs {
         self.check_holders(cluster, ctx);
     }
 
-    /// Drops the configs of all other members. Without a member's key, this node could not check a signature.
+    /// Drops the configs of all other members. Without a member's key, this node could not check a
+    /// signature.
     fn retain_members(&mut self, kept: impl Fn(&NodeId) -> bool, ctx: &mut Context<'_>) {
         for member in self.store.retain(kept) {
             self.remove_from_cache(member, ctx);
@@ -343,7 +351,8 @@ impl Configs {
         }
     }
 
-    /// Reports what has changed about the hosts that are down. Drops a config if its host is gone, or has a new id.
+    /// Reports what has changed about the hosts that are down. Drops a config if its host is gone,
+    /// or has a new id.
     fn follow_absent_hosts(&mut self, state: &ClusterState, ctx: &mut Context<'_>) {
         let before = std::mem::replace(&mut self.absent_hosts, state.absent_by_id().clone());
         for change in before.diff(state.absent_by_id()) {
@@ -352,7 +361,8 @@ impl Configs {
                 new: (&member, _), ..
             }
             | DiffItem::Remove(&member, _)) = change;
-            // The state may be ahead of the events. If the host was a voter, the event that ends its membership decides about its config.
+            // The state may be ahead of the events. If the host was a voter, the event that ends
+            // its membership decides about its config.
             if state.host(member).is_none()
                 && !self.store.configs().contains_key(&member)
                 && self.store.remove(member)
@@ -424,7 +434,8 @@ impl Configs {
                 if let Some(waited) = waited
                     && self.insert(waited, None, cluster, ctx) == Ok(true)
                 {
-                    // Peers received this config as early as this node, or not at all, so an advert is enough.
+                    // Peers received this config as early as this node, or not at all, so an advert
+                    // is enough.
                     self.forward(member.node, ctx.node, false, cluster, ctx);
                 }
                 self.handle_join(member, cluster, ctx);
@@ -457,8 +468,9 @@ impl Configs {
                     .map(|(number, _)| number);
                 if own == Some(*from) || own == Some(*into) {
                     self.update_neighborhood(cluster, ctx);
-                    // The cluster state may be ahead of this event. If it ended a membership, the config stays until
-                    // the event that ended it: that event may move the config to a new id.
+                    // The cluster state may be ahead of this event. If it ended a membership, the
+                    // config stays until the event that ended it: that event may move the config to
+                    // a new id.
                     let stays = |member: &NodeId| {
                         cluster.state.member(*member).is_some() || !cluster.state.is_member(*member)
                     };
@@ -468,7 +480,8 @@ impl Configs {
                 }
             }
             Event::MemberUpdated { member, .. } => self.handle_member_update(member, cluster, ctx),
-            // A host of a ship tells its addresses after its join. A subscriber that is cut off does not count as a holder.
+            // A host of a ship tells its addresses after its join. A subscriber that is cut off
+            // does not count as a holder.
             Event::AddressesChanged { node, .. }
             | Event::RestartOverdue { node }
             | Event::Restarted { node } => {
@@ -532,8 +545,8 @@ impl Configs {
         self.own_config.forget(node);
     }
 
-    /// Offers the node's own config to a new member, if that one must hold it. The offer is delayed, because the new
-    /// member does not know yet that it joined.
+    /// Offers the node's own config to a new member, if that one must hold it. The offer is
+    /// delayed, because the new member does not know yet that it joined.
     fn handle_join(
         &mut self,
         member: &MemberInfo,
@@ -553,14 +566,15 @@ impl Configs {
         {
             return;
         }
-        // All hosts of the cluster offer their configs to a first subscriber, so they spread their offers.
+        // All hosts of the cluster offer their configs to a first subscriber, so they spread their
+        // offers.
         let spread = Duration::from_millis(cluster.state.member_ids().len() as u64);
         let delay = ctx.settings.role_update_delay + ctx.rng.duration_below(spread);
         self.schedule_offers(delay, ctx);
     }
 
-    /// Stores a config if it is newer than what this node holds, and returns whether it is. `from` is the sender, if
-    /// there is one.
+    /// Stores a config if it is newer than what this node holds, and returns whether it is. `from`
+    /// is the sender, if there is one.
     fn insert(
         &mut self,
         incoming: HeldConfig,

@@ -1,4 +1,5 @@
-//! Replicas of the configs of neighbors. They survive the failure of their hosts and of all subscribers.
+//! Replicas of the configs of neighbors. They survive the failure of their hosts and of all
+//! subscribers.
 
 use super::{ClusterContext, Configs, placement};
 use crate::context::Context;
@@ -8,7 +9,8 @@ use crate::message::ConfigsMessage;
 use crate::node_message::NodeMessage;
 
 impl Configs {
-    /// After a start, asks neighbors for the configs that this node must hold as a replica, and lacks.
+    /// After a start, asks neighbors for the configs that this node must hold as a replica, and
+    /// lacks.
     pub(super) fn restore_replicas(&mut self, cluster: &ClusterContext<'_>, ctx: &mut Context<'_>) {
         for host in self.replicated_hosts(cluster, ctx) {
             if self.store.version(host).is_none() && cluster.reachable(host) {
@@ -17,8 +19,8 @@ impl Configs {
         }
     }
 
-    /// The replicas may have changed. Offers them the configs of neighbors that this node cannot reach. A reachable
-    /// host does so itself.
+    /// The replicas may have changed. Offers them the configs of neighbors that this node cannot
+    /// reach. A reachable host does so itself.
     pub(super) fn refresh_replicas(&mut self, cluster: &ClusterContext<'_>, ctx: &mut Context<'_>) {
         let own = ctx.node;
         let Some(neighborhood) = cluster.state.neighborhood_of(own) else {

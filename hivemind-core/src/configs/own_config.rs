@@ -19,7 +19,8 @@ pub(super) struct OwnConfig {
     pub(super) signed: Option<Arc<SignedConfig>>,
     /// The highest seq that was used, or seen at another node.
     pub(super) seq: Seq,
-    /// The nodes that this version was offered to and that have not answered, with the time of the offer.
+    /// The nodes that this version was offered to and that have not answered, with the time of the
+    /// offer.
     pub(super) pending_offers: BTreeMap<NodeId, Time>,
     /// The nodes that held an earlier version. They are preferred.
     pub(super) former_holders: BTreeSet<NodeId>,
@@ -41,8 +42,8 @@ impl OwnConfig {
             .map(|section| (section.kind.clone(), section.body.clone()));
         OwnConfig {
             sections: sections.collect(),
-            // A later version may have left this node without being on disk, so continue above all reserved seqs.
-            // Versions from before the first join have no reserved block.
+            // A later version may have left this node without being on disk, so continue above all
+            // reserved seqs. Versions from before the first join have no reserved block.
             seq: reserved.max(last),
             signed: config.map(Arc::new),
             is_durable: true,

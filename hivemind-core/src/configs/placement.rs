@@ -1,4 +1,5 @@
-//! Decides which nodes hold the config of a host: subscribers, and replicas in the neighborhood of the host.
+//! Decides which nodes hold the config of a host: subscribers, and replicas in the neighborhood of
+//! the host.
 
 use std::collections::BTreeSet;
 
@@ -47,9 +48,10 @@ pub(super) fn other_local_subscribers(
         .collect()
 }
 
-/// The other members of a host's neighborhood, in the order in which they hold its config. The first few that are
-/// reachable are its replicas. All members find the same order. Subscribers come last: they hold all configs anyway,
-/// and may fail together. Members to which the host cannot connect are left out.
+/// The other members of a host's neighborhood, in the order in which they hold its config. The
+/// first few that are reachable are its replicas. All members find the same order. Subscribers come
+/// last: they hold all configs anyway, and may fail together. Members to which the host cannot
+/// connect are left out.
 pub(super) fn replica_order(
     cluster_state: &ClusterState,
     neighborhood: (NeighborhoodId, &Neighborhood),
@@ -86,7 +88,8 @@ pub(super) fn is_listed(cluster_state: &ClusterState, subscriber: NodeId) -> boo
     })
 }
 
-/// Returns a check whether a host knows this subscriber. Hosts and replicas ignore the requests of other ones.
+/// Returns a check whether a host knows this subscriber. Hosts and replicas ignore the requests of
+/// other ones.
 pub(super) fn knows_subscriber(
     cluster_state: &ClusterState,
     subscriber: NodeId,

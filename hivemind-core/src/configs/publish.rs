@@ -1,4 +1,5 @@
-//! Publishes the node's own config: each version is written to disk, then offered to subscribers and replicas.
+//! Publishes the node's own config: each version is written to disk, then offered to subscribers
+//! and replicas.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -40,7 +41,8 @@ struct Candidates {
 
 /// A ship repeats its offers ashore this many times less often. Its link may be down for weeks.
 const SHIP_SLOWDOWN: u32 = 8;
-/// A ship asks this often whether its config is still held ashore. A subscriber that has lost it cannot connect to the ship.
+/// A ship asks this often whether its config is still held ashore. A subscriber that has lost it
+/// cannot connect to the ship.
 const SHIP_CHECK_INTERVAL: Duration = Duration::from_hours(1);
 
 /// The result of [`Configs::publish`].
@@ -60,7 +62,8 @@ pub enum PublishOutcome {
 }
 
 impl Configs {
-    /// Changes sections of the node's own config. The caller has checked that the node may publish these kinds.
+    /// Changes sections of the node's own config. The caller has checked that the node may publish
+    /// these kinds.
     pub fn publish(&mut self, changes: &[Section], ctx: &mut Context<'_>) -> PublishOutcome {
         let sections = self.own_config.with_changes(changes);
         if let Some(largest) = sections
@@ -96,7 +99,8 @@ impl Configs {
         PublishOutcome::Storing(self.own_config.seq)
     }
 
-    /// Creates and signs the next version, and has it written to disk. Until then it is not offered.
+    /// Creates and signs the next version, and has it written to disk. Until then it is not
+    /// offered.
     pub(super) fn create_version(&mut self, ctx: &mut Context<'_>) {
         let restarts_at_one =
             ctx.settings.has_bug(InjectedBug::RepeatedSeq) && self.own_config.seq.0 % 8 == 7;
@@ -136,8 +140,8 @@ impl Configs {
         is_latest
     }
 
-    /// Makes the latest version current on this node, and starts to offer it. Call this for a member whose latest
-    /// version is on disk.
+    /// Makes the latest version current on this node, and starts to offer it. Call this for a
+    /// member whose latest version is on disk.
     pub fn activate_own_config(&mut self, cluster: &ClusterContext<'_>, ctx: &mut Context<'_>) {
         let Some(signed) = self
             .own_config
@@ -210,8 +214,8 @@ impl Configs {
         }
     }
 
-    /// Chooses as many subscribers as are missing. The home voter and holders of an earlier version come first, and nodes that did not
-    /// answer come last.
+    /// Chooses as many subscribers as are missing. The home voter and holders of an earlier version
+    /// come first, and nodes that did not answer come last.
     fn choose_subscribers(
         &self,
         subscribers: &Candidates,
@@ -289,7 +293,8 @@ impl Configs {
         }
     }
 
-    /// The subscribers or replicas may have changed. Sends more offers if too few of them hold the config.
+    /// The subscribers or replicas may have changed. Sends more offers if too few of them hold the
+    /// config.
     pub(super) fn check_holders(&mut self, cluster: &ClusterContext<'_>, ctx: &mut Context<'_>) {
         if self.own_config.is_durable
             && self.own_config.signed.is_some()
@@ -299,8 +304,8 @@ impl Configs {
         }
     }
 
-    /// Whether too few nodes hold the latest version. Subscribers that are unreachable now count too, because they may
-    /// depend on this node when they return.
+    /// Whether too few nodes hold the latest version. Subscribers that are unreachable now count
+    /// too, because they may depend on this node when they return.
     fn lacks_holders(&self, cluster: &ClusterContext<'_>, ctx: &Context<'_>) -> bool {
         let possible = self.holders(cluster, ctx);
         self.is_short_of(&possible.listed)
@@ -335,7 +340,8 @@ impl Configs {
             wanted,
         };
         if own.site().is_some() {
-            // The listed subscribers may all be in a site that is cut off. Each node knows the voters too.
+            // The listed subscribers may all be in a site that is cut off. Each node knows the
+            // voters too.
             let voters = cluster.state.voters().filter(|voter| *voter != ctx.node);
             listed.nodes.extend(voters.filter(|voter| {
                 cluster
@@ -349,7 +355,8 @@ impl Configs {
             .retain(|node| !cluster.state.is_cut_off(*node) && !cluster.state.is_dormant(*node));
         if own.is_aboard() {
             listed.wanted = 1;
-            // Until the first voter has answered or failed, any other subscriber ashore would cost a second connection.
+            // Until the first voter has answered or failed, any other subscriber ashore would cost
+            // a second connection.
             if let Some(first) = ctx.timers.links.first_voter
                 && listed.nodes.contains(&first)
             {
@@ -359,7 +366,8 @@ impl Configs {
         let mut replicas: Vec<NodeId> = reachable
             .take(ctx.settings.configs.offer_neighbors)
             .collect();
-        // A site also needs the announcements of a member whose roles publish no services, such as a voter.
+        // A site also needs the announcements of a member whose roles publish no services, such as
+        // a voter.
         if self
             .own_config
             .kinds()
@@ -381,8 +389,8 @@ impl Configs {
         }
     }
 
-    /// Asks subscribers and replicas for the highest version of the node's own config. If the disk was lost or rolled
-    /// back, the next version must be above it.
+    /// Asks subscribers and replicas for the highest version of the node's own config. If the disk
+    /// was lost or rolled back, the next version must be above it.
     pub(crate) fn request_own_version(
         &mut self,
         cluster: &ClusterContext<'_>,
@@ -436,8 +444,8 @@ impl Configs {
         }
     }
 
-    /// Checks a config that names this node as its host. Returns whether to store it. If it is authentic and this node
-    /// does not know it, the next version goes above it.
+    /// Checks a config that names this node as its host. Returns whether to store it. If it is
+    /// authentic and this node does not know it, the next version goes above it.
     pub(super) fn accept_own_config(
         &mut self,
         received: &HeldConfig,

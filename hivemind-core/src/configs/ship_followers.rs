@@ -1,6 +1,8 @@
-//! Ashore: answers the comparisons of subscribers on ships, the *followers*, and sends them the changes that they use.
+//! Ashore: answers the comparisons of subscribers on ships, the *followers*, and sends them the
+//! changes that they use.
 //!
-//! Lists aboard also show what no client there can use. Such changes follow within a small allowance, so their rate does not decide the cost.
+//! Lists aboard also show what no client there can use. Such changes follow within a small
+//! allowance, so their rate does not decide the cost.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -75,7 +77,8 @@ impl Configs {
         let Some((member, own)) = state.member(sender).zip(state.member(ctx.node)) else {
             return Ok(());
         };
-        // The sender may lack an event. Without an answer, it fetches that event and chooses another peer.
+        // The sender may lack an event. Without an answer, it fetches that event and chooses
+        // another peer.
         if !member.is_aboard() || !self.subscribers.is_peer(sender) {
             return Ok(());
         }
@@ -142,7 +145,8 @@ impl Configs {
         Ok(())
     }
 
-    /// Sends a config that was just stored to the followers that use its change. Those on the ship of its host have it already.
+    /// Sends a config that was just stored to the followers that use its change. Those on the ship
+    /// of its host have it already.
     pub(super) fn pass_to_ships(
         &mut self,
         entry: &HeldConfig,

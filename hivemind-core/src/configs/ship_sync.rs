@@ -1,10 +1,11 @@
 //! Aboard: brings the configs of other sites to a ship, each used change once.
 //!
-//! One subscriber *follows* a peer ashore: it seldom compares the [used parts](super::used_parts) of their configs, and gets the changes in
-//! between. The peer is the home voter if possible, because the connection to it stays open. Configs then spread aboard as in any site.
+//! One subscriber *follows* a peer ashore: it seldom compares the [used parts](super::used_parts)
+//! of their configs, and gets the changes in between. The peer is the home voter if possible,
+//! because the connection to it stays open. Configs then spread aboard as in any site.
 //!
-//! The follower tells the other subscribers in each round. A subscriber that misses this, or needs more, follows the shore itself.
-//! Two followers only cost bytes, so the ship needs no election.
+//! The follower tells the other subscribers in each round. A subscriber that misses this, or needs
+//! more, follows the shore itself. Two followers only cost bytes, so the ship needs no election.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -69,7 +70,8 @@ impl ShipSync {
         self.compared = None;
     }
 
-    /// Keeps the NAT open for a peer that is not the home voter, with a message that gets no answer.
+    /// Keeps the NAT open for a peer that is not the home voter, with a message that gets no
+    /// answer.
     fn ping_peer(&mut self, ctx: &mut Context<'_>) {
         let Some(peer) = self
             .peer
@@ -116,7 +118,8 @@ impl Configs {
         due
     }
 
-    /// Changes may have been lost with the connection, and a peer that has restarted knows no followers.
+    /// Changes may have been lost with the connection, and a peer that has restarted knows no
+    /// followers.
     pub(crate) fn handle_disconnected(&mut self, node: NodeId) {
         if self.ship_sync.peer == Some(node) {
             self.responses.mark_unresponsive(node);
@@ -172,7 +175,8 @@ impl Configs {
             .since(*self.ship_sync.voterless_since.get_or_insert(ctx.now.time))
             < PATIENCE * 2
         {
-            // The link has probably just failed or returned, and another peer would cost a connection.
+            // The link has probably just failed or returned, and another peer would cost a
+            // connection.
             peers.retain(|peer| Some(*peer) == working);
         }
         self.ship_sync.peer = home
@@ -183,7 +187,8 @@ impl Configs {
         self.ship_sync.peer
     }
 
-    /// `sender` follows the shore. This node leaves that to it if it gets enough. Of two equal followers, the older member stays.
+    /// `sender` follows the shore. This node leaves that to it if it gets enough. Of two equal
+    /// followers, the older member stays.
     pub(crate) fn handle_following(
         &mut self,
         sender: NodeId,
@@ -222,7 +227,8 @@ impl Configs {
         self.ship_sync.compare_soon();
     }
 
-    /// `None` unless the link of this node's ship lies between it and `peer`, and both can compare used parts.
+    /// `None` unless the link of this node's ship lies between it and `peer`, and both can compare
+    /// used parts.
     fn digests_for(
         &mut self,
         peer: NodeId,
@@ -275,7 +281,8 @@ impl Configs {
         })))
     }
 
-    /// Fetches the configs whose used parts are outdated here, and advertises the configs that are outdated ashore.
+    /// Fetches the configs whose used parts are outdated here, and advertises the configs that are
+    /// outdated ashore.
     pub(crate) fn handle_differences(
         &mut self,
         sender: NodeId,
@@ -310,7 +317,8 @@ impl Configs {
                 }
             }
         }
-        // The peer lacks these versions, or has newer ones that this ship does not use. It fetches them, or answers with its own.
+        // The peer lacks these versions, or has newer ones that this ship does not use. It fetches
+        // them, or answers with its own.
         for member in differing.into_keys() {
             let version = *self
                 .store

@@ -15,8 +15,8 @@ use crate::wire::host_config::{ConfigVersion, HeldConfig, SignedConfig};
 /// The result of [`ConfigStore::insert`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum InsertOutcome {
-    /// The config is the current one of this member. `conflict`: it replaced another config with the same seq and a
-    /// smaller hash.
+    /// The config is the current one of this member. `conflict`: it replaced another config with
+    /// the same seq and a smaller hash.
     Stored { member: NodeId, conflict: bool },
     /// The current config is as new, or newer. `conflict`: it has the same seq, and a larger hash.
     Outdated { conflict: bool },
@@ -29,7 +29,8 @@ pub(super) enum InsertOutcome {
 /// The maximum size of all configs that wait for the join of their members: 4 MiB.
 const MAX_WAITING_BYTES: usize = 4 << 20;
 
-/// The current config of each member, the last one of each host that is down, and a limited number of configs whose members have not joined yet.
+/// The current config of each member, the last one of each host that is down, and a limited number
+/// of configs whose members have not joined yet.
 #[derive(Debug, Default)]
 pub(super) struct ConfigStore {
     configs: OrdMap<NodeId, Arc<SignedConfig>>,
@@ -148,8 +149,8 @@ impl ConfigStore {
         }
     }
 
-    /// Keeps a config whose signature cannot be checked yet. If there are too many, the members that will join last
-    /// lose theirs.
+    /// Keeps a config whose signature cannot be checked yet. If there are too many, the members
+    /// that will join last lose theirs.
     fn buffer_until_join(&mut self, incoming: HeldConfig) -> InsertOutcome {
         let newer = self
             .waiting
@@ -166,8 +167,9 @@ impl ConfigStore {
         InsertOutcome::WaitingForJoin
     }
 
-    /// Adds a member, and returns the config that waited for it. If it replaces a former membership of the same host,
-    /// that one's config stays until there is a newer one. `is_subscribed`: whether this node subscribes to its config.
+    /// Adds a member, and returns the config that waited for it. If it replaces a former membership
+    /// of the same host, that one's config stays until there is a newer one. `is_subscribed`:
+    /// whether this node subscribes to its config.
     pub(super) fn member_joined(
         &mut self,
         member: NodeId,
@@ -186,7 +188,8 @@ impl ConfigStore {
         waited
     }
 
-    /// Moves the config of a host to its new membership, unless a newer one is there. Returns whether it moved.
+    /// Moves the config of a host to its new membership, unless a newer one is there. Returns
+    /// whether it moved.
     pub(super) fn move_config(&mut self, old: NodeId, new: NodeId) -> bool {
         self.hash_tree.remove_host(old);
         let Some(config) = self.configs.remove(&old) else {

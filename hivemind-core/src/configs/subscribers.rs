@@ -1,4 +1,5 @@
-//! Which member subscribes to which kinds of sections. An index, because each forwarded config needs this.
+//! Which member subscribes to which kinds of sections. An index, because each forwarded config
+//! needs this.
 
 use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
@@ -18,7 +19,8 @@ pub(super) struct Subscribers {
     by_kinds: BTreeMap<SectionKinds, Vec<NodeId>>,
     /// The site of this node, if that is a ship.
     ship: Option<String>,
-    /// The subscribers behind NAT, or on a ship all that are not aboard. They are in no broadcast tree of this node.
+    /// The subscribers behind NAT, or on a ship all that are not aboard. They are in no broadcast
+    /// tree of this node.
     beyond_nat: BTreeSet<NodeId>,
 }
 
@@ -67,7 +69,8 @@ impl Subscribers {
         }
     }
 
-    /// Whether this node subscribes to other kinds than before, or is a subscriber that has moved behind NAT or back.
+    /// Whether this node subscribes to other kinds than before, or is a subscriber that has moved
+    /// behind NAT or back.
     pub(super) fn has_own_changed(&self, own: &MemberInfo) -> bool {
         let has_moved = ship_of(own) != self.ship.as_deref()
             || self.is_beyond_nat(own) != self.beyond_nat.contains(&own.node);
@@ -86,7 +89,8 @@ impl Subscribers {
         }
     }
 
-    /// The peers of other sites that are not behind NAT, and share the most kinds with this node, which is `own`.
+    /// The peers of other sites that are not behind NAT, and share the most kinds with this node,
+    /// which is `own`.
     pub(super) fn peers_ashore(&self, own: NodeId, cluster_state: &ClusterState) -> Vec<NodeId> {
         let site = cluster_state.site_of(own);
         let is_ashore = |node: NodeId| {

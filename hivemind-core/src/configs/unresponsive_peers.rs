@@ -1,4 +1,5 @@
-//! Finds peers that do not answer messages about configs. Most peers are outside the neighborhood that SWIM monitors.
+//! Finds peers that do not answer messages about configs. Most peers are outside the neighborhood
+//! that SWIM monitors.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -26,7 +27,8 @@ impl UnresponsivePeers {
         self.unresponsive.remove(&node)
     }
 
-    /// Marks nodes as unresponsive if their answer is late by more than `patience`. Returns the newly marked ones.
+    /// Marks nodes as unresponsive if their answer is late by more than `patience`. Returns the
+    /// newly marked ones.
     pub(super) fn expire(&mut self, now: Time, patience: Duration, links: &Links) -> Vec<NodeId> {
         let late: Vec<NodeId> = self
             .waiting_since

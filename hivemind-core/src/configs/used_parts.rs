@@ -1,4 +1,5 @@
-//! The parts of configs that ships use. Both ends of a link compare their *digests*, so a change of any other part costs nothing.
+//! The parts of configs that ships use. Both ends of a link compare their *digests*, so a change of
+//! any other part costs nothing.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -44,7 +45,8 @@ impl UsedParts {
         }
     }
 
-    /// A config without its unused parts. Its signature covers the whole config, so it must not leave this node.
+    /// A config without its unused parts. Its signature covers the whole config, so it must not
+    /// leave this node.
     pub(super) fn reduce(
         &self,
         interest: &ShipInterest,
@@ -61,7 +63,8 @@ impl UsedParts {
         }))
     }
 
-    /// The digest of the stored config of `host`, for a ship in another site. `None` if that ship does not use it.
+    /// The digest of the stored config of `host`, for a ship in another site. `None` if that ship
+    /// does not use it.
     pub(super) fn digest(
         &mut self,
         interest: &ShipInterest,
@@ -99,7 +102,8 @@ impl UsedParts {
         self.known.get(interest)?.get(&host)?.digest
     }
 
-    /// The digests that a subscriber aboard and its peer compare. The shore needs the whole configs of that ship.
+    /// The digests that a subscriber aboard and its peer compare. The shore needs the whole configs
+    /// of that ship.
     pub(super) fn digests(
         &mut self,
         interest: &ShipInterest,

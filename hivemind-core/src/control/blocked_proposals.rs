@@ -48,7 +48,8 @@ impl BlockedProposals {
         self.blocked.iter().map(|blocked| blocked.blocker)
     }
 
-    /// The voters to demote without a replacement, because half of the timeout of a waiting proposal is over.
+    /// The voters to demote without a replacement, because half of the timeout of a waiting
+    /// proposal is over.
     pub(super) fn urgent_blockers(&self, timeout: Duration, now: Time) -> BTreeSet<NodeId> {
         self.blocked
             .iter()

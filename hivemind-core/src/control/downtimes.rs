@@ -1,6 +1,8 @@
-//! Measures how long hosts have been down, and so decides when their sessions end, their votes move, and ephemeral ones are forgotten.
+//! Measures how long hosts have been down, and so decides when their sessions end, their votes
+//! move, and ephemeral ones are forgotten.
 //!
-//! Only a working leader can take a host back. So each leader starts at zero, uses its monotonic clock, and does not count its own pauses.
+//! Only a working leader can take a host back. So each leader starts at zero, uses its monotonic
+//! clock, and does not count its own pauses.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -60,7 +62,8 @@ impl Downtimes {
             .failed()
             .filter(|node| state.is_cut_off(*node))
             .collect();
-        // Between the end of an overdue restart and the removal, only the reports show that the host is still silent.
+        // Between the end of an overdue restart and the removal, only the reports show that the
+        // host is still silent.
         self.hosts.retain(|node, _| {
             state.restarting().contains_key(node)
                 || state.down_hosts().contains_key(node)
@@ -88,7 +91,8 @@ impl Downtimes {
     ) -> BTreeSet<NodeId> {
         let timing = timing(state, settings);
         let limit = timing.time_down(timing.replace_after);
-        // A member that cannot be marked as failed leaves the answers only with its membership, so it cannot wait.
+        // A member that cannot be marked as failed leaves the answers only with its membership, so
+        // it cannot wait.
         let is_due = |node: &NodeId| {
             !state.stays_when_down(*node)
                 || (state.has_failed(*node) && self.has_reached(*node, limit))
@@ -100,7 +104,8 @@ impl Downtimes {
             .collect()
     }
 
-    /// The operation that ends the sessions and bound entries of a host, if one has been down for long enough.
+    /// The operation that ends the sessions and bound entries of a host, if one has been down for
+    /// long enough.
     pub(super) fn due_release(
         &self,
         state: &ClusterState,
@@ -119,7 +124,8 @@ impl Downtimes {
         Some(ControlOperation::ReleaseTies { node, down_since })
     }
 
-    /// The operation that forgets an ephemeral host, if one has been down for the time that its token names.
+    /// The operation that forgets an ephemeral host, if one has been down for the time that its
+    /// token names.
     pub(super) fn due_forgetting(
         &self,
         state: &ReplicatedState,
@@ -139,8 +145,8 @@ impl Downtimes {
         })
     }
 
-    /// The operation that removes a member that is cut off and is not expected back: an ephemeral host after the time that its token names, or
-    /// a voter that a recovery has given up.
+    /// The operation that removes a member that is cut off and is not expected back: an ephemeral
+    /// host after the time that its token names, or a voter that a recovery has given up.
     pub(super) fn due_removal(&self, replicated: &ReplicatedState) -> Option<ControlOperation> {
         let state = &replicated.cluster_state;
         let has_expired = |node: NodeId| {

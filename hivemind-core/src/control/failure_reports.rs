@@ -1,35 +1,39 @@
 //! The leader's collection of failure reports, and the rules by which a member counts as failed.
 //!
 //! A member is removed as failed under two conditions:
-//! - Enough neighbors or voters reported recently that it does not answer their direct probes. Enough are
-//!   `failure_reporters`, or all of them if fewer are alive.
+//! - Enough neighbors or voters reported recently that it does not answer their direct probes.
+//!   Enough are `failure_reporters`, or all of them if fewer are alive.
 //! - It did not answer the leader's own probes either.
 //!
-//! If the neighbors are too few, the leader asks all voters to probe the member. An isolated node reports all other
-//! members. So that its reports alone are never enough, a reported member still counts as alive if the leader receives
-//! frames from it, or if it sends failure reports itself.
+//! If the neighbors are too few, the leader asks all voters to probe the member. An isolated node
+//! reports all other members. So that its reports alone are never enough, a reported member still
+//! counts as alive if the leader receives frames from it, or if it sends failure reports itself.
 //!
 //! # Probes by the leader
-//! Several reporters can be wrong together, for example if their machine is overloaded or connections are missing. The
-//! leader therefore probes the member itself, and a response from the member clears the leader's own report. It starts as
-//! soon as reporters suspect a member, about a second before they consider it failed. So the additional probes do not
-//! delay the detection of a real crash. If the member still sends frames, the leader waits until its whole probe has failed.
+//! Several reporters can be wrong together, for example if their machine is overloaded or
+//! connections are missing. The leader therefore probes the member itself, and a response from the
+//! member clears the leader's own report. It starts as soon as reporters suspect a member, about a
+//! second before they consider it failed. So the additional probes do not delay the detection of a
+//! real crash. If the member still sends frames, the leader waits until its whole probe has failed.
 //!
 //! # Self-preservation
-//! If more than a tenth of the members are reported at once and most of them still send messages, the reports are wrong
-//! and no member is removed (as in Netflix's Eureka). Crashed members send no messages, so a real mass failure is still
-//! detected. If more than a few members are reported, the leader waits until all of its own probes have failed.
-//! It also waits after [an outage of the voters](super::outages).
+//! If more than a tenth of the members are reported at once and most of them still send messages,
+//! the reports are wrong and no member is removed (as in Netflix's Eureka). Crashed members send no
+//! messages, so a real mass failure is still detected. If more than a few members are reported, the
+//! leader waits until all of its own probes have failed. It also waits after
+//! [an outage of the voters](super::outages).
 //!
 //! # Too few reporters
-//! If a whole neighborhood is silent in a cluster with one or two voters, fewer than `failure_reporters` members can
-//! report it. The voters alone then decide, although they may be the isolated ones. Their reports must last for a whole
-//! `failure_report_window`, and more than half of the other neighborhoods must be alive. An isolated voter loses
-//! contact with all neighborhoods within that time. If there is only one neighborhood, the remaining members decide,
+//! If a whole neighborhood is silent in a cluster with one or two voters, fewer than
+//! `failure_reporters` members can report it. The voters alone then decide, although they may be
+//! the isolated ones. Their reports must last for a whole `failure_report_window`, and more than
+//! half of the other neighborhoods must be alive. An isolated voter loses contact with all
+//! neighborhoods within that time. If there is only one neighborhood, the remaining members decide,
 //! and the rate of removals is limited. Only the neighborhoods of the same site count here.
 //!
 //! # Sites
-//! A member with a site fails only if a host of that site is among the reporters. Other sites cannot tell a failed host from a failed link.
+//! A member with a site fails only if a host of that site is among the reporters. Other sites
+//! cannot tell a failed host from a failed link.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::time::Duration;
@@ -64,7 +68,8 @@ struct ReceivedReport {
     /// The start of the reports, without an interruption of `failure_report_window`.
     since: Time,
     last: Time,
-    /// Whether the reporter considers the member failed. Otherwise it only suspects it, and the leader starts to probe.
+    /// Whether the reporter considers the member failed. Otherwise it only suspects it, and the
+    /// leader starts to probe.
     failed: bool,
 }
 
@@ -151,7 +156,8 @@ impl Liveness<'_> {
             || self.failure_reports.last_frames.contains_key(&node)
     }
 
-    /// Whether more than half of these neighborhoods have a member that is alive. Voters do not count.
+    /// Whether more than half of these neighborhoods have a member that is alive. Voters do not
+    /// count.
     fn are_most_alive(&self, neighborhoods: &[&Neighborhood]) -> bool {
         let state = &self.view.state.cluster_state;
         let alive = neighborhoods.iter().filter(|one| {
@@ -164,8 +170,8 @@ impl Liveness<'_> {
 }
 
 impl FailureReports {
-    /// Determines the members that have failed, and those to probe because this is uncertain. A leader that is late with its
-    /// own work considers no member failed.
+    /// Determines the members that have failed, and those to probe because this is uncertain. A
+    /// leader that is late with its own work considers no member failed.
     pub(super) fn review(&mut self, group: &ControlGroup, ctx: &Context<'_>) -> FailureReview {
         let Some(state) = group.state() else {
             return FailureReview::default();
@@ -217,9 +223,9 @@ impl FailureReports {
         self.late_since = None;
     }
 
-    /// Adds a failure report, which replaces the reporter's previous one. Ignores unknown members, and members that
-    /// just returned from a restart, since their reporters do not know yet that they are back. Returns the members that
-    /// the reporter newly considers failed.
+    /// Adds a failure report, which replaces the reporter's previous one. Ignores unknown members,
+    /// and members that just returned from a restart, since their reporters do not know yet that
+    /// they are back. Returns the members that the reporter newly considers failed.
     pub(super) fn add(
         &mut self,
         reporter: NodeId,
@@ -290,13 +296,14 @@ impl FailureReports {
         }
     }
 
-    /// A member answered a ping of the leader, which removes the leader's own report about it. Other frames do not show that the member
-    /// receives anything.
+    /// A member answered a ping of the leader, which removes the leader's own report about it.
+    /// Other frames do not show that the member receives anything.
     pub(super) fn record_ping_response(&mut self, node: NodeId, leader: NodeId) {
         self.remove_report(leader, node);
     }
 
-    /// Handles the return of a member from an announced restart. Reports from the time of its absence no longer count.
+    /// Handles the return of a member from an announced restart. Reports from the time of its
+    /// absence no longer count.
     pub(super) fn restart_finished(&mut self, node: NodeId, now: Time) {
         self.reports.remove(&node);
         self.restart_finished.insert(node, now);
@@ -337,7 +344,8 @@ impl FailureReports {
         }
     }
 
-    /// The members that a voter reported as failed, or at least two neighbors. A single member may be malicious.
+    /// The members that a voter reported as failed, or at least two neighbors. A single member may
+    /// be malicious.
     pub(super) fn suspects(&self, state: &ReplicatedState) -> BTreeSet<NodeId> {
         let credible = |(&suspect, reports): (&NodeId, &Reports)| {
             is_credible(
@@ -366,7 +374,8 @@ impl FailureReports {
             .collect()
     }
 
-    /// The members to remove: those that do not answer the leader either, unless the reports look like a false alarm.
+    /// The members to remove: those that do not answer the leader either, unless the reports look
+    /// like a false alarm.
     fn failed_members(
         &self,
         candidates: Vec<FailedMember>,
@@ -391,13 +400,15 @@ impl FailureReports {
                 .get(suspect)
                 .and_then(|reports| reports.get(&view.leader));
             own.is_some_and(|own| match is_false_alarm {
-                // During a false alarm, only members that have been silent for long have really failed.
+                // During a false alarm, only members that have been silent for long have really
+                // failed.
                 true => {
                     own.failed
                         && !liveness.sends_messages(*suspect)
                         && view.now.since(own.since) >= settings.failure_report_window * 3
                 }
-                // A few lost pings say little about a member that the leader has heard since it was reported.
+                // A few lost pings say little about a member that the leader has heard since it was
+                // reported.
                 false => own.failed || (are_few && !self.last_frames.contains_key(suspect)),
             })
         };
@@ -416,8 +427,8 @@ impl FailureReports {
             .collect()
     }
 
-    /// Whether the leader itself is probably disconnected: it hears no member outside the Raft group, although most are.
-    /// Then it removes no member.
+    /// Whether the leader itself is probably disconnected: it hears no member outside the Raft
+    /// group, although most are. Then it removes no member.
     fn is_cut_off(&self, view: &LeaderView<'_>) -> bool {
         let cluster_state = &view.state.cluster_state;
         if self.outages.hears_hosts(view.now) {
@@ -512,8 +523,9 @@ impl FailureReports {
         })
     }
 
-    /// The members to probe now. The leader probes a member as soon as a credible reporter suspects it. All voters
-    /// probe it if the reports are still too few after half of the window. Each member is probed once in that time.
+    /// The members to probe now. The leader probes a member as soon as a credible reporter suspects
+    /// it. All voters probe it if the reports are still too few after half of the window. Each
+    /// member is probed once in that time.
     fn probe_requests(
         &mut self,
         candidates: &[FailedMember],
@@ -558,7 +570,8 @@ impl FailureReports {
         probe_requests
     }
 
-    /// Whether the removal of a member may be proposed now. Limits the rate, and prevents duplicate proposals.
+    /// Whether the removal of a member may be proposed now. Limits the rate, and prevents duplicate
+    /// proposals.
     pub(super) fn may_propose(&self, suspect: NodeId, settings: &ControlSettings) -> bool {
         self.leaves.len() < settings.max_leaves && !self.proposed.contains_key(&suspect)
     }
@@ -568,7 +581,8 @@ impl FailureReports {
         self.leaves.push_back((id, now));
     }
 
-    /// Records the outcome of a proposal. The removal may be proposed again. A refused one does not count toward the rate.
+    /// Records the outcome of a proposal. The removal may be proposed again. A refused one does not
+    /// count toward the rate.
     pub(super) fn proposal_decided(&mut self, id: ProposalId, outcome: &ControlOutcome) {
         self.proposed.retain(|_, proposed| *proposed != id);
         if matches!(outcome, ControlOutcome::Refused(_)) {
@@ -576,7 +590,8 @@ impl FailureReports {
         }
     }
 
-    /// Removes all reports when this node is no longer the leader. The next leader collects its own.
+    /// Removes all reports when this node is no longer the leader. The next leader collects its
+    /// own.
     pub(super) fn clear(&mut self) {
         let (leaves, restart_finished) = (
             std::mem::take(&mut self.leaves),
@@ -596,7 +611,8 @@ fn is_undecided(node: NodeId, state: &ReplicatedState) -> bool {
     state.cluster_state.is_member(node) && !state.cluster_state.is_dormant(node)
 }
 
-/// Whether a voter is among the reporters, or at least two neighbors. A single member may be malicious.
+/// Whether a voter is among the reporters, or at least two neighbors. A single member may be
+/// malicious.
 fn is_credible(
     suspect: NodeId,
     reporters: impl Iterator<Item = NodeId>,

@@ -1,12 +1,16 @@
-//! Decides when the cluster enables a feature by itself: when every admitted host has supported it for [`AUTO_ENABLE_AFTER`].
+//! Decides when the cluster enables a feature by itself: when every admitted host has supported it
+//! for [`AUTO_ENABLE_AFTER`].
 //!
-//! Until then, the log must stay readable for older versions, so this is not part of the replicated state. Each voter derives it from the
-//! events, and keeps it in its cache. Whatever a voter has missed or lost only delays the feature:
+//! Until then, the log must stay readable for older versions, so this is not part of the replicated
+//! state. Each voter derives it from the events, and keeps it in its cache. Whatever a voter has
+//! missed or lost only delays the feature:
 //!
-//! - A host that is not a member counts with the features that it announced last. If the voter has no such event, the host lacks the feature.
-//! - A host's time starts when the voter sees that the host supports the feature, and ends when the host announces an older version.
-//! - The time is measured with the monotonic clock of the voter, while it runs. No wall clock is used, and neither is the log clock, which
-//!   follows the wall clocks.
+//! - A host that is not a member counts with the features that it announced last. If the voter has
+//!   no such event, the host lacks the feature.
+//! - A host's time starts when the voter sees that the host supports the feature, and ends when the
+//!   host announces an older version.
+//! - The time is measured with the monotonic clock of the voter, while it runs. No wall clock is
+//!   used, and neither is the log clock, which follows the wall clocks.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -28,7 +32,8 @@ use crate::wire::member_info::MemberInfo;
 
 /// The cache is written this often. A restart of the voter loses the time since then.
 const SAVE_INTERVAL: Duration = Duration::from_mins(5);
-/// It is also written after this many events, so that the replicated state still has all later events after a restart.
+/// It is also written after this many events, so that the replicated state still has all later
+/// events after a restart.
 const SAVE_EVENTS: u64 = 64;
 
 /// Which hosts support one feature, and since when.
@@ -59,7 +64,8 @@ impl Support {
         support
     }
 
-    /// Includes the new events. Starts again if some are not stored any more, or if the cluster was recovered.
+    /// Includes the new events. Starts again if some are not stored any more, or if the cluster was
+    /// recovered.
     fn advance(&mut self, feature: &FeatureName, state: &ReplicatedState, elapsed: Duration) {
         let (seen, current) = (self.position, state.cluster_state.position());
         let is_same_history = (seen.epoch.generation, seen.epoch.tag)
@@ -120,7 +126,8 @@ impl Support {
     }
 }
 
-/// The members, and the enrolled hosts that are not members now. Without enrollment, the cluster knows only its members.
+/// The members, and the enrolled hosts that are not members now. Without enrollment, the cluster
+/// knows only its members.
 fn admitted_hosts(state: &ReplicatedState) -> impl Iterator<Item = (&PublicKey, &NodeName)> {
     let members = state
         .cluster_state
@@ -136,10 +143,12 @@ fn admitted_hosts(state: &ReplicatedState) -> impl Iterator<Item = (&PublicKey, 
     members.chain(absent.map(|(key, enrolled)| (key, &enrolled.name)))
 }
 
-/// Whether only an operator may enable a feature, because it could take instances out of the answers that clients get.
+/// Whether only an operator may enable a feature, because it could take instances out of the
+/// answers that clients get.
 ///
-/// With `v0-1-3`, sites that name different datacenters of Consul get separate catalogs. Hosts can declare these names only afterwards,
-/// so the voters must assume that they differ. The hosts without a site count as one more site.
+/// With `v0-1-3`, sites that name different datacenters of Consul get separate catalogs. Hosts can
+/// declare these names only afterwards, so the voters must assume that they differ. The hosts
+/// without a site count as one more site.
 pub(crate) fn needs_operator(feature: &FeatureName, state: &ClusterState) -> bool {
     if feature.as_str() != V0_1_3 {
         return false;
@@ -231,7 +240,8 @@ impl FeatureRollout {
             .map(|support| support.progress(state))
     }
 
-    /// The features that are not held back, need no operator, and that every admitted host has supported for long enough.
+    /// The features that are not held back, need no operator, and that every admitted host has
+    /// supported for long enough.
     pub(crate) fn due<'a>(
         &'a self,
         state: &'a ReplicatedState,

@@ -1,8 +1,8 @@
 //! Tracks how well the voters and learners follow the leader.
 //!
-//! SWIM does not notice a voter whose disk hangs: it answers pings, but no Raft messages, because these answers wait
-//! for writes. Nor does it notice a voter that only the leader cannot reach. The leader therefore tracks when each
-//! follower last answered and made progress in the log.
+//! SWIM does not notice a voter whose disk hangs: it answers pings, but no Raft messages, because
+//! these answers wait for writes. Nor does it notice a voter that only the leader cannot reach. The
+//! leader therefore tracks when each follower last answered and made progress in the log.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -22,7 +22,8 @@ struct FollowerStatus {
     node: NodeId,
     /// Whether it answered recently, or announced a restart.
     has_answered: bool,
-    /// Whether it has all entries that the leader had at the previous update, or announced a restart.
+    /// Whether it has all entries that the leader had at the previous update, or announced a
+    /// restart.
     is_up_to_date: bool,
     progress: Progress,
 }
@@ -45,7 +46,8 @@ pub(super) struct FollowerHealth {
     /// Members that were demoted because they did not follow, with the time. Other members are
     /// preferred as their replacement.
     demoted_at: BTreeMap<NodeId, Time>,
-    /// On other voters: the nodes that do not follow according to the leader, and the time of its message.
+    /// On other voters: the nodes that do not follow according to the leader, and the time of its
+    /// message.
     reported: (Vec<NodeId>, Time),
 }
 
@@ -134,7 +136,8 @@ impl FollowerHealth {
             .collect()
     }
 
-    /// The followers to replace because they do not follow. Never the only holder of the current CA key.
+    /// The followers to replace because they do not follow. Never the only holder of the current CA
+    /// key.
     pub(super) fn to_replace(&self, group: &ControlGroup, ctx: &Context<'_>) -> BTreeSet<NodeId> {
         let mut lagging = self.lagging(ctx.settings.control.replace_after, ctx.now.time);
         lagging.retain(|node| {
@@ -220,8 +223,8 @@ impl FollowerHealth {
 /// A problem of the voters. The cluster may still work.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum VoterProblem {
-    /// A voter or learner does not answer the leader's Raft messages, or does not catch up with the log. The leader
-    /// replaces it if another member is available.
+    /// A voter or learner does not answer the leader's Raft messages, or does not catch up with the
+    /// log. The leader replaces it if another member is available.
     NotFollowing {
         /// The voter or learner.
         node: NodeId,
@@ -234,10 +237,12 @@ impl VoterProblem {
     /// What is wrong, and what to do. `voter` is the name of the voter.
     pub(crate) fn describe(self, voter: &str) -> String {
         match self {
-            VoterProblem::NotFollowing { .. } => format!(
-                "the voter {voter} does not answer, or is too slow; start it, or check its disk and network. If it is gone for good, let another host vote: \
+            VoterProblem::NotFollowing { .. } => {
+                format!(
+                    "the voter {voter} does not answer, or is too slow; start it, or check its disk and network. If it is gone for good, let another host vote: \
                  run `hivemind member set NAME --voter`, set `voter = true` in its settings, and restart it"
-            ),
+                )
+            }
             VoterProblem::DiskHangs => {
                 "the disk does not complete a write of the Raft log; the node stops after 30 s"
                     .to_owned()

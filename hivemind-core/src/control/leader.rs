@@ -1,4 +1,5 @@
-//! What only the leader does: it decides about proposals, sends heartbeats, and regularly reviews voters and failed members.
+//! What only the leader does: it decides about proposals, sends heartbeats, and regularly reviews
+//! voters and failed members.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::time::Duration;
@@ -185,8 +186,8 @@ impl Leader {
                 .is_some_and(|planner| planner.has_candidate())
     }
 
-    /// Whether a node is a voter or learner, or about to become one, or a voter of another Raft group. This command cannot end its
-    /// membership yet.
+    /// Whether a node is a voter or learner, or about to become one, or a voter of another Raft
+    /// group. This command cannot end its membership yet.
     fn must_stay(
         &self,
         node: NodeId,
@@ -194,7 +195,8 @@ impl Leader {
         group: &ControlGroup,
         ctx: &Context<'_>,
     ) -> bool {
-        // A region without a majority never replaces it. The host may be stolen, or may have set the last copy aside and need a new id to use it.
+        // A region without a majority never replaces it. The host may be stolen, or may have set
+        // the last copy aside and need a new id to use it.
         let ends_lost_voter = (is_eviction(command)
             || matches!(command, ControlOperation::Join(_)))
             && self.irreplaceable.contains(&node);
@@ -219,19 +221,30 @@ impl Leader {
         let holds_copy = |region: &RegionInfo| {
             region.reported.is_empty() && region.leaving.contains(&node) && !state.has_failed(node)
         };
-        state.regions().iter().filter(|(_, region)| region.voters.contains(&node) || holds_copy(region)).find_map(|(group, region)| {
-            let kind = group.kind();
-            let name = &region.name;
-            let is_alone = || state.hosts_of_region(region).all(|other| other == node || !state.can_vote_together(node, other));
-            let advice = match self.lost_regions.iter().find(|(lost, _)| lost == name) {
-                Some(_) => format!("run `hivemind region recover {name}` on it, and let another host take part"),
-                None if holds_copy(region) || (region.voters.len() == 1 && is_alone()) => "let another host take part".to_owned(),
-                None => return None,
-            };
-            let reason =
-                format!("this host may have the last copy of the {kind} {name}; first {advice}, or run `hivemind region delete {name}`");
-            Some(ControlRefusal::Invalid { reason })
-        })
+        state
+            .regions()
+            .iter()
+            .filter(|(_, region)| region.voters.contains(&node) || holds_copy(region))
+            .find_map(|(group, region)| {
+                let kind = group.kind();
+                let name = &region.name;
+                let is_alone = || {
+                    state
+                        .hosts_of_region(region)
+                        .all(|other| other == node || !state.can_vote_together(node, other))
+                };
+                let advice = match self.lost_regions.iter().find(|(lost, _)| lost == name) {
+                    Some(_) => {
+                        format!("run `hivemind region recover {name}` on it, and let another host take part")
+                    }
+                    None if holds_copy(region) || (region.voters.len() == 1 && is_alone()) => {
+                        "let another host take part".to_owned()
+                    }
+                    None => return None,
+                };
+                let reason = format!("this host may have the last copy of the {kind} {name}; first {advice}, or run `hivemind region delete {name}`");
+                Some(ControlRefusal::Invalid { reason })
+            })
     }
 
     /// Forwards blocked proposals to a new leader. They are not in the log yet.
@@ -339,7 +352,8 @@ impl Leader {
         self.arm_review_timer(ctx);
     }
 
-    /// Replaces voters, removes failed members and maintains the event log. Returns whether it proposed anything.
+    /// Replaces voters, removes failed members and maintains the event log. Returns whether it
+    /// proposed anything.
     fn review(
         &mut self,
         group: &mut ControlGroup,
@@ -356,7 +370,8 @@ impl Leader {
             review.failed.iter().map(|member| member.suspect).collect();
         if let Some(state) = group.state() {
             let suspects = self.failure_reports.suspects(state);
-            // Only its own site can report a member, and that may be cut off too. So the mark counts without reports.
+            // Only its own site can report a member, and that may be cut off too. So the mark
+            // counts without reports.
             failed.extend(
                 state
                     .cluster_state
@@ -377,7 +392,8 @@ impl Leader {
         has_changed_voters || has_changed_regions || has_removed_members || has_maintained
     }
 
-    /// A leader that is late does not remove failed members. If that lasts, it transfers leadership to another voter.
+    /// A leader that is late does not remove failed members. If that lasts, it transfers leadership
+    /// to another voter.
     fn yield_if_always_late(&mut self, group: &mut ControlGroup, ctx: &Context<'_>) {
         if self.failure_reports.is_leader_always_late(ctx.now.time)
             && !group.is_changing()
@@ -419,7 +435,8 @@ impl Leader {
                     }) {
                         self.follower_health
                             .record_demotion(change.node, ctx.now.time);
-                        // Its site may be cut off without a mark yet. It then counts as down, and not as too slow.
+                        // Its site may be cut off without a mark yet. It then counts as down, and
+                        // not as too slow.
                         if ctx.settings.control.replace_after <= neighborhood_patience(ctx.settings)
                         {
                             self.uptimes.restart(change.node);
@@ -506,8 +523,8 @@ impl Leader {
     ) -> Option<VoterPlanner<'a>> {
         let state = group.state()?;
         let cluster_state = &state.cluster_state;
-        // Do not demote the only voter that holds the CA key before another voter has received it. If the voter has
-        // failed or lost its disk, the key is lost anyway.
+        // Do not demote the only voter that holds the CA key before another voter has received it.
+        // If the voter has failed or lost its disk, the key is lost anyway.
         let holds_last_ca_key = |node: &NodeId| {
             cluster_state.is_last_ca_key_holder(*node)
                 && !failed.contains(node)
@@ -553,7 +570,8 @@ impl Leader {
         })
     }
 
-    /// Proposes to remove failed members that are not voters or learners. The others are marked as failed, and stay until they are replaced.
+    /// Proposes to remove failed members that are not voters or learners. The others are marked as
+    /// failed, and stay until they are replaced.
     fn propose_leaves(
         &mut self,
         failed: Vec<FailedMember>,

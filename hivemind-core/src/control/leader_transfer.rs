@@ -1,7 +1,8 @@
 //! Transfers leadership to another voter at an operator's request.
 //!
-//! The request is not in the Raft log. The leader starts the transfer in raft-rs, and answers when another voter is the
-//! leader or the transfer has failed. During a transfer the leader accepts no proposals.
+//! The request is not in the Raft log. The leader starts the transfer in raft-rs, and answers when
+//! another voter is the leader or the transfer has failed. During a transfer the leader accepts no
+//! proposals.
 
 use super::ControlGroup;
 use crate::context::Context;
@@ -23,8 +24,8 @@ struct TransferRequest {
     target: Option<NodeId>,
     /// `None` while the transfer waits for a configuration change to end.
     started: Option<StartedTransfer>,
-    /// A new leader learns the progress of its followers from their next responses. Until this time, a voter that seems
-    /// to lag may just not have responded yet.
+    /// A new leader learns the progress of its followers from their next responses. Until this
+    /// time, a voter that seems to lag may just not have responded yet.
     progress_known_at: Time,
     deadline: Time,
 }
@@ -45,8 +46,8 @@ impl LeaderTransfer {
         self.requested.is_some_and(|request| request.id == id)
     }
 
-    /// Accepts a request as the leader. The transfer waits if the configuration is changing, or if this leader has not
-    /// committed an entry in its term yet.
+    /// Accepts a request as the leader. The transfer waits if the configuration is changing, or if
+    /// this leader has not committed an entry in its term yet.
     pub(super) fn request(
         &mut self,
         id: ProposalId,
@@ -143,8 +144,8 @@ impl TransferRequest {
     }
 }
 
-/// Chooses the new leader: the requested one, or the voter with the longest log. If several have the same length,
-/// the one with the lowest id.
+/// Chooses the new leader: the requested one, or the voter with the longest log. If several have
+/// the same length, the one with the lowest id.
 pub(super) fn choose_target(
     requested: Option<NodeId>,
     group: &ControlGroup,

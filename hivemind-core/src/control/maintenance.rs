@@ -1,5 +1,5 @@
-//! Proposes to compact the event log, to end restarts that took too long, and to end expired credentials and the ties of hosts that stay down.
-//! It also forgets ephemeral hosts.
+//! Proposes to compact the event log, to end restarts that took too long, and to end expired
+//! credentials and the ties of hosts that stay down. It also forgets ephemeral hosts.
 
 use super::ControlGroup;
 use super::downtimes::Downtimes;
@@ -92,7 +92,8 @@ fn expire_restart(group: &ControlGroup, ctx: &Context<'_>) -> Option<ControlOper
         .map(|&node| ControlOperation::ExpireRestart { node })
 }
 
-/// Writes the end of a lifetime or overlap to the log. From that event on, it does not depend on the clock of a node.
+/// Writes the end of a lifetime or overlap to the log. From that event on, it does not depend on
+/// the clock of a node.
 fn expire_credential(group: &ControlGroup, ctx: &Context<'_>) -> Option<ControlOperation> {
     let id = group
         .state()?

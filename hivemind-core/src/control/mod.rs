@@ -1,18 +1,19 @@
 //! The control plane: a Raft group that manages the membership and writes the event log.
 //!
-//! [`ControlPlane`] is the part of it on one node, which is a voter or a learner. It does no I/O and has no clock. For
-//! each input, the caller must:
+//! [`ControlPlane`] is the part of it on one node, which is a voter or a learner. It does no I/O
+//! and has no clock. For each input, the caller must:
 //!
 //! 1. Call the `handle_*` method, [`ControlPlane::propose`] or [`ControlPlane::read_index`].
-//! 2. Call [`ControlPlane::poll_output`] until it returns `None`. Messages to other nodes are in the [`Context`].
+//! 2. Call [`ControlPlane::poll_output`] until it returns `None`. Messages to other nodes are in
+//!    the [`Context`].
 //! 3. For each [`ControlOutput::Persist`], make the writes durable in their order. Then call
-//!    [`ControlPlane::handle_persisted`] with its number, in ascending order. `ControlPlane` holds back all messages
-//!    that depend on these writes until then.
+//!    [`ControlPlane::handle_persisted`] with its number, in ascending order. `ControlPlane` holds
+//!    back all messages that depend on these writes until then.
 //!
-//! A node sends a command as a [`Proposal`] to any voter. The voter forwards it
-//! to the leader, which appends it to the Raft log. After it is committed, every voter and learner applies it to
-//! its copy of the replicated state (module `state`), with the same result. A command produces at most one event,
-//! plus changes of neighborhoods.
+//! A node sends a command as a [`Proposal`] to any voter. The voter forwards it to the leader,
+//! which appends it to the Raft log. After it is committed, every voter and learner applies it to
+//! its copy of the replicated state (module `state`), with the same result. A command produces at
+//! most one event, plus changes of neighborhoods.
 //!
 //! | type | does |
 //! |---|---|
@@ -21,16 +22,19 @@
 //! | `ReplicatedState` | decides each command, in the same way on every voter |
 //!
 //! # Commands that wait for the demotion of a voter
-//! A voter must leave the Raft group before its membership can end. This concerns commands that remove a voter, and
-//! joins that replace the membership of a voter with the same key. The leader holds back such a command and demotes the
-//! voter first. If the voter is the leader itself, it transfers leadership before that.
+//! A voter must leave the Raft group before its membership can end. This concerns commands that
+//! remove a voter, and joins that replace the membership of a voter with the same key. The leader
+//! holds back such a command and demotes the voter first. If the voter is the leader itself, it
+//! transfers leadership before that.
 //!
-//! If another member can replace the voter, both change places in one joint configuration change, so the number of
-//! voters never shrinks. The command waits for a replacement during the first half of its timeout.
+//! If another member can replace the voter, both change places in one joint configuration change,
+//! so the number of voters never shrinks. The command waits for a replacement during the first half
+//! of its timeout.
 //!
-//! The leader never demotes the last voter, or a voter without which there is no quorum. If the demotion is impossible
-//! within `proposal_timeout`, the command is refused with
-//! [`Refusal::StillVoter`](crate::wire::command::Refusal::StillVoter). A joining node retries later.
+//! The leader never demotes the last voter, or a voter without which there is no quorum. If the
+//! demotion is impossible within `proposal_timeout`, the command is refused with
+//! [`Refusal::StillVoter`](crate::wire::command::Refusal::StillVoter). A joining node retries
+//! later.
 
 mod blocked_proposals;
 mod downtimes;
@@ -119,7 +123,8 @@ impl Committer {
     }
 }
 
-/// An admitted host is absent if it has not been a member for this time, in milliseconds. A new or restarted one needs some time to join.
+/// An admitted host is absent if it has not been a member for this time, in milliseconds. A new or
+/// restarted one needs some time to join.
 pub(crate) const ABSENT_AFTER_MS: u64 = 20_000;
 
 /// The Raft group of the control plane.
@@ -133,8 +138,8 @@ pub struct ControlPlane {
 }
 
 impl ControlPlane {
-    /// Bootstraps a cluster. `first` becomes its only member, with the id 1.1, and its only voter. It becomes the
-    /// leader as soon as this state is durable.
+    /// Bootstraps a cluster. `first` becomes its only member, with the id 1.1, and its only voter.
+    /// It becomes the leader as soon as this state is durable.
     pub fn bootstrap(
         cluster: ClusterId,
         tag: u64,
@@ -184,12 +189,13 @@ impl ControlPlane {
         )
     }
 
-    /// Restores the control plane from the Raft log on disk. It applies the committed entries after the last snapshot
-    /// again and returns their events as [`ControlOutput::Committed`]. [`ControlPlane::cluster_state`] and
-    /// [`ControlPlane::tail`] already contain these events.
+    /// Restores the control plane from the Raft log on disk. It applies the committed entries after
+    /// the last snapshot again and returns their events as [`ControlOutput::Committed`].
+    /// [`ControlPlane::cluster_state`] and [`ControlPlane::tail`] already contain these events.
     ///
     /// # Errors
-    /// [`RecoverError`] if the log is damaged or belongs to another node, or if a newer version wrote it.
+    /// [`RecoverError`] if the log is damaged or belongs to another node, or if a newer version
+    /// wrote it.
     pub fn recover(
         node: NodeId,
         log: &RecoveredRaftLog,
@@ -202,22 +208,23 @@ impl ControlPlane {
         ))
     }
 
-    /// Encodes the replicated state for a backup. `None` for a learner that waits for its first snapshot.
+    /// Encodes the replicated state for a backup. `None` for a learner that waits for its first
+    /// snapshot.
     pub(crate) fn encoder(&self) -> Option<Box<dyn SnapshotEncoder + Send>> {
         self.group
             .state()
             .map(|state| Box::new(state.clone().encoder()) as Box<_>)
     }
 
-    /// The last event that this node keeps if it continues the cluster alone, and the time of the last command, by the log clock. `None` for a
-    /// learner without the replicated state.
+    /// The last event that this node keeps if it continues the cluster alone, and the time of the
+    /// last command, by the log clock. `None` for a learner without the replicated state.
     pub(crate) fn last_recoverable_event(&self, ctx: &Context<'_>) -> Option<(Index, Timestamp)> {
         self.recoverable_state(ctx)
             .map(|state| (state.cluster_state.position().index, state.log_time))
     }
 
-    /// The log with which this node continues the cluster alone. [`ControlPlane::recover`] starts from it. The members in `absent` were down
-    /// before, so the cluster does not wait for them.
+    /// The log with which this node continues the cluster alone. [`ControlPlane::recover`] starts
+    /// from it. The members in `absent` were down before, so the cluster does not wait for them.
     pub(crate) fn log_as_sole_voter(
         &self,
         recovery: SignedRecovery,
@@ -239,7 +246,8 @@ impl ControlPlane {
         Some(self.group.log_from(state))
     }
 
-    /// Entries that were not committed may end the membership of this node. Then it keeps only the committed ones.
+    /// Entries that were not committed may end the membership of this node. Then it keeps only the
+    /// committed ones.
     fn recoverable_state(&self, ctx: &Context<'_>) -> Option<ReplicatedState> {
         let is_member = |state: &ReplicatedState| state.cluster_state.is_member(self.group.node());
         self.group
@@ -265,9 +273,9 @@ impl ControlPlane {
         !self.is_cut_off(ctx.now.time, &ctx.settings.control) || self.group.has_quorum(ctx)
     }
 
-    /// Creates a learner that waits for a snapshot from the leader. Only for a node that was never a voter or
-    /// learner under its current id. Any other node must recover its log, since it must not forget the entries and
-    /// votes that it acknowledged.
+    /// Creates a learner that waits for a snapshot from the leader. Only for a node that was never
+    /// a voter or learner under its current id. Any other node must recover its log, since it must
+    /// not forget the entries and votes that it acknowledged.
     pub fn new_learner(node: NodeId, seed: u64, ctx: &mut Context<'_>) -> ControlPlane {
         ControlPlane::start(
             RaftGroup::new_learner((GroupId::CONTROL, None), node, seed, ctx),
@@ -359,8 +367,9 @@ impl ControlPlane {
         }
     }
 
-    /// Proposes a command of this node. The outcome follows once as [`ControlOutput::Outcome`]. To propose the same id
-    /// again is harmless: it is applied at most once. If the leader changed since, the proposal is sent to the new leader.
+    /// Proposes a command of this node. The outcome follows once as [`ControlOutput::Outcome`]. To
+    /// propose the same id again is harmless: it is applied at most once. If the leader changed
+    /// since, the proposal is sent to the new leader.
     pub(crate) fn propose_operation(
         &mut self,
         proposal: Proposal<ControlOperation>,
@@ -370,8 +379,8 @@ impl ControlPlane {
         self.process(ctx);
     }
 
-    /// Requests the event index for a linearizable read. The answer follows once as [`ControlOutput::ReadIndex`]. A
-    /// repeated request with the same id has no effect.
+    /// Requests the event index for a linearizable read. The answer follows once as
+    /// [`ControlOutput::ReadIndex`]. A repeated request with the same id has no effect.
     pub fn read_index(&mut self, id: ProposalId, ctx: &mut Context<'_>) {
         self.group.read_index(id, ctx);
         self.process(ctx);
@@ -527,7 +536,8 @@ impl ControlPlane {
             .problems(&self.group, now, settings)
     }
 
-    /// On the leader, the regions that lost the majority of their voters, with the voters that failed.
+    /// On the leader, the regions that lost the majority of their voters, with the voters that
+    /// failed.
     pub(crate) fn lost_regions(&self) -> &[(RegionName, Vec<NodeId>)] {
         if self.is_leader() {
             &self.leader.lost_regions
@@ -547,11 +557,11 @@ impl ControlPlane {
         self.process(ctx);
     }
 
-    /// Informs the control plane about the node's view of the cluster. Call it after creating a `ControlPlane` and
-    /// after each change of the view.
+    /// Informs the control plane about the node's view of the cluster. Call it after creating a
+    /// `ControlPlane` and after each change of the view.
     ///
-    /// A node that was disconnected learns from its view that it is no longer a voter. A learner without a snapshot
-    /// learns from it which nodes are voters.
+    /// A node that was disconnected learns from its view that it is no longer a voter. A learner
+    /// without a snapshot learns from it which nodes are voters.
     pub fn handle_view(&mut self, cluster_state: &ClusterState) {
         if self
             .group
@@ -561,8 +571,9 @@ impl ControlPlane {
         }
     }
 
-    /// Informs the control plane about the voters of the other Raft groups that have its voters. The memberships of these nodes do not end before their
-    /// groups have replaced them, unless an operator evicts them. The same applies to the voters of regions.
+    /// Informs the control plane about the voters of the other Raft groups that have its voters.
+    /// The memberships of these nodes do not end before their groups have replaced them, unless an
+    /// operator evicts them. The same applies to the voters of regions.
     pub fn set_other_voters(&mut self, mut voters: BTreeSet<NodeId>, ctx: &Context<'_>) {
         let regions = self
             .group
@@ -584,7 +595,8 @@ impl ControlPlane {
         self.outputs.pop_front()
     }
 
-    /// The cluster state after all applied events. `None` for a learner that waits for its first snapshot.
+    /// The cluster state after all applied events. `None` for a learner that waits for its first
+    /// snapshot.
     pub fn cluster_state(&self) -> Option<&ClusterState> {
         self.group.state().map(|state| &state.cluster_state)
     }
@@ -602,7 +614,8 @@ impl ControlPlane {
             .unwrap_or_default()
     }
 
-    /// The node id that a join request received. Old requests are forgotten. The membership may have ended since.
+    /// The node id that a join request received. Old requests are forgotten. The membership may
+    /// have ended since.
     pub fn granted_node(&self, key: PublicKey, nonce: u64) -> Option<NodeId> {
         self.group
             .state()
@@ -648,8 +661,9 @@ impl ControlPlane {
         }))
     }
 
-    /// The names of the enrolled hosts that have not been members for some time. Without enrollment, the cluster does not know which hosts
-    /// belong to it. Ephemeral hosts are left out, because they need no operator.
+    /// The names of the enrolled hosts that have not been members for some time. Without
+    /// enrollment, the cluster does not know which hosts belong to it. Ephemeral hosts are left
+    /// out, because they need no operator.
     pub(crate) fn absent_hosts<'a>(
         &'a self,
         members: &'a ClusterState,
@@ -695,18 +709,20 @@ impl ControlPlane {
             .and_then(|state| state.admission.enrolled_keys.get(key))
     }
 
-    /// Whether this node is a voter or learner and has the replicated state. Any other node sends its proposals and
-    /// reads to a voter.
+    /// Whether this node is a voter or learner and has the replicated state. Any other node sends
+    /// its proposals and reads to a voter.
     pub fn is_voter_or_learner(&self) -> bool {
         self.group.is_voter_or_learner()
     }
 
-    /// Whether this node was removed from the Raft group. It learns nothing about the group any more.
+    /// Whether this node was removed from the Raft group. It learns nothing about the group any
+    /// more.
     pub(crate) fn is_removed(&self) -> bool {
         self.group.is_removed()
     }
 
-    /// The voters and learners after all applied entries. `None` for a learner that waits for its first snapshot.
+    /// The voters and learners after all applied entries. `None` for a learner that waits for its
+    /// first snapshot.
     pub(crate) fn configuration(&self) -> Option<Configuration> {
         self.group.state().map(ReplicatedState::configuration)
     }
@@ -741,7 +757,8 @@ impl ControlPlane {
         self.group.term()
     }
 
-    /// Whether this node had no contact with a leader for `voter_degraded_after`. Other voters may still have one.
+    /// Whether this node had no contact with a leader for `voter_degraded_after`. Other voters may
+    /// still have one.
     pub fn is_cut_off(&self, now: Time, settings: &ControlSettings) -> bool {
         !self.is_leader() && self.group.time_without_leader(now) >= settings.voter_degraded_after
     }

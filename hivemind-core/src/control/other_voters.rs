@@ -1,5 +1,6 @@
-//! The voters of the other Raft groups. A group replaces its voters some time after the control plane has chosen others. Until then, it needs the data and the
-//! votes of its old ones, so their memberships must not end.
+//! The voters of the other Raft groups. A group replaces its voters some time after the control
+//! plane has chosen others. Until then, it needs the data and the votes of its old ones, so their
+//! memberships must not end.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -32,9 +33,10 @@ impl OtherVoters {
         }
     }
 
-    /// Whether a group needs a node too much for this command, which ends its membership. A member that failed or wants to leave
-    /// stays until all groups have replaced it. An eviction, or a new membership of a node that lost its data, waits only for
-    /// `max_delay` after the demotion, because a group without a quorum can never replace it.
+    /// Whether a group needs a node too much for this command, which ends its membership. A member
+    /// that failed or wants to leave stays until all groups have replaced it. An eviction, or a new
+    /// membership of a node that lost its data, waits only for `max_delay` after the demotion,
+    /// because a group without a quorum can never replace it.
     pub(super) fn must_stay(
         &self,
         node: NodeId,

@@ -1,7 +1,9 @@
-//! Notices that an outage of the voters has ended, so that the leader does not act on the failure reports from that time.
+//! Notices that an outage of the voters has ended, so that the leader does not act on the failure
+//! reports from that time.
 //!
-//! Connections return one after the other. Until then, a report says only that its member could not be reached during the outage.
-//! Each voter keeps this state, because any of them may lead afterwards.
+//! Connections return one after the other. Until then, a report says only that its member could not
+//! be reached during the outage. Each voter keeps this state, because any of them may lead
+//! afterwards.
 
 use std::time::Duration;
 
@@ -13,7 +15,8 @@ use crate::time::Time;
 
 /// A voter with a working connection hears other members more often than this.
 const SILENCE: Duration = Duration::from_secs(2);
-/// The time for a dial that began during the outage, the longest back-off of the transport, and another dial.
+/// The time for a dial that began during the outage, the longest back-off of the transport, and
+/// another dial.
 const RECONNECT_TIME: Duration = Duration::from_secs(8);
 
 #[derive(Clone, Copy, Debug, Default)]
@@ -24,7 +27,8 @@ pub(super) struct Outages {
     /// Probes of this voter have failed while it heard no such member.
     has_lost_hosts: bool,
     hosts_returned_at: Option<Time>,
-    /// The last time at which this voter lacked a quorum, or heard a first member after a start or a pause.
+    /// The last time at which this voter lacked a quorum, or heard a first member after a start or
+    /// a pause.
     voters_returned_at: Option<Time>,
 }
 

@@ -8,7 +8,8 @@ use crate::ids::{Index, NodeId, ProposalId};
 use crate::storage::Write;
 use crate::wire::event::LogEvent;
 
-/// Handle outputs in order. [`ControlOutput`](super::ControlOutput) describes what each one asks of the caller.
+/// Handle outputs in order. [`ControlOutput`](super::ControlOutput) describes what each one asks of
+/// the caller.
 pub(crate) enum Output {
     Persist {
         number: u64,
@@ -39,7 +40,8 @@ pub(crate) enum Output {
     },
     RemovedFromGroup,
     EntriesForgotten,
-    /// The leader lacks entries that this node has applied, because the disks of other voters have lost them.
+    /// The leader lacks entries that this node has applied, because the disks of other voters have
+    /// lost them.
     OtherHistory,
     UnknownData(UnknownData),
 }

@@ -1,4 +1,5 @@
-//! Creates the replicated state of a cluster with many members at once, for simulations and benchmarks.
+//! Creates the replicated state of a cluster with many members at once, for simulations and
+//! benchmarks.
 
 use super::state::ReplicatedState;
 use crate::cluster_state::{ClusterState, NeighborhoodLimits};
@@ -15,8 +16,9 @@ pub struct PrebuiltState {
 }
 
 impl PrebuiltState {
-    /// Creates a state as if `first` had bootstrapped the cluster and `others` had joined. The first `voters` members
-    /// are voters. Members get their ids in this order, from 1.1. Full neighborhoods are split.
+    /// Creates a state as if `first` had bootstrapped the cluster and `others` had joined. The
+    /// first `voters` members are voters. Members get their ids in this order, from 1.1. Full
+    /// neighborhoods are split.
     pub fn new(
         cluster: ClusterId,
         epoch: Epoch,

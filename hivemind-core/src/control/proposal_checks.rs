@@ -46,7 +46,8 @@ pub(super) fn refusal(
         .or_else(|| hold_refusal(command, group, ctx))
 }
 
-/// Refuses a misuse of the names that declare a site. Older voters do not know them, so only the leader checks this.
+/// Refuses a misuse of the names that declare a site. Older voters do not know them, so only the
+/// leader checks this.
 fn location_refusal(command: &ControlOperation) -> Option<ControlRefusal> {
     let is_valid = match command {
         ControlOperation::Join(join) => Location::is_well_formed(&join.request.features),
@@ -61,8 +62,9 @@ fn location_refusal(command: &ControlOperation) -> Option<ControlRefusal> {
     })
 }
 
-/// Checks a hold on a feature, or the enabling of one. Older voters apply both commands without this rule, so only the leader checks it.
-/// It includes the entries that are not applied yet: of two such commands, only one succeeds.
+/// Checks a hold on a feature, or the enabling of one. Older voters apply both commands without
+/// this rule, so only the leader checks it. It includes the entries that are not applied yet: of
+/// two such commands, only one succeeds.
 fn hold_refusal(
     command: &ControlOperation,
     group: &ControlGroup,
@@ -75,7 +77,8 @@ fn hold_refusal(
         return None;
     }
     let state = &group.log_tail().final_state(ctx.keys)?.cluster_state;
-    // A new member withdraws its site at once if the feature is off. It gets the right neighborhood only when it declares the site again.
+    // A new member withdraws its site at once if the feature is off. It gets the right neighborhood
+    // only when it declares the site again.
     let enables_sites = matches!(command, ControlOperation::EnableFeature { feature } if feature.as_str() == SITES)
         && !state.has_feature(SITES);
     if enables_sites
@@ -89,8 +92,9 @@ fn hold_refusal(
     state.hold_conflict(command).map(ControlRefusal::from)
 }
 
-/// Refuses joins, enrollments and updates of members that would be refused when applied. Any node can send them, and they must not
-/// fill the log. Returns `None` if the leader has not applied all committed entries.
+/// Refuses joins, enrollments and updates of members that would be refused when applied. Any node
+/// can send them, and they must not fill the log. Returns `None` if the leader has not applied all
+/// committed entries.
 fn admission_refusal(
     command: &ControlOperation,
     group: &ControlGroup,

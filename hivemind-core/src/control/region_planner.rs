@@ -1,11 +1,13 @@
 //! Chooses the voters of the regions that operators create.
 //!
-//! A region starts when as many members take part in it as it should have voters. So no record is confirmed before that many members have it. Later, voters that
-//! stay down or must go are replaced. If no other member takes part, a voter that is down keeps its vote, and a departing voter leaves a smaller
-//! region. A region without a majority keeps its voters: only they have its data.
+//! A region starts when as many members take part in it as it should have voters. So no record is
+//! confirmed before that many members have it. Later, voters that stay down or must go are
+//! replaced. If no other member takes part, a voter that is down keeps its vote, and a departing
+//! voter leaves a smaller region. A region without a majority keeps its voters: only they have its
+//! data.
 //!
-//! The votes are [spread over the sites](super::vote_spread). All voters must be able to connect to each other, so a region is either ashore
-//! or on one ship.
+//! The votes are [spread over the sites](super::vote_spread). All voters must be able to connect to
+//! each other, so a region is either ashore or on one ship.
 //!
 //! A voter of a state machine counts as down while it runs without the program.
 
@@ -61,7 +63,8 @@ impl RegionPlanner<'_> {
         changes
     }
 
-    /// The regions without a majority, with the voters that failed. A ship that is away still has its region.
+    /// The regions without a majority, with the voters that failed. A ship that is away still has
+    /// its region.
     pub(super) fn lost(&self) -> Vec<(RegionName, Vec<NodeId>)> {
         let is_down = |node: &NodeId| self.failed.contains(node) && !self.is_away(*node);
         let regions = self.cluster_state.regions().values();
@@ -79,8 +82,9 @@ impl RegionPlanner<'_> {
             .collect()
     }
 
-    /// The voters that are down, and that their region cannot replace, because too many others are down too. Unlike in [`Self::lost`], a
-    /// restarting voter counts as down: after a recovery of the cluster, all members are restarting until they return.
+    /// The voters that are down, and that their region cannot replace, because too many others are
+    /// down too. Unlike in [`Self::lost`], a restarting voter counts as down: after a recovery of
+    /// the cluster, all members are restarting until they return.
     pub(super) fn irreplaceable(&self) -> BTreeSet<NodeId> {
         let is_down = |node: &NodeId| {
             self.failed.contains(node) || self.cluster_state.is_restarting(*node, self.time)
@@ -95,7 +99,8 @@ impl RegionPlanner<'_> {
             .collect()
     }
 
-    /// Whether the Raft group can change its voters. It may have the last reported ones, or already the wanted ones.
+    /// Whether the Raft group can change its voters. It may have the last reported ones, or already
+    /// the wanted ones.
     fn has_majority(&self, region: &RegionInfo) -> bool {
         self.has_majority_without(region, |node| self.failed.contains(node))
     }
@@ -108,7 +113,8 @@ impl RegionPlanner<'_> {
         };
         let has_majority =
             |voters: &BTreeSet<NodeId>| voters.iter().filter(is_running).count() * 2 > voters.len();
-        // After a recovery, the lost voters can be chosen again before their failure is known. They never get a vote.
+        // After a recovery, the lost voters can be chosen again before their failure is known. They
+        // never get a vote.
         has_majority(&region.reported) && (is_recovering(region) || has_majority(&region.voters))
     }
 
@@ -129,7 +135,8 @@ impl RegionPlanner<'_> {
             && !self.cluster_state.is_restarting(node, self.time)
     }
 
-    /// Whether a voter has been down for long, or for long in a site that the other voters cannot reach.
+    /// Whether a voter has been down for long, or for long in a site that the other voters cannot
+    /// reach.
     fn is_to_replace(&self, voter: NodeId, region: &RegionInfo) -> bool {
         let state = self.cluster_state;
         if !state.fits_region(voter, region) {
@@ -138,11 +145,13 @@ impl RegionPlanner<'_> {
         if self.is_away(voter) {
             return false;
         }
-        // After a recovery, a lost voter can be chosen again before its failure is known. It has no vote to keep.
+        // After a recovery, a lost voter can be chosen again before its failure is known. It has no
+        // vote to keep.
         if is_recovering(region) {
             return self.failed.contains(&voter);
         }
-        // The hosts of a site return one by one. The last one gets its full time, however long the site was away.
+        // The hosts of a site return one by one. The last one gets its full time, however long the
+        // site was away.
         let site = state.site_of(voter);
         let has_just_returned = |other: &NodeId| {
             state.site_of(*other) == site && self.is_up(*other) && !self.steady.contains(other)
@@ -198,7 +207,8 @@ impl RegionPlanner<'_> {
             .filter(|node| !self.is_to_replace(*node, region))
             .collect();
         let mut next = self.fill(staying, region, &candidates);
-        // Without a replacement, a voter that is down or out of reach keeps its place. It also gets it back if its replacement fails.
+        // Without a replacement, a voter that is down or out of reach keeps its place. It also gets
+        // it back if its replacement fails.
         for &node in &region.reported {
             let is_absent = hosts.contains(&node)
                 && (state.has_failed(node) || !state.fits_region(node, region));
@@ -220,7 +230,8 @@ impl RegionPlanner<'_> {
         (!next.is_empty()).then_some(next)
     }
 
-    /// The voters that stay in a region whose size was lowered. It waits until enough of them are up, and the last change is complete.
+    /// The voters that stay in a region whose size was lowered. It waits until enough of them are
+    /// up, and the last change is complete.
     fn fewer_voters(&self, region: &RegionInfo) -> Option<BTreeSet<NodeId>> {
         let running: Vec<NodeId> = region
             .voters
@@ -232,7 +243,8 @@ impl RegionPlanner<'_> {
         (region.is_settled() && staying.len() == usize::from(region.size)).then_some(staying)
     }
 
-    /// A new region starts where most of its hosts are: ashore, or on one ship. If the numbers are equal, it starts ashore.
+    /// A new region starts where most of its hosts are: ashore, or on one ship. If the numbers are
+    /// equal, it starts ashore.
     fn first_voters(
         &self,
         region: &RegionInfo,
@@ -263,7 +275,8 @@ impl RegionPlanner<'_> {
         (voters.len() == usize::from(region.size)).then_some(voters)
     }
 
-    /// Adds candidates until the region has its size, or none is left. Among equal ones, it takes the first.
+    /// Adds candidates until the region has its size, or none is left. Among equal ones, it takes
+    /// the first.
     fn fill(
         &self,
         mut voters: BTreeSet<NodeId>,
@@ -297,7 +310,8 @@ impl RegionPlanner<'_> {
                 .all(|voter| self.cluster_state.can_vote_together(node, *voter))
     }
 
-    /// The move that spreads the votes better. It waits while any voter is in doubt, and until the last change is complete.
+    /// The move that spreads the votes better. It waits while any voter is in doubt, and until the
+    /// last change is complete.
     fn wanted_move(&self, region: &RegionInfo, candidates: &[NodeId]) -> Option<VoteMove> {
         if !region.is_settled()
             || !region

@@ -1,7 +1,8 @@
 //! Measures for how long possible voters have been up in their sites.
 //!
-//! A member is *steady* if it has certainly been up for `replace_after`. Only then does it take the vote of a running voter, so a site whose
-//! link comes and goes gets none. Each leader starts at zero.
+//! A member is *steady* if it has certainly been up for `replace_after`. Only then does it take the
+//! vote of a running voter, so a site whose link comes and goes gets none. Each leader starts at
+//! zero.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -62,7 +63,8 @@ impl Uptimes {
         self.members.remove(&node);
     }
 
-    /// The members that have been up for `limit`. `demoted_at` says when members lost their votes because they did not follow the log.
+    /// The members that have been up for `limit`. `demoted_at` says when members lost their votes
+    /// because they did not follow the log.
     pub(super) fn steady(
         &self,
         limit: Duration,

@@ -1,7 +1,8 @@
 //! The rule by which the cluster and all regions spread their votes over sites.
 //!
-//! A new vote goes to the site with the fewest. A vote moves to a site that has at least two fewer than its own. The preferred site of the
-//! leader gets its first vote before all others. Each move lowers the sum of the costs of all votes, so the moves end.
+//! A new vote goes to the site with the fewest. A vote moves to a site that has at least two fewer
+//! than its own. The preferred site of the leader gets its first vote before all others. Each move
+//! lowers the sum of the costs of all votes, so the moves end.
 
 use std::collections::BTreeMap;
 
@@ -50,7 +51,8 @@ impl<'a> VoteSpread<'a> {
         self.cost(node, 0)
     }
 
-    /// The move that improves the spread most. Among equal ones, the last voter goes, and the first candidate comes.
+    /// The move that improves the spread most. Among equal ones, the last voter goes, and the first
+    /// candidate comes.
     pub(super) fn best_move(
         &self,
         voters: impl Iterator<Item = NodeId>,

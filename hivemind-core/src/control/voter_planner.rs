@@ -1,15 +1,18 @@
 //! Chooses the next change of the voters and learners.
 //!
-//! Each step preserves a quorum of reachable voters. The number of voters should be odd, since an even number tolerates
-//! no more failures than one voter fewer. For example, a cluster with two eligible members has one voter and one
-//! learner. Therefore two learners become voters in one joint change. A voter that must go is replaced by a learner in
-//! one joint change too, because two separate changes would pass through an even number.
+//! Each step preserves a quorum of reachable voters. The number of voters should be odd, since an
+//! even number tolerates no more failures than one voter fewer. For example, a cluster with two
+//! eligible members has one voter and one learner. Therefore two learners become voters in one
+//! joint change. A voter that must go is replaced by a learner in one joint change too, because two
+//! separate changes would pass through an even number.
 //!
 //! The number is even in two cases:
 //! - An operator added a voter. It comes in addition to the configured number.
-//! - A voter left and no other member can replace it. After `replace_after`, another voter becomes a learner.
+//! - A voter left and no other member can replace it. After `replace_after`, another voter becomes
+//!   a learner.
 //!
-//! If nothing else is to do, a learner replaces a running voter to [spread the votes](super::vote_spread) over the sites.
+//! If nothing else is to do, a learner replaces a running voter to
+//! [spread the votes](super::vote_spread) over the sites.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -22,7 +25,8 @@ use crate::wire::command::VoterOverride;
 use crate::wire::event::VotingStatus;
 use crate::wire::region::RegionName;
 
-/// The information on which the leader bases its choice. Only valid while there is no joint configuration.
+/// The information on which the leader bases its choice. Only valid while there is no joint
+/// configuration.
 pub(super) struct VoterPlanner<'a> {
     pub(super) state: &'a ReplicatedState,
     pub(super) node: NodeId,
@@ -31,15 +35,17 @@ pub(super) struct VoterPlanner<'a> {
     pub(super) max_members: usize,
     /// The maximum number of voters, which is odd.
     pub(super) max_voters: usize,
-    /// Voters and learners to demote, because a command waits for it or an operator excluded them. Never the only
-    /// holder of the current CA key.
+    /// Voters and learners to demote, because a command waits for it or an operator excluded them.
+    /// Never the only holder of the current CA key.
     pub(super) to_demote: BTreeSet<NodeId>,
     pub(super) urgent: BTreeSet<NodeId>,
     /// Members that have been down for so long that their votes may move.
     pub(super) overdue: BTreeSet<NodeId>,
-    /// Voters and learners that have not followed the log for long. They stay until a replacement is available.
+    /// Voters and learners that have not followed the log for long. They stay until a replacement
+    /// is available.
     pub(super) lagging: BTreeSet<NodeId>,
-    /// Members that were demoted because they did not follow, with the time. Other members are preferred.
+    /// Members that were demoted because they did not follow, with the time. Other members are
+    /// preferred.
     pub(super) demoted_at: &'a BTreeMap<NodeId, Time>,
     /// Whether the voters and learners have not changed for long.
     pub(super) is_settled: bool,
@@ -161,7 +167,8 @@ impl VoterPlanner<'_> {
         )
     }
 
-    /// The next step of the wanted move. It waits while any voter is in doubt, because the group may need the departing voter.
+    /// The next step of the wanted move. It waits while any voter is in doubt, because the group
+    /// may need the departing voter.
     fn move_vote(&self, voters: &BTreeSet<NodeId>, learners: &BTreeSet<NodeId>) -> Option<Step> {
         let is_sound = |node: &NodeId| {
             self.steady.contains(node)
@@ -213,7 +220,8 @@ impl VoterPlanner<'_> {
             .map(|&node| single_change(node, VotingStatus::None))
     }
 
-    /// If the leader must be demoted, it first transfers leadership. The new leader then demotes it.
+    /// If the leader must be demoted, it first transfers leadership. The new leader then demotes
+    /// it.
     fn transfer_leadership(
         &self,
         voters: &BTreeSet<NodeId>,
@@ -285,7 +293,8 @@ impl VoterPlanner<'_> {
 
     fn promote(&self, learners: &[NodeId], voters: &BTreeSet<NodeId>) -> Option<Step> {
         let grown: BTreeSet<NodeId> = voters.iter().chain(learners).copied().collect();
-        // Two new voters at once require a joint configuration, which needs a majority of the old voters too.
+        // Two new voters at once require a joint configuration, which needs a majority of the old
+        // voters too.
         let has_quorum = has_majority(&grown, &self.reachable)
             && (learners.len() == 1 || has_majority(voters, &self.reachable));
         has_quorum.then(|| {
@@ -337,8 +346,8 @@ impl VoterPlanner<'_> {
             .map(|&node| single_change(node, VotingStatus::None))
     }
 
-    /// Removes surplus learners and voters. It prefers learners, then voters that have failed or do not follow. It
-    /// never removes a voter that an operator chose.
+    /// Removes surplus learners and voters. It prefers learners, then voters that have failed or do
+    /// not follow. It never removes a voter that an operator chose.
     fn shrink(
         &self,
         voters: &BTreeSet<NodeId>,
@@ -375,7 +384,8 @@ impl VoterPlanner<'_> {
                 .find(|node| self.is_failing(**node) && **node != self.node)
         };
         let node = if remaining - additional > self.max_voters || stays_even {
-            // One voter must go anyway. If a running one went, the others might not survive another failure.
+            // One voter must go anyway. If a running one went, the others might not survive another
+            // failure.
             let down = || {
                 voters
                     .iter()

@@ -32,7 +32,8 @@ pub struct CopyInfo {
     pub has_leader: bool,
     /// The voters of the Raft group, if the replica runs.
     pub voters: BTreeSet<NodeId>,
-    /// Whether it has differed from the copies of the other voters, and is not mended. The encoding of this type lacks it.
+    /// Whether it has differed from the copies of the other voters, and is not mended. The encoding
+    /// of this type lacks it.
     #[serde(skip)]
     pub differs: bool,
 }
@@ -58,8 +59,8 @@ impl CopyInfo {
         format!("{}-{}-{}", self.group, self.end.term, self.end.index)
     }
 
-    /// Whether the region should rather continue with this copy than with another one. Of one Raft group, that is the copy that would win
-    /// an election.
+    /// Whether the region should rather continue with this copy than with another one. Of one Raft
+    /// group, that is the copy that would win an election.
     pub fn is_newer_than(&self, other: &CopyInfo) -> bool {
         match self.group == other.group {
             true => !other.has_leader && (self.has_leader || self.end.is_newer_than(&other.end)),
@@ -78,12 +79,14 @@ pub struct HostCopies {
     pub node: NodeId,
     /// Its copies.
     pub copies: Vec<CopyInfo>,
-    /// The Raft groups that stopped on the host because of an error. Its disk may still have their data.
+    /// The Raft groups that stopped on the host because of an error. Its disk may still have their
+    /// data.
     pub stopped: BTreeSet<GroupId>,
 }
 
 impl HostCopies {
-    /// The answer of a host of the first release, which tells only about the group that it was asked for.
+    /// The answer of a host of the first release, which tells only about the group that it was
+    /// asked for.
     pub fn of_one_group(
         host: NodeName,
         node: NodeId,
@@ -140,7 +143,8 @@ pub struct RegionOutlook {
     pub continues_on: Vec<NodeName>,
 }
 
-/// What becomes of the regions that operators created, if the cluster continues with this state. `hosts` are those that answer.
+/// What becomes of the regions that operators created, if the cluster continues with this state.
+/// `hosts` are those that answer.
 pub fn region_outlooks(state: &ClusterState, hosts: &[HostCopies]) -> Vec<RegionOutlook> {
     let mut regions: BTreeMap<Result<&RegionName, GroupId>, Vec<(&HostCopies, &CopyInfo)>> =
         BTreeMap::new();
@@ -180,7 +184,8 @@ pub fn region_outlooks(state: &ClusterState, hosts: &[HostCopies]) -> Vec<Region
     regions.into_iter().map(outlook).collect()
 }
 
-/// Whether a region is a state machine that has no hosts besides the voters of the cluster. It is recovered with them, like `global`.
+/// Whether a region is a state machine that has no hosts besides the voters of the cluster. It is
+/// recovered with them, like `global`.
 pub fn is_recovered_with_cluster(state: &ClusterState, name: &RegionName) -> bool {
     let Some((group, region)) = state.region(name) else {
         return false;
@@ -191,8 +196,8 @@ pub fn is_recovered_with_cluster(state: &ClusterState, name: &RegionName) -> boo
             .all(|member| state.raft_members().contains_key(&member))
 }
 
-/// The hosts that continue the Raft group of `best`, if they are a majority of its voters. A host whose id the state does not know joins
-/// again, and so loses its vote.
+/// The hosts that continue the Raft group of `best`, if they are a majority of its voters. A host
+/// whose id the state does not know joins again, and so loses its vote.
 fn continuing_hosts(
     state: &ClusterState,
     best: &CopyInfo,
@@ -367,8 +372,9 @@ pub(super) fn check_content(
     Ok(())
 }
 
-/// The copy of this host with which a region continues. `selected` is the id of the copy that the operator wants, even if others are newer.
-/// `unanswered` are the members that did not tell their copies, although other members hear them.
+/// The copy of this host with which a region continues. `selected` is the id of the copy that the
+/// operator wants, even if others are newer. `unanswered` are the members that did not tell their
+/// copies, although other members hear them.
 pub(super) fn choose<'a>(
     (state, region): (&ClusterState, &'a RegionName),
     selected: Option<&str>,

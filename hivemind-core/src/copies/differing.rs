@@ -1,6 +1,7 @@
 //! Keeps a copy that differs from those of the other voters, while its replica runs on.
 //!
-//! Such a copy may have acknowledged writes that its group has lost. So it stays when the group confirms a read.
+//! Such a copy may have acknowledged writes that its group has lost. So it stays when the group
+//! confirms a read.
 
 use std::collections::BTreeMap;
 
@@ -10,8 +11,8 @@ use crate::groups::{FrozenCopy, LogEnd};
 use crate::ids::GroupId;
 use crate::regions::GLOBAL;
 
-/// A fault that returns after each repair must not fill the disk, and only an operator may delete these copies. So the replica stops when its
-/// group has this many.
+/// A fault that returns after each repair must not fill the disk, and only an operator may delete
+/// these copies. So the replica stops when its group has this many.
 const MAX_COPIES: usize = 8;
 
 impl RegionCopies {
@@ -44,13 +45,15 @@ impl RegionCopies {
         }
     }
 
-    /// Stops a replica that has just differed once too often. After a restart, it is mended like any other.
+    /// Stops a replica that has just differed once too often. After a restart, it is mended like
+    /// any other.
     pub(crate) fn stop_if_it_keeps_differing(&self, group: GroupId, host: &mut HostAccess<'_>) {
         let count = self
             .differing_labels()
             .filter(|label| label.group == group)
             .count();
-        // The group must not lose its majority. And the choices of an operator do not repeat by themselves.
+        // The group must not lose its majority. And the choices of an operator do not repeat by
+        // themselves.
         let verdict = host
             .groups
             .overview()
@@ -84,7 +87,8 @@ impl RegionCopies {
         ends
     }
 
-    /// The end of the last differing copy of a group, while its replica may still differ. After a restart, only that copy shows this.
+    /// The end of the last differing copy of a group, while its replica may still differ. After a
+    /// restart, only that copy shows this.
     pub(super) fn unmended_end(&self, group: GroupId, host: &HostView<'_>) -> Option<LogEnd> {
         let end = self
             .differing_ends(host.identity?.epoch.generation)

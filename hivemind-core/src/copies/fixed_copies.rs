@@ -1,7 +1,9 @@
-//! Keeps the data of [fixed groups](super::fixed_groups) through a restore, a recovery, or a new id of the node.
+//! Keeps the data of [fixed groups](super::fixed_groups) through a restore, a recovery, or a new id
+//! of the node.
 //!
-//! Their logs end with the log of the control plane, and do not contain the name of their state machine. A node without the program finds
-//! the name when a region or another host has one with the same hash.
+//! Their logs end with the log of the control plane, and do not contain the name of their state
+//! machine. A node without the program finds the name when a region or another host has one with
+//! the same hash.
 
 use super::set_aside::{DEFAULT_SIZE, RegionLabel, SNAPSHOT_PANICS};
 use super::{HostAccess, HostView, Output, RegionCopies};
@@ -81,7 +83,8 @@ impl RegionCopies {
             .collect()
     }
 
-    /// Sets the copies of all fixed groups aside, before the node drops their logs. Returns false if it cannot do that for each.
+    /// Sets the copies of all fixed groups aside, before the node drops their logs. Returns false
+    /// if it cannot do that for each.
     pub(crate) fn set_fixed_copies_aside(&mut self, host: &mut HostAccess<'_>) -> bool {
         let groups: Vec<GroupId> = host.view().fixed_groups().collect();
         if groups
@@ -104,7 +107,8 @@ impl RegionCopies {
         true
     }
 
-    /// This node continues the cluster alone. A log that it cannot run stays only if no other voter can have newer commands.
+    /// This node continues the cluster alone. A log that it cannot run stays only if no other voter
+    /// can have newer commands.
     pub(crate) fn set_shared_logs_aside(&mut self, host: &mut HostAccess<'_>) {
         let Some(node) = host.identity.as_ref().map(|identity| identity.node) else {
             return;
@@ -121,7 +125,8 @@ impl RegionCopies {
         self.store_copies(|copy| shared.contains(&copy.label.group));
     }
 
-    /// The operation that makes this node the [holder](super::handover) of a restored state machine, as soon as its name is known.
+    /// The operation that makes this node the [holder](super::handover) of a restored state
+    /// machine, as soon as its name is known.
     pub(super) fn offer_of_fixed_copy(
         &self,
         state: &ClusterState,
@@ -137,7 +142,8 @@ impl RegionCopies {
                     name_of(fixed, host).filter(|name| state.may_have_region(host.node, name))?;
                 let replaces = match state.region(&name) {
                     None if state.has_room_for(fixed) => fixed,
-                    // An operator has created it for the programs that will join. It must not start empty.
+                    // An operator has created it for the programs that will join. It must not start
+                    // empty.
                     Some((group, region))
                         if group.is_state_machine()
                             && region.reported.is_empty()

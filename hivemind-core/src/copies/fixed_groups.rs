@@ -1,7 +1,8 @@
 //! Makes a region of a state machine that has the voters of the control plane, as in version 0.1.2.
 //!
-//! When the feature `v0-1-3` is on, a voter of the *fixed group* asks the control plane to adopt it. Each node that sees the new region then
-//! moves its log there, with its vote and all entries. Each step waits until the one before is durable:
+//! When the feature `v0-1-3` is on, a voter of the *fixed group* asks the control plane to adopt
+//! it. Each node that sees the new region then moves its log there, with its vote and all entries.
+//! Each step waits until the one before is durable:
 //!
 //! 1. It stops the fixed group, writes the log under the new id, and adds that to its identity.
 //! 2. It deletes the old log.
@@ -9,8 +10,9 @@
 //!
 //! # Why it is safe
 //!
-//! Both ids name one Raft group, and a node runs under one of them at a time. For Raft, the move is a restart and a short partition.
-//! The new log does not change while the old one exists, so a node can repeat the first step after a crash.
+//! Both ids name one Raft group, and a node runs under one of them at a time. For Raft, the move is
+//! a restart and a short partition. The new log does not change while the old one exists, so a node
+//! can repeat the first step after a crash.
 
 use super::set_aside::RegionLabel;
 use super::{HostAccess, HostView, LogReplacement, NewLog, Output, RegionCopies};
@@ -22,7 +24,8 @@ use crate::wire::feature;
 use crate::wire::region::{MAX_REGION_VOTERS, RegionInfo, RegionName};
 
 impl RegionCopies {
-    /// Ends the fixed groups whose state machines are regions. Their logs wait like the logs that the node has found on disk.
+    /// Ends the fixed groups whose state machines are regions. Their logs wait like the logs that
+    /// the node has found on disk.
     pub(super) fn close_fixed_groups(&mut self, state: &ClusterState, host: &mut HostAccess<'_>) {
         host.groups.locate_programs(state);
         for name in host.groups.programs() {
@@ -47,7 +50,8 @@ impl RegionCopies {
         }
     }
 
-    /// Takes the next step with the log of the fixed group. Returns whether the replica of the region may start.
+    /// Takes the next step with the log of the fixed group. Returns whether the replica of the
+    /// region may start.
     pub(super) fn leave_fixed_group(
         &mut self,
         group: GroupId,
@@ -69,7 +73,8 @@ impl RegionCopies {
             .cluster_state
             .is_some_and(|state| state.continues_fixed_group(group))
         {
-            // The region has another history, for example because it was recovered while this node was down.
+            // The region has another history, for example because it was recovered while this node
+            // was down.
             self.end_group(fixed, host);
             if !self.set_aside.is_in_log(fixed) {
                 self.set_aside.labels.remove(&fixed);
@@ -182,7 +187,8 @@ pub(super) fn adoption(
     let configuration = groups.configuration(fixed)?;
     let is_stable_leader =
         groups.leader(fixed) == Some(host.node) && configuration.outgoing.is_empty();
-    // Only a region can be recovered by itself. But this copy may also be the rest of a group that was adopted and deleted.
+    // Only a region can be recovered by itself. But this copy may also be the rest of a group that
+    // was adopted and deleted.
     let needs_recovery = groups.time_without_leader(fixed, host.now)?
         >= host.settings.control.degraded_after
         && !state.is_deleted_region(&name, fixed);

@@ -1,6 +1,7 @@
 //! Passes the copy of a state machine from a host without its program to one with it.
 //!
-//! A restore or a recovery can continue a state machine on a daemon. The daemon then is its *holder*, and never gets a vote:
+//! A restore or a recovery can continue a state machine on a daemon. The daemon then is its
+//! *holder*, and never gets a vote:
 //!
 //! | the new group | holder | first voter |
 //! |---|---|---|
@@ -10,8 +11,9 @@
 //!
 //! # Why it is safe
 //!
-//! The control plane chooses one first voter for a group, and that never starts without a copy. It keeps the pieces only in memory, so it
-//! begins again after a crash. The copy of the holder does not change, and stays on disk until the group has all of it.
+//! The control plane chooses one first voter for a group, and that never starts without a copy. It
+//! keeps the pieces only in memory, so it begins again after a crash. The copy of the holder does
+//! not change, and stays on disk until the group has all of it.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -33,11 +35,13 @@ use crate::wire::region::RegionInfo;
 const PIECE_BYTES: usize = 256 << 10;
 /// The largest snapshot, and as much for the commands after it.
 const MAX_COPY_BYTES: usize = 2 << 30;
-/// The time after which a request is repeated. It doubles each time, so that a slow link gets few pieces twice.
+/// The time after which a request is repeated. It doubles each time, so that a slow link gets few
+/// pieces twice.
 const FIRST_PATIENCE: Duration = Duration::from_secs(1);
 const MAX_PATIENCE: Duration = Duration::from_secs(16);
 
-/// Whether the group of a state machine has yet to start from a copy. Its members without a vote are holders.
+/// Whether the group of a state machine has yet to start from a copy. Its members without a vote
+/// are holders.
 pub(super) fn awaits_copy(group: GroupId, region: &RegionInfo) -> bool {
     group.is_state_machine() && region.recovered_from.is_some() && !region.has_started
 }
@@ -127,7 +131,8 @@ impl RegionCopies {
         held
     }
 
-    /// As a holder, makes the choice of the copy durable: the label names the new group from now on.
+    /// As a holder, makes the choice of the copy durable: the label names the new group from now
+    /// on.
     pub(super) fn hold_copy(
         &mut self,
         group: GroupId,
@@ -190,7 +195,8 @@ impl RegionCopies {
             .map(|fetch| fetch.bytes.into())
     }
 
-    /// Repeats the requests without an answer, and forgets the copies that no group awaits any more.
+    /// Repeats the requests without an answer, and forgets the copies that no group awaits any
+    /// more.
     pub(super) fn review_fetches(&mut self, state: &ClusterState, ctx: &mut Context<'_>) {
         self.replicas.fetches.retain(|&group, fetch| {
             let Some(region) = state
@@ -207,7 +213,8 @@ impl RegionCopies {
         });
     }
 
-    /// Ignores a message that does not fit, because its sender may know an earlier or later cluster state.
+    /// Ignores a message that does not fit, because its sender may know an earlier or later cluster
+    /// state.
     pub(crate) fn handle_handover(
         &mut self,
         from: NodeId,

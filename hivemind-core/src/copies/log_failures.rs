@@ -1,11 +1,13 @@
 //! Continues the Raft groups other than the control plane's after a failure of their logs.
 //!
-//! A group stops at its first failed write, and forgets all that it had in memory. For the other voters, that is a crash. The driver's duties:
+//! A group stops at its first failed write, and forgets all that it had in memory. For the other
+//! voters, that is a crash. The driver's duties:
 //!
 //! 1. After one failed write to these logs, fail all later ones, of any group.
-//! 2. While `Machine::awaits_group_logs`, try to open the logs again, after all earlier writes. Make all that is found durable: what
-//!    followed the last good sync must be written again.
-//! 3. Report their content. If the machine does not await the logs any more, it has accepted them, and writes may succeed again.
+//! 2. While `Machine::awaits_group_logs`, try to open the logs again, after all earlier writes.
+//!    Make all that is found durable: what followed the last good sync must be written again.
+//! 3. Report their content. If the machine does not await the logs any more, it has accepted them,
+//!    and writes may succeed again.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -23,7 +25,8 @@ pub(super) struct LogFailures {
     replacements: Vec<LogReplacement>,
 }
 
-/// The part of this node in the control plane. It decides how an installed group starts that has no log yet.
+/// The part of this node in the control plane. It decides how an installed group starts that has no
+/// log yet.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum ControlPart {
     /// The control plane does not run on this node.
@@ -105,7 +108,8 @@ impl RegionCopies {
         let stopped = host.groups.take_awaiting(&missing);
         self.repeat_replacements();
         for group in stopped {
-            // The log of a state machine may be a half-finished move, or may have no program here. `update_regions` knows that.
+            // The log of a state machine may be a half-finished move, or may have no program here.
+            // `update_regions` knows that.
             let starts_later = group.is_created_region() && group.is_state_machine();
             if !self.is_log_given_up(group) && !starts_later {
                 self.restart_group(group, logs.remove(&group), control, host);

@@ -1,4 +1,5 @@
-//! Decides what becomes of this node's copies of regions. The library `groups` runs the replicas that this subsystem starts.
+//! Decides what becomes of this node's copies of regions. The library `groups` runs the replicas
+//! that this subsystem starts.
 //!
 //! ```text
 //! log on disk --> replica --> set aside in its log --> set aside in a slot --> deleted
@@ -61,14 +62,16 @@ use crate::groups::Groups;
 use crate::ids::GroupId;
 use crate::storage::{RecoveredRaftLog, Write};
 
-/// What the node must do for its copies. Carry it out directly after each call: the node's next write may drop the log that an output saves.
+/// What the node must do for its copies. Carry it out directly after each call: the node's next
+/// write may drop the log that an output saves.
 #[derive(Debug)]
 pub(crate) enum Output {
     /// Store this as a batch of its own.
     Persist(Write),
     /// Add this to the outbox, after the earlier outputs.
     PersistLater(Write),
-    /// Store a batch. Then pass `replacement` to [`RegionCopies::on_log_replaced`] or [`RegionCopies::on_replacement_failed`].
+    /// Store a batch. Then pass `replacement` to [`RegionCopies::on_log_replaced`] or
+    /// [`RegionCopies::on_replacement_failed`].
     ReplaceLog {
         writes: Vec<Write>,
         replacement: LogReplacement,
@@ -90,7 +93,8 @@ pub(crate) struct LogReplacement {
 enum NewLog {
     /// Only the term and the vote remain, or nothing.
     Empty { ballot: Option<Bytes> },
-    /// The region continues on this node with a log that contains all of the copy `source`. `None`: no copy here is replaced.
+    /// The region continues on this node with a log that contains all of the copy `source`. `None`:
+    /// no copy here is replaced.
     Continued {
         log: RecoveredRaftLog,
         source: Option<Box<CopyLabel>>,
@@ -149,7 +153,8 @@ impl RegionCopies {
         self.recovered_logs.remove(&GroupId::CONTROL)
     }
 
-    /// Takes the logs of the groups that have the voters of the control plane. The log of a state machine stays if the node has no such group.
+    /// Takes the logs of the groups that have the voters of the control plane. The log of a state
+    /// machine stays if the node has no such group.
     pub(crate) fn take_installed_logs(
         &mut self,
         groups: &Groups,
@@ -165,8 +170,8 @@ impl RegionCopies {
 
     /// Returns the write that drops the Raft logs, and forgets those that wait in memory.
     ///
-    /// A crash can leave a log on disk from which no group starts. If it stayed in memory, the node would take it for its copy of the
-    /// group, and would not set the real one aside.
+    /// A crash can leave a log on disk from which no group starts. If it stayed in memory, the node
+    /// would take it for its copy of the group, and would not set the real one aside.
     pub(crate) fn drop_raft_logs(&mut self, keeps_regions: bool) -> Write {
         self.recovered_logs
             .retain(|group, _| keeps_regions && group.is_created_region());

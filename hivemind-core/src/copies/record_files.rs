@@ -1,6 +1,8 @@
-//! Decides when a file of records is deleted: when no snapshot on disk names it, and nothing in memory uses it.
+//! Decides when a file of records is deleted: when no snapshot on disk names it, and nothing in
+//! memory uses it.
 //!
-//! A snapshot holds its files from the moment when the machine asks to write it, until the write that replaces it is durable.
+//! A snapshot holds its files from the moment when the machine asks to write it, until the write
+//! that replaces it is durable.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -24,7 +26,8 @@ use crate::storage::{RaftSnapshot, RaftWrite, RecoveredRaftLog, Write};
 use crate::time::Time;
 
 const REMOVAL_INTERVAL: Duration = Duration::from_secs(1);
-/// Files that no snapshot names stay this long after the start, because an interrupted transfer can use them.
+/// Files that no snapshot names stay this long after the start, because an interrupted transfer can
+/// use them.
 const UNNAMED_FILE_TIME: Duration = Duration::from_secs(60);
 
 type Handles = Vec<Arc<dyn File>>;
@@ -32,7 +35,8 @@ type Named = BTreeMap<GroupId, Vec<(Option<WriteId>, Handles)>>;
 
 pub(super) struct RecordFiles {
     files: Arc<dyn Files>,
-    /// The files of the snapshots of each log or slot that may be on disk, the oldest first, with the write that stores each.
+    /// The files of the snapshots of each log or slot that may be on disk, the oldest first, with
+    /// the write that stores each.
     named: Named,
     /// The files that no snapshot named at the start.
     unnamed: Handles,
@@ -65,7 +69,8 @@ impl RecordFiles {
         ids.iter().filter_map(|id| self.files.get(id)).collect()
     }
 
-    /// Frees the room of files, unless the snapshot of another group or a copy that is set aside needs them.
+    /// Frees the room of files, unless the snapshot of another group or a copy that is set aside
+    /// needs them.
     fn discard(&self, group: GroupId, ids: &[FileId]) {
         let of_others = self
             .named
@@ -134,7 +139,8 @@ impl RecordFiles {
         self.next_removal = Time::default();
     }
 
-    /// These logs are durable, and no write to them is pending. The snapshots of failed writes are either among them, or gone.
+    /// These logs are durable, and no write to them is pending. The snapshots of failed writes are
+    /// either among them, or gone.
     pub(super) fn on_logs_reopened(&mut self, logs: &BTreeMap<GroupId, RecoveredRaftLog>) {
         for (&group, log) in logs {
             match log
@@ -271,7 +277,8 @@ impl RegionCopies {
         }
     }
 
-    /// Removes unused files and verifies the set-aside copies, if that is due. [`Self::on_store`] must have seen all writes.
+    /// Removes unused files and verifies the set-aside copies, if that is due. [`Self::on_store`]
+    /// must have seen all writes.
     pub(crate) fn maintain_files(&mut self, groups: &Groups, now: Time) {
         let Some(found) = &mut self.record_files else {
             return;

@@ -1,4 +1,5 @@
-//! What operators do with the copies of regions on this node: list them, continue a region with one, save one, or delete one.
+//! What operators do with the copies of regions on this node: list them, continue a region with
+//! one, save one, or delete one.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -124,7 +125,8 @@ impl RegionCopies {
         }
     }
 
-    /// Chooses the copy of this node with which a region continues, and returns the operation to propose.
+    /// Chooses the copy of this node with which a region continues, and returns the operation to
+    /// propose.
     pub(crate) fn choose_region_copy(
         &mut self,
         name: &RegionName,
@@ -149,8 +151,9 @@ impl RegionCopies {
             .into_iter()
             .flat_map(|(_, neighborhood)| neighborhood.members.iter().copied());
         let mut watched: BTreeSet<NodeId> = neighbors.collect();
-        // This node probes only its neighbors, so the leader's verdict counts for the other voters. The leader may withhold that after
-        // a mass failure, so it must not block an operator who has selected a copy.
+        // This node probes only its neighbors, so the leader's verdict counts for the other voters.
+        // The leader may withhold that after a mass failure, so it must not block an operator who
+        // has selected a copy.
         if selected.is_none()
             && let Some((_, region)) = state.region(name)
         {
@@ -241,7 +244,8 @@ impl RegionCopies {
         Ok(command)
     }
 
-    /// Starts the new group of a region with this node as its only voter. All other copies of the region are set aside.
+    /// Starts the new group of a region with this node as its only voter. All other copies of the
+    /// region are set aside.
     pub(super) fn continue_region(
         &mut self,
         group: GroupId,
@@ -267,7 +271,8 @@ impl RegionCopies {
             Ok(log) => log,
             Err(error) => return host.groups.handle_failure(group, error),
         };
-        // Only the source still has the commands, from which the former program gets the acknowledged results.
+        // Only the source still has the commands, from which the former program gets the
+        // acknowledged results.
         if group.is_state_machine()
             && OpaqueCopy::of_log(&log).is_some_and(|copy| copy.is_rewritten(host.ctx.node))
         {
@@ -296,7 +301,8 @@ impl RegionCopies {
         });
     }
 
-    /// Sets aside the copy from which a new group starts: the choice of the operator, or the newest copy.
+    /// Sets aside the copy from which a new group starts: the choice of the operator, or the newest
+    /// copy.
     pub(super) fn take_source(
         &mut self,
         group: GroupId,
@@ -353,7 +359,8 @@ impl RegionCopies {
         .map_err(|_| NO_COPY.to_owned())
     }
 
-    /// The copy of `global` with this [id](CopyInfo::id), if it was set aside with the state of the control plane.
+    /// The copy of `global` with this [id](CopyInfo::id), if it was set aside with the state of the
+    /// control plane.
     pub(crate) fn cluster_copy(&self, id: &str, keys: &dyn Keys) -> Option<ClusterCopy> {
         let copy = self
             .set_aside
@@ -371,7 +378,8 @@ impl RegionCopies {
         })
     }
 
-    /// Deletes the copy with this [id](CopyInfo::id), unless the cluster uses it. Returns whether it did.
+    /// Deletes the copy with this [id](CopyInfo::id), unless the cluster uses it. Returns whether
+    /// it did.
     pub(crate) fn delete_unused_copy(&mut self, id: &str, host: &mut HostAccess<'_>) -> bool {
         let Some(copy) = self
             .region_copies(&host.view())
@@ -394,7 +402,8 @@ impl RegionCopies {
     }
 }
 
-/// Lets the program apply the commands of an encoded copy. The copy stays if that fails, so another version can try again.
+/// Lets the program apply the commands of an encoded copy. The copy stays if that fails, so another
+/// version can try again.
 fn continued_state_machine(
     group: GroupId,
     name: &RegionName,

@@ -1,7 +1,9 @@
-//! The backup of one region, and how the region continues with it while the rest of the cluster goes on.
+//! The backup of one region, and how the region continues with it while the rest of the cluster
+//! goes on.
 //!
-//! The node sets the backup aside as a copy. From there, it is an ordinary recovery: the region gets a new Raft group, and the hosts of the
-//! former one set their copies aside if they ever return.
+//! The node sets the backup aside as a copy. From there, it is an ordinary recovery: the region
+//! gets a new Raft group, and the hosts of the former one set their copies aside if they ever
+//! return.
 
 use bytes::Bytes;
 use serde::{Deserialize, Serialize};
@@ -57,7 +59,8 @@ pub struct RegionBackup {
 }
 
 impl RegionCopies {
-    /// Sets a backup aside, selects that copy, and returns the operation to propose. After an error, nothing of it is stored.
+    /// Sets a backup aside, selects that copy, and returns the operation to propose. After an
+    /// error, nothing of it is stored.
     pub(crate) fn choose_backup(
         &mut self,
         backup: &RegionBackup,
@@ -84,7 +87,8 @@ impl RegionCopies {
         }
         let (end, data) = copy_of_backup(*group, &backup.snapshot)
             .map_err(|error| RegionRecoveryError::Unreadable(error.to_string()))?;
-        // The copy names the group that it will start. With its former group, it could count as the remainder of a deleted region.
+        // The copy names the group that it will start. With its former group, it could count as the
+        // remainder of a deleted region.
         let next = if group.is_state_machine() {
             state.next_state_machine()
         } else {
@@ -102,7 +106,8 @@ impl RegionCopies {
             control: None,
         };
         let id = label.info().id();
-        // An earlier attempt can have left a copy with the same id. Its proposal may still commit, so a refusal must not delete it.
+        // An earlier attempt can have left a copy with the same id. Its proposal may still commit,
+        // so a refusal must not delete it.
         let has_id = |copy: &SetAsideCopy| copy.label.info().id() == id;
         let earlier = self.set_aside.take(has_id);
         let _only_in_memory = self.set_aside.store(label.clone(), &*data);
@@ -118,7 +123,8 @@ impl RegionCopies {
     }
 }
 
-/// The other ship on which a majority of a region is in contact with the shore. This node cannot ask these hosts for their copies.
+/// The other ship on which a majority of a region is in contact with the shore. This node cannot
+/// ask these hosts for their copies.
 fn working_ship<'a>(state: &'a ClusterState, name: &RegionName, own: NodeId) -> Option<&'a str> {
     let (_, region) = state.region(name)?;
     let running = region

@@ -1,13 +1,17 @@
 //! Gets new copies for a voter whose log of a Raft group is damaged or missing.
 //!
-//! The voter has forgotten its entries and its vote, so it never acts in that group again under its id. It needs a new id, and loses its other
-//! logs with the old one. Their groups may need them, so it proceeds like an operator who replaces a host:
+//! The voter has forgotten its entries and its vote, so it never acts in that group again under its
+//! id. It needs a new id, and loses its other logs with the old one. Their groups may need them, so
+//! it proceeds like an operator who replaces a host:
 //!
 //! 1. It waits until every group can continue without it. Meanwhile, it votes with its intact logs.
-//! 2. It announces that it neither votes nor takes part in regions. The leader of each group replaces or removes it, by the rules of Raft.
-//! 3. When no group has it any more, it joins again under a new id, and the groups add it as a learner.
+//! 2. It announces that it neither votes nor takes part in regions. The leader of each group
+//!    replaces or removes it, by the rules of Raft.
+//! 3. When no group has it any more, it joins again under a new id, and the groups add it as a
+//!    learner.
 //!
-//! If the first step takes long, it only gives its place in the groups of the lost copies to other hosts.
+//! If the first step takes long, it only gives its place in the groups of the lost copies to other
+//! hosts.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -29,7 +33,8 @@ pub(super) struct CopyRepair {
     released_at: Option<Time>,
 }
 
-/// A vote of this node: in a created region, or in the control plane and the groups that have its voters.
+/// A vote of this node: in a created region, or in the control plane and the groups that have its
+/// voters.
 struct Vote<'a> {
     /// The name of the created region.
     region: Option<&'a RegionName>,
@@ -40,14 +45,16 @@ struct Vote<'a> {
 }
 
 impl RegionCopies {
-    /// This voter starts without the log of the control plane. It continues as a plain member, with the logs of its other groups.
+    /// This voter starts without the log of the control plane. It continues as a plain member, with
+    /// the logs of its other groups.
     pub(crate) fn on_control_log_lost(&mut self, host: &HostView<'_>) {
         self.repair.lost_control = host
             .identity
             .map(|identity| (identity.node, identity.epoch));
     }
 
-    /// Whether this node has lost the log of the control plane. That ends with its id, or with the generation.
+    /// Whether this node has lost the log of the control plane. That ends with its id, or with the
+    /// generation.
     pub(crate) fn has_lost_control_log(&self, host: &HostView<'_>) -> bool {
         let lost = self.repair.lost_control.zip(host.identity);
         lost.is_some_and(|((node, epoch), identity)| {
@@ -118,7 +125,8 @@ impl RegionCopies {
         votes
     }
 
-    /// What this node announces instead of its settings, so that the groups replace it. `None` if it has lost no log.
+    /// What this node announces instead of its settings, so that the groups replace it. `None` if
+    /// it has lost no log.
     pub(crate) fn profile_during_repair(&self, host: &HostView<'_>) -> Option<NodeProfile> {
         let state = host.own.cluster_state?;
         let votes = self.votes(state, host);
@@ -131,7 +139,8 @@ impl RegionCopies {
                     .iter()
                     .any(|vote| vote.region == Some(&name) && is_useless(vote))
         };
-        // Without a spare host, the cluster would soon demote a second voter, to have an odd number.
+        // Without a spare host, the cluster would soon demote a second voter, to have an odd
+        // number.
         let has_spare = running_others(state, host, |member| member.voter_eligible)
             >= host.settings.control.voters;
         let mut profile = host.own.profile.clone();
@@ -142,7 +151,8 @@ impl RegionCopies {
         Some(profile)
     }
 
-    /// Asks to join again under a new id, if this node has lost a log, and no group needs its other logs any more.
+    /// Asks to join again under a new id, if this node has lost a log, and no group needs its other
+    /// logs any more.
     pub(crate) fn finish_copy_repair(&mut self, host: &mut HostAccess<'_>) {
         let now = host.ctx.now.time;
         let Some(state) = host
@@ -153,8 +163,8 @@ impl RegionCopies {
             self.repair.released_at = None;
             return;
         };
-        // A sole successor needs the vote of this node until it knows that the change is committed. And a copy that does not run may belong
-        // to a region whose events have not arrived yet.
+        // A sole successor needs the vote of this node until it knows that the change is committed.
+        // And a copy that does not run may belong to a region whose events have not arrived yet.
         let must_wait = state.voters().count() == 1
             || self
                 .recovered_logs
@@ -185,7 +195,8 @@ impl RegionCopies {
         if is_in_region || state.raft_members().contains_key(&host.node) {
             return false;
         }
-        // A removed voter may never hear of its removal. But if other voters are down, their failure may explain the silence.
+        // A removed voter may never hear of its removal. But if other voters are down, their
+        // failure may explain the silence.
         let max_silence = match state
             .voters()
             .any(|voter| is_down(voter, state, host.unreachable))
@@ -214,24 +225,35 @@ impl RegionCopies {
             .cluster_state
             .map(|state| self.votes(state, host))
             .unwrap_or_default();
-        let next = match votes.iter().filter(|vote| !vote.is_dispensable).min_by_key(|vote| !vote.is_lost) {
+        let next = match votes
+            .iter()
+            .filter(|vote| !vote.is_dispensable)
+            .min_by_key(|vote| !vote.is_lost)
+        {
             None => "It gets new ones by itself, as soon as the other voters have taken over".to_owned(),
-            Some(Vote { region: None, is_lost: true, .. }) => {
-                "The other voters have no majority: start them. If that is impossible, see `hivemind recover --help` on a voter with a copy. If \
-                 none has one, see `hivemind restore --help`"
-                    .to_owned()
-            }
-            Some(Vote { region: Some(name), is_lost: true, .. }) => format!(
-                "The other voters of the region {name} have no majority: start them. If that is impossible, run `hivemind region recover {name}` on \
-                 a host with a copy"
-            ),
-            Some(Vote { region: None, is_lost: false, .. }) => {
-                "It can only get new ones while the cluster does not need its vote: start the other voters, or let another host vote".to_owned()
-            }
-            Some(Vote { region: Some(name), is_lost: false, .. }) => format!(
-                "It can only get new ones while the region {name} does not need its vote: start the other hosts of that region, or add \"{name}\" \
-                 to `regions` in the settings of another host"
-            ),
+            Some(Vote {
+                region: None,
+                is_lost: true,
+                ..
+            }) => "The other voters have no majority: start them. If that is impossible, see `hivemind recover --help` on a voter with a copy. If \
+                 none has one, see `hivemind restore --help`".to_owned(),
+            Some(Vote {
+                region: Some(name),
+                is_lost: true,
+                ..
+            }) => format!("The other voters of the region {name} have no majority: start them. If that is impossible, run `hivemind region recover {name}` on \
+                 a host with a copy"),
+            Some(Vote {
+                region: None,
+                is_lost: false,
+                ..
+            }) => "It can only get new ones while the cluster does not need its vote: start the other voters, or let another host vote".to_owned(),
+            Some(Vote {
+                region: Some(name),
+                is_lost: false,
+                ..
+            }) => format!("It can only get new ones while the region {name} does not need its vote: start the other hosts of that region, or add \"{name}\" \
+                 to `regions` in the settings of another host"),
         };
         Some(format!(
             "this host has no copy of {lost}, because files are damaged or missing. {next}"

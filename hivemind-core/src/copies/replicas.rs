@@ -8,7 +8,8 @@
 //! | says that an operator deleted the region | deletes its copies |
 //! | does not know that the node is in the group | runs its replica. A recovery of the cluster has discarded the events; the leader of the group reports it again |
 //!
-//! A node starts no replica of a state machine that it has not installed. If it has a log of it, that waits for the program.
+//! A node starts no replica of a state machine that it has not installed. If it has a log of it,
+//! that waits for the program.
 //!
 //! `set_aside.rs` says when a copy that is set aside is deleted.
 
@@ -31,19 +32,23 @@ use crate::wire::control_operation::ControlOperation;
 use crate::wire::feature;
 use crate::wire::region::{RegionInfo, RegionName};
 
-/// The number of regions whose voters a node confirms at once. After a restore, one voter can lead all regions.
+/// The number of regions whose voters a node confirms at once. After a restore, one voter can lead
+/// all regions.
 const MAX_CONFIRMATIONS: usize = 16;
 
 /// What the node knows about its replicas besides their logs.
 #[derive(Debug, Default)]
 pub(super) struct RegionReplicas {
-    /// The regions of which the cluster state has listed this node as a member. Before that, the cluster state may be older than the log of the region.
+    /// The regions of which the cluster state has listed this node as a member. Before that, the
+    /// cluster state may be older than the log of the region.
     listed: BTreeSet<GroupId>,
     /// The regions whose log is being deleted or created.
     pub(super) writing: BTreeSet<GroupId>,
-    /// The last Raft group of each region whose deletion this node has seen. The cluster state remembers that only with a feature.
+    /// The last Raft group of each region whose deletion this node has seen. The cluster state
+    /// remembers that only with a feature.
     deleted: BTreeMap<RegionName, GroupId>,
-    /// The number of voters that the control plane last chose for each region, if this node has seen that event.
+    /// The number of voters that the control plane last chose for each region, if this node has
+    /// seen that event.
     chosen: BTreeMap<GroupId, usize>,
     /// The copy with which an operator wants to continue a region.
     pub(super) selected: Option<(RegionName, CopyInfo)>,
@@ -67,7 +72,8 @@ impl RegionReplicas {
 }
 
 impl RegionCopies {
-    /// Installs the Raft groups of all regions in the cluster state, and starts or stops this node's replicas.
+    /// Installs the Raft groups of all regions in the cluster state, and starts or stops this
+    /// node's replicas.
     pub(crate) fn update_regions(&mut self, host: &mut HostAccess<'_>) {
         self.remember_region_labels(&host.view());
         let Some(state) = host.own.cluster_state else {
@@ -92,7 +98,8 @@ impl RegionCopies {
             host.groups
                 .regions_mut()
                 .set_voters(group, &region.voters, &region.leaving);
-            // If a new voter has left the cluster, the former ones stay until the control plane chooses again.
+            // If a new voter has left the cluster, the former ones stay until the control plane
+            // chooses again.
             let is_short = self
                 .replicas
                 .chosen
@@ -131,7 +138,8 @@ impl RegionCopies {
         is_on_disk || host.groups.overview().has_data(group)
     }
 
-    /// Notes the names of the regions in which this node takes part. A later cluster state may not have them.
+    /// Notes the names of the regions in which this node takes part. A later cluster state may not
+    /// have them.
     pub(crate) fn remember_region_labels(&mut self, host: &HostView<'_>) {
         let Some((state, identity)) = host.own.cluster_state.zip(host.identity) else {
             return;
@@ -250,7 +258,8 @@ impl RegionCopies {
         );
     }
 
-    /// Starts the replica of a group of which the cluster state does not list this node as a member, if the node has its data.
+    /// Starts the replica of a group of which the cluster state does not list this node as a
+    /// member, if the node has its data.
     fn start_from_log(&mut self, group: GroupId, host: &mut HostAccess<'_>) {
         if !host.groups.overview().is_started(group) && self.has_replica_data(group, &host.view()) {
             let part = RegionPart {
@@ -390,7 +399,8 @@ impl RegionCopies {
                 Some(log)
             }
             NewLog::Continued { log, source } => {
-                // If the node has given up its id meanwhile, the new log is dropped, and the source is still needed.
+                // If the node has given up its id meanwhile, the new log is dropped, and the source
+                // is still needed.
                 if host.view().has_taken_part(group) {
                     self.delete_copies(|copy| Some(&copy.label) == source.as_deref());
                 }
@@ -403,15 +413,16 @@ impl RegionCopies {
         }
     }
 
-    /// Gives up all replicas, because the node's membership ended. Their logs belong to its former id.
+    /// Gives up all replicas, because the node's membership ended. Their logs belong to its former
+    /// id.
     pub(crate) fn forget_region_replicas(&mut self) {
         self.replicas = RegionReplicas::default();
         self.set_aside.labels.clear();
         self.recovered_logs.clear();
     }
 
-    /// What the leader of a region must tell the control plane: that the group has the wanted voters and needs no
-    /// others, or that the group exists, although the cluster state lacks it.
+    /// What the leader of a region must tell the control plane: that the group has the wanted
+    /// voters and needs no others, or that the group exists, although the cluster state lacks it.
     pub(crate) fn due_reports(&self, host: &HostView<'_>) -> Vec<ControlOperation> {
         let Some(state) = host.own.cluster_state else {
             return Vec::new();
@@ -454,7 +465,8 @@ impl RegionCopies {
         Vec::from_iter(report)
     }
 
-    /// The command with which the cluster takes over a group with these voters, if it needs one and would accept it.
+    /// The command with which the cluster takes over a group with these voters, if it needs one and
+    /// would accept it.
     fn adoption(
         &self,
         state: &ClusterState,

@@ -1,4 +1,5 @@
-//! Sets the copies of regions aside, and deletes them when that loses nothing. See `set_aside.rs` for the rule.
+//! Sets the copies of regions aside, and deletes them when that loses nothing. See `set_aside.rs`
+//! for the rule.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -21,9 +22,11 @@ use crate::time::Timestamp;
 use crate::wire::recovery::Recovery;
 use crate::wire::region::RegionName;
 
-/// A copy stays in the log of its group for this long. If it is still needed then, the node writes it to a slot.
+/// A copy stays in the log of its group for this long. If it is still needed then, the node writes
+/// it to a slot.
 const CONFIRMATION_TIME: Duration = Duration::from_secs(10);
-/// The request with which the machine asks a group is this number plus the group. Drivers count their requests from 0.
+/// The request with which the machine asks a group is this number plus the group. Drivers count
+/// their requests from 0.
 const FIRST_REQUEST: u64 = u64::MAX - (1 << 33);
 
 /// The group that the machine has asked with a request. `None` for the requests of the driver.
@@ -33,7 +36,8 @@ pub(crate) fn asked_group(request: RequestId) -> Option<GroupId> {
         .map(GroupId)
 }
 
-/// What a voter or learner has of the control plane. It is set aside with the copy of `global`: together they are a backup of the cluster.
+/// What a voter or learner has of the control plane. It is set aside with the copy of `global`:
+/// together they are a backup of the cluster.
 pub(crate) struct ControlCopy {
     /// Encodes the replicated state.
     pub(crate) encoder: Box<dyn SnapshotEncoder + Send>,
@@ -97,10 +101,12 @@ impl RegionCopies {
         ))
     }
 
-    /// Stops the replica of a group that has removed this node. A log that could not be read or written stays as it is.
+    /// Stops the replica of a group that has removed this node. A log that could not be read or
+    /// written stays as it is.
     pub(super) fn retire_replica(&mut self, group: GroupId, host: &mut HostAccess<'_>) {
         let mut frozen = self.freeze(group, host);
-        // Only an operator knows which results of a state machine are right, so its majority does not replace this copy.
+        // Only an operator knows which results of a state machine are right, so its majority does
+        // not replace this copy.
         let differs = host
             .groups
             .overview()
@@ -128,7 +134,8 @@ impl RegionCopies {
         }
     }
 
-    /// Stops a group for good, and sets its data aside. The identity keeps the group, so that the node never votes there without its log.
+    /// Stops a group for good, and sets its data aside. The identity keeps the group, so that the
+    /// node never votes there without its log.
     pub(super) fn end_group(&mut self, group: GroupId, host: &mut HostAccess<'_>) {
         if let Some((label, data)) = self.freeze(group, host) {
             let place = Place::Log {
@@ -149,7 +156,8 @@ impl RegionCopies {
         {
             if let Place::Log { data, ballot, .. } = place {
                 let group = label.group;
-                // If a program panics, its log stays on disk. The next start sets that aside without the program.
+                // If a program panics, its log stays on disk. The next start sets that aside
+                // without the program.
                 let Some(write) = self.set_aside.store(label, &*data) else {
                     continue;
                 };
@@ -195,7 +203,8 @@ impl RegionCopies {
         self.store_copies(|_| true);
     }
 
-    /// Keeps all copies until an operator deletes them, because their groups may have lost acknowledged records.
+    /// Keeps all copies until an operator deletes them, because their groups may have lost
+    /// acknowledged records.
     pub(crate) fn keep_all_as_differing(
         &mut self,
         mut control: Option<ControlCopy>,
@@ -214,8 +223,8 @@ impl RegionCopies {
         }
     }
 
-    /// Sets aside the copy of `global`, and the copies of groups whose ids the next generation will use again. Such groups
-    /// exist if the node has followed another recovery with the same number.
+    /// Sets aside the copy of `global`, and the copies of groups whose ids the next generation will
+    /// use again. Such groups exist if the node has followed another recovery with the same number.
     pub(crate) fn set_copies_aside_for(
         &mut self,
         recovery: &Recovery,
@@ -240,7 +249,8 @@ impl RegionCopies {
         }
     }
 
-    /// Sets the copy of `global` aside with the state of the control plane, before the node drops both logs.
+    /// Sets the copy of `global` aside with the state of the control plane, before the node drops
+    /// both logs.
     fn set_global_aside(
         &mut self,
         recovery: Option<&Recovery>,
@@ -291,7 +301,8 @@ impl RegionCopies {
         self.delete_copies(|copy| deleted.contains(&copy.label));
     }
 
-    /// Asks the groups of the copies to confirm a read, and stores the copies that have waited long enough.
+    /// Asks the groups of the copies to confirm a read, and stores the copies that have waited long
+    /// enough.
     pub(crate) fn review_copies(&mut self, host: &mut HostAccess<'_>) {
         let now = host.ctx.now.time;
         self.store_copies(|copy| matches!(copy.place, Place::Log { until, .. } if until <= now));
@@ -337,7 +348,8 @@ impl RegionCopies {
         self.delete_copies(|copy| held.contains(&copy.label));
     }
 
-    /// The groups whose data this node has in a replica, although the cluster state does not list it as a member.
+    /// The groups whose data this node has in a replica, although the cluster state does not list
+    /// it as a member.
     pub(crate) fn unlisted_groups(&self, host: &HostView<'_>) -> BTreeSet<GroupId> {
         let Some((state, identity)) = host.own.cluster_state.zip(host.identity) else {
             return BTreeSet::new();
@@ -371,18 +383,20 @@ impl RegionCopies {
             ));
         }
         let set_aside = names.into_iter().map(|(kind, name)| {
-            let region = name.map_or_else(|| format!("an unknown {kind}"), |name| format!("the {kind} {name}"));
-            format!(
-                "this host has set aside a copy of {region}, because it may have records that no running voter has; `hivemind region copies` \
-                 lists all copies, and says how to use or delete one"
-            )
+            let region = name.map_or_else(
+                || format!("an unknown {kind}"),
+                |name| format!("the {kind} {name}"),
+            );
+            format!("this host has set aside a copy of {region}, because it may have records that no running voter has; `hivemind region copies` \
+                 lists all copies, and says how to use or delete one")
         });
-        let unreadable = self.set_aside.unreadable.iter().filter_map(|slot| slot.slot_number()).map(|number| {
-            format!(
-                "the copy of a region in the file set-aside/{number} of the data folder is damaged, or of a newer version; upgrade this host, or \
-                 move the file elsewhere and restart the daemon"
-            )
-        });
+        let unreadable = self
+            .set_aside
+            .unreadable
+            .iter()
+            .filter_map(|slot| slot.slot_number())
+            .map(|number| format!("the copy of a region in the file set-aside/{number} of the data folder is damaged, or of a newer version; upgrade this host, or \
+                 move the file elsewhere and restart the daemon"));
         set_aside
             .chain(unreadable)
             .chain(self.handover_problems(host))
@@ -412,12 +426,14 @@ fn is_held_by_group(label: &CopyLabel, state: &ClusterState, host: &HostView<'_>
         && (has_two_copies || host.settings.control.voters == 1)
 }
 
-/// Whether a recovery that continues the generation of this node has all records that this node has of `global`.
+/// Whether a recovery that continues the generation of this node has all records that this node has
+/// of `global`.
 fn keeps_all_of_global(recovery: &Recovery, host: &HostView<'_>) -> bool {
     let Some(&kept) = recovery.kept_until.get(&GLOBAL) else {
         return false;
     };
-    // The recovery names only the time of its last command. Of several records with that time, it may lack some.
+    // The recovery names only the time of its last command. Of several records with that time, it
+    // may lack some.
     let written_after = |time| {
         host.groups
             .contents()
@@ -427,7 +443,8 @@ fn keeps_all_of_global(recovery: &Recovery, host: &HostView<'_>) -> bool {
     written_after(kept) == 0 && written_after(Timestamp(kept.0.saturating_sub(1))) <= 1
 }
 
-/// Whether the cluster may use the id of a copy's group for another group: two recoveries began a generation with the same number.
+/// Whether the cluster may use the id of a copy's group for another group: two recoveries began a
+/// generation with the same number.
 fn is_of_other_history(label: &CopyLabel, state: &ClusterState) -> bool {
     let (generation, tag) = label.history;
     label.group.generation() == generation

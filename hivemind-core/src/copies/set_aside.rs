@@ -1,12 +1,13 @@
 //! The copies of regions that this node has set aside.
 //!
 //! A node that stops a replica for good sets its data aside. It deletes the copy in three cases:
-//! - the same Raft group confirms a linearizable read, so a running majority has all acknowledged records of the copy, unless that
-//!   [differs](super::differing);
+//! - the same Raft group confirms a linearizable read, so a running majority has all acknowledged
+//!   records of the copy, unless that [differs](super::differing);
 //! - an operator has deleted the region, or this copy;
 //! - the region continues with this copy on this node.
 //!
-//! Each copy has a *slot* on disk ([`GroupId::slot`]), which belongs to no node id, and stays when the Raft logs are dropped.
+//! Each copy has a *slot* on disk ([`GroupId::slot`]), which belongs to no node id, and stays when
+//! the Raft logs are dropped.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -55,11 +56,13 @@ pub(super) struct CopyLabel {
     /// `None` if the node has forgotten it together with its cache.
     pub(super) region: Option<RegionLabel>,
     pub(super) group: GroupId,
-    /// The history of the cluster in which the group has all acknowledged records of the copy: a generation and its tag.
+    /// The history of the cluster in which the group has all acknowledged records of the copy: a
+    /// generation and its tag.
     pub(super) history: (u16, u64),
     pub(super) end: LogEnd,
     pub(super) revision: u64,
-    /// For the region `global`: the snapshot of the control plane. Together they are a backup of the cluster.
+    /// For the region `global`: the snapshot of the control plane. Together they are a backup of
+    /// the cluster.
     pub(super) control: Option<Bytes>,
 }
 
@@ -84,7 +87,8 @@ impl CopyLabel {
 
 /// Where the data of a copy is.
 pub(super) enum Place {
-    /// Still in the log of its group. The node waits a moment, so that an ordinary replacement of a voter writes no copy.
+    /// Still in the log of its group. The node waits a moment, so that an ordinary replacement of a
+    /// voter writes no copy.
     Log {
         data: Box<dyn FrozenCopy>,
         /// What remains of the log: the term and the vote.
@@ -102,7 +106,8 @@ pub(super) struct SetAsideCopy {
 }
 
 impl SetAsideCopy {
-    /// The [encoding](FrozenCopy::encode) of the data. For a state machine, that may run its program, and panic.
+    /// The [encoding](FrozenCopy::encode) of the data. For a state machine, that may run its
+    /// program, and panic.
     pub(super) fn to_bytes(&self) -> Bytes {
         match &self.place {
             Place::Log { data, .. } => data.to_bytes(),
@@ -203,8 +208,9 @@ impl SetAsideCopies {
         })
     }
 
-    /// Puts a copy into a free slot, and returns the write. A copy that is there already is replaced: a crash may have come before its log
-    /// was cleared. `None` if the program of a state machine panics; its log must stay then.
+    /// Puts a copy into a free slot, and returns the write. A copy that is there already is
+    /// replaced: a crash may have come before its log was cleared. `None` if the program of a state
+    /// machine panics; its log must stay then.
     pub(super) fn store(&mut self, label: CopyLabel, data: &dyn FrozenCopy) -> Option<Write> {
         let data = if label.group.is_state_machine() {
             catch_panic(|| data.to_bytes()).ok()?

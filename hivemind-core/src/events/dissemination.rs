@@ -1,10 +1,12 @@
 //! Decides which peers get new events, and when.
 //!
-//! Within a neighborhood, a node pushes a single event along a fixed graph in which each member has as many
-//! predecessors as successors (Imase and Itoh, "Design to minimize diameter on building-block network", 1981). To
-//! remote peers it only announces its new position. During a burst it pushes nothing, and only announces its position.
+//! Within a neighborhood, a node pushes a single event along a fixed graph in which each member has
+//! as many predecessors as successors (Imase and Itoh, "Design to minimize diameter on
+//! building-block network", 1981). To remote peers it only announces its new position. During a
+//! burst it pushes nothing, and only announces its position.
 //!
-//! Neighbors behind NAT are not in that graph. Each of them gets the announcements of two other neighbors, because one may be new or have failed.
+//! Neighbors behind NAT are not in that graph. Each of them gets the announcements of two other
+//! neighbors, because one may be new or have failed.
 
 use std::cmp::Ordering;
 use std::collections::BTreeSet;
@@ -98,8 +100,9 @@ impl Dissemination {
         }
     }
 
-    /// Schedules an announcement. During a burst, it follows the last one after `announce_interval`. Otherwise it waits
-    /// for the whole interval, and then reaches the peers that the push missed.
+    /// Schedules an announcement. During a burst, it follows the last one after
+    /// `announce_interval`. Otherwise it waits for the whole interval, and then reaches the peers
+    /// that the push missed.
     pub(super) fn schedule_announcement(&mut self, ctx: &mut Context<'_>) {
         if self.pending {
             return;
@@ -250,12 +253,12 @@ fn sample_neighborhoods(
 
 /// The neighbors to which `own` pushes a single event.
 ///
-/// Member i of n has the successors -d·i-1 … -d·i-d (modulo n), where d is the degree. Each member thus has d
-/// predecessors, and an event reaches all members in about log_d(n) steps. An unreachable successor, or the member
-/// itself, is replaced by the next one in the ring.
+/// Member i of n has the successors -d·i-1 … -d·i-d (modulo n), where d is the degree. Each member
+/// thus has d predecessors, and an event reaches all members in about log_d(n) steps. An
+/// unreachable successor, or the member itself, is replaced by the next one in the ring.
 ///
-/// The members are in order of id, but the count does not start at the first. Otherwise the oldest members, which are
-/// often voters and get events first, would push all of them to the newest.
+/// The members are in order of id, but the count does not start at the first. Otherwise the oldest
+/// members, which are often voters and get events first, would push all of them to the newest.
 fn successors(own: NodeId, peers: &GossipPeers, degree: usize) -> Vec<NodeId> {
     let others = &peers.neighbors;
     let (own_index, count) = (others.partition_point(|&node| node < own), others.len() + 1);
@@ -303,7 +306,8 @@ mod tests {
         )
     }
 
-    /// Pushes an event from the first member. Returns the number of steps, and the number of members that it reaches.
+    /// Pushes an event from the first member. Returns the number of steps, and the number of
+    /// members that it reaches.
     fn push_to_all(count: u64, degree: usize, unreachable: &OrdSet<NodeId>) -> (usize, usize) {
         let mut reached = BTreeSet::from([id(1)]);
         let (mut senders, mut steps) = (vec![id(1)], 0);

@@ -1,4 +1,5 @@
-//! Measures whether events arrive in a burst. A single event is pushed; the events of a burst are announced and pulled.
+//! Measures whether events arrive in a burst. A single event is pushed; the events of a burst are
+//! announced and pulled.
 
 use std::collections::VecDeque;
 use std::time::Duration;

@@ -8,11 +8,12 @@ use crate::ids::{Digest256, Epoch, Index, Position};
 use crate::message::EventBatch;
 use crate::wire::event::{Checkpoint, LogEvent};
 
-/// The memory that an event needs besides its payload, in bytes: its fields, the allocation, and its share
-/// of the checkpoints.
+/// The memory that an event needs besides its payload, in bytes: its fields, the allocation, and
+/// its share of the checkpoints.
 const OVERHEAD: usize = 128;
 
-/// One checkpoint per this many events is kept as a possible end of a batch, besides the checkpoints that readers need.
+/// One checkpoint per this many events is kept as a possible end of a batch, besides the
+/// checkpoints that readers need.
 const CHECKPOINT_SPACING: u64 = 16;
 
 /// An event with what is needed to send it. Its index follows from its place in the tail.
@@ -23,8 +24,8 @@ struct TailEvent {
     chain: Digest256,
     /// The number of the epoch after this event.
     epoch_number: u32,
-    /// The event changed which nodes may sign checkpoints. A batch that continues after it needs a checkpoint
-    /// at this event.
+    /// The event changed which nodes may sign checkpoints. A batch that continues after it needs a
+    /// checkpoint at this event.
     changes_signers: bool,
 }
 
@@ -42,7 +43,8 @@ pub(super) struct EventTail {
 /// The events after a given position.
 #[derive(Debug, PartialEq, Eq)]
 pub(super) enum TailRange {
-    /// The events up to `end`. If the caller can sign, the checkpoint for the last event may be missing.
+    /// The events up to `end`. If the caller can sign, the checkpoint for the last event may be
+    /// missing.
     Events { batch: EventBatch, end: Position },
     /// The tail starts at `floor`, which is too late.
     Compacted { floor: Index },
@@ -177,8 +179,8 @@ impl EventTail {
         self.events.get(at).map(|event| event.chain)
     }
 
-    /// The events after `after`, up to `bytes` but at least one. The range ends at a checkpoint, unless the caller
-    /// `can_sign` its end.
+    /// The events after `after`, up to `bytes` but at least one. The range ends at a checkpoint,
+    /// unless the caller `can_sign` its end.
     pub(super) fn range_after(&self, after: &Position, bytes: usize, can_sign: bool) -> TailRange {
         if after.index > self.last() {
             return TailRange::UpToDate;
@@ -253,8 +255,8 @@ impl EventTail {
             })
     }
 
-    /// A batch of these events, the first of which has the index `first`. It includes the checkpoints that a reader
-    /// needs: the last one, and one after each change of the signers.
+    /// A batch of these events, the first of which has the index `first`. It includes the
+    /// checkpoints that a reader needs: the last one, and one after each change of the signers.
     fn batch(&self, first: Index, events: &[&TailEvent]) -> EventBatch {
         let mut batch = EventBatch::default();
         let mut signers_changed = false;

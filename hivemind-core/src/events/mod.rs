@@ -1,12 +1,14 @@
-//! The event log of a node: receives, verifies and forwards events, requests missing ones, and maintains
-//! the cluster state.
+//! The event log of a node: receives, verifies and forwards events, requests missing ones, and
+//! maintains the cluster state.
 //!
-//! Events form a hash chain, and voters sign checkpoints of it. A node that forwards events therefore cannot alter,
-//! invent or reorder them (compare Haber and Stornetta, "How to time-stamp a digital document", 1991).
+//! Events form a hash chain, and voters sign checkpoints of it. A node that forwards events
+//! therefore cannot alter, invent or reorder them (compare Haber and Stornetta, "How to time-stamp
+//! a digital document", 1991).
 //!
-//! Events spread by push, and pull repairs what push misses (Demers et al., "Epidemic algorithms for replicated
-//! database maintenance", 1987). A single event is pushed (`dissemination`). In a burst (`event_rate`), events are
-//! announced and pulled (`pull`). Peers that send wrong data are ignored for a while (`peer_penalties`).
+//! Events spread by push, and pull repairs what push misses (Demers et al., "Epidemic algorithms
+//! for replicated database maintenance", 1987). A single event is pushed (`dissemination`). In a
+//! burst (`event_rate`), events are announced and pulled (`pull`). Peers that send wrong data are
+//! ignored for a while (`peer_penalties`).
 
 mod dissemination;
 mod event_rate;
@@ -60,12 +62,14 @@ pub enum EventLogOutput {
     },
     /// Events that this node lacks were compacted. It must resync.
     MissingEvents,
-    /// Voters signed an event that this build does not know. Stop the node. It continues after an upgrade.
+    /// Voters signed an event that this build does not know. Stop the node. It continues after an
+    /// upgrade.
     UnknownEvent {
         /// The index of the event.
         index: Index,
     },
-    /// An event that voters signed cannot be applied, so the cluster state of this node is damaged. It must resync.
+    /// An event that voters signed cannot be applied, so the cluster state of this node is damaged.
+    /// It must resync.
     DamagedState,
 }
 
@@ -74,7 +78,8 @@ pub enum EventLogOutput {
 pub struct EventLog {
     cluster_state: ClusterState,
     tail: EventTail,
-    /// Events from before this start. Peers do not get them, because their checkpoints are not kept.
+    /// Events from before this start. Peers do not get them, because their checkpoints are not
+    /// kept.
     earlier: Vec<LogEvent>,
     pull: PullState,
     dissemination: Dissemination,
@@ -161,8 +166,8 @@ impl EventLog {
         self.outputs.pop_front()
     }
 
-    /// Applies and forwards events from this node's own control plane. If it `is_leader`, it also sends them
-    /// to other neighborhoods.
+    /// Applies and forwards events from this node's own control plane. If it `is_leader`, it also
+    /// sends them to other neighborhoods.
     pub fn commit(
         &mut self,
         events: Vec<LogEvent>,
@@ -208,7 +213,8 @@ impl EventLog {
         self.forward(ctx.node, &before, is_leader, peers, ctx);
     }
 
-    /// Replaces a partial cluster state by a full one, if that has the same position. Returns whether it did.
+    /// Replaces a partial cluster state by a full one, if that has the same position. Returns
+    /// whether it did.
     pub fn adopt_full_state(&mut self, cluster_state: &ClusterState) -> bool {
         let is_suitable = cluster_state.is_full() && cluster_state.position() == self.position();
         if is_suitable {
@@ -230,7 +236,8 @@ impl EventLog {
         self.forget_timers();
     }
 
-    /// Starts pulls and announcements anew. Their timers are dropped while the node is not a member.
+    /// Starts pulls and announcements anew. Their timers are dropped while the node is not a
+    /// member.
     pub(crate) fn forget_timers(&mut self) {
         self.pull.reset();
         self.dissemination.reset();
@@ -257,14 +264,14 @@ impl EventLog {
         }
     }
 
-    /// Whether a voter signed this snapshot. The voters are taken from the snapshot itself, because a joining node has
-    /// no other source.
+    /// Whether a voter signed this snapshot. The voters are taken from the snapshot itself, because
+    /// a joining node has no other source.
     pub fn is_signed(snapshot: &ClusterSnapshot, ctx: &Context<'_>) -> bool {
         batch_verification::is_signed(snapshot, ctx.keys)
     }
 
-    /// Handles the position in the header of a frame. `chain` is the prefix of its chain hash. A position ahead of this
-    /// node is only a hint.
+    /// Handles the position in the header of a frame. `chain` is the prefix of its chain hash. A
+    /// position ahead of this node is only a hint.
     pub fn on_peer_position(
         &mut self,
         peer: NodeId,
@@ -292,7 +299,8 @@ impl EventLog {
         }
     }
 
-    /// Like [`on_peer_position`](Self::on_peer_position), unless this node is on a ship that defers the events.
+    /// Like [`on_peer_position`](Self::on_peer_position), unless this node is on a ship that defers
+    /// the events.
     pub(crate) fn on_frame(
         &mut self,
         header: &Header,
@@ -452,8 +460,8 @@ impl EventLog {
         }
     }
 
-    /// Applies new events, one signed part after the other, because the events of one part may change the voters that
-    /// sign the next.
+    /// Applies new events, one signed part after the other, because the events of one part may
+    /// change the voters that sign the next.
     fn apply_signed(
         &mut self,
         events: &[LogEvent],
@@ -517,8 +525,8 @@ impl EventLog {
         Ok(left)
     }
 
-    /// Sends the events after `before` to peers. A single event is pushed, and announced to remote peers. A burst
-    /// is only announced.
+    /// Sends the events after `before` to peers. A single event is pushed, and announced to remote
+    /// peers. A burst is only announced.
     fn forward(
         &mut self,
         sender: NodeId,
@@ -555,7 +563,8 @@ impl EventLog {
         self.dissemination.schedule_announcement(ctx);
     }
 
-    /// All events after `before`, if there is a checkpoint for the last one. A voter can sign it, a learner cannot.
+    /// All events after `before`, if there is a checkpoint for the last one. A voter can sign it, a
+    /// learner cannot.
     fn signed_events_after(&mut self, before: &Position, ctx: &Context<'_>) -> Option<EventBatch> {
         self.checkpoint(ctx)?;
         self.tail.all_after(before)

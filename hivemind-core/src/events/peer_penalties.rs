@@ -1,7 +1,8 @@
-//! Remembers peers that did not help or sent false data, so that this node ignores them for a while.
+//! Remembers peers that did not help or sent false data, so that this node ignores them for a
+//! while.
 //!
-//! This limits the work that a malicious member can cause. A penalty ends by itself, because an honest member
-//! may look malicious.
+//! This limits the work that a malicious member can cause. A penalty ends by itself, because an
+//! honest member may look malicious.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -77,7 +78,8 @@ impl PeerPenalties {
             .is_some_and(|penalty| now < penalty.ends_at)
     }
 
-    /// Whether `node` is penalized for malicious behavior. All events that it pushes are ignored then.
+    /// Whether `node` is penalized for malicious behavior. All events that it pushes are ignored
+    /// then.
     pub(super) fn is_malicious(&self, node: NodeId, now: Time) -> bool {
         self.penalties
             .get(&node)

@@ -1,4 +1,5 @@
-//! Pulls missing events from a peer: one pull at a time, after a random delay, preferably from a neighbor.
+//! Pulls missing events from a peer: one pull at a time, after a random delay, preferably from a
+//! neighbor.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -13,9 +14,11 @@ use crate::message::EventsMessage;
 use crate::time::Time;
 use crate::timers::Timer;
 
-/// The number of peers that are remembered as ahead: this many whose key this node knows, and as many others.
+/// The number of peers that are remembered as ahead: this many whose key this node knows, and as
+/// many others.
 const MAX_CLAIMS: usize = 8;
-/// While a host of a ship waits for its turn, it looks for a neighbor with the events at this interval.
+/// While a host of a ship waits for its turn, it looks for a neighbor with the events at this
+/// interval.
 const TURN_CHECK_INTERVAL: Duration = Duration::from_millis(100);
 
 /// The peers that have newer events, and the pull in progress.
@@ -25,7 +28,8 @@ pub(super) struct PullState {
     claims: BTreeMap<NodeId, PositionClaim>,
     /// Peers that did not help since this node was last up to date.
     failed: BTreeSet<NodeId>,
-    /// A peer failed to help, so a voter may be asked if no other peer is left. Voters keep the most events.
+    /// A peer failed to help, so a voter may be asked if no other peer is left. Voters keep the
+    /// most events.
     may_ask_voters: bool,
     attempt: u64,
     waiting: Option<Waiting>,
@@ -54,7 +58,8 @@ enum Waiting {
 }
 
 impl PullState {
-    /// `peer` claims to have the event `index`, which this node lacks. Schedules a pull, unless one is in progress.
+    /// `peer` claims to have the event `index`, which this node lacks. Schedules a pull, unless one
+    /// is in progress.
     pub(super) fn on_peer_ahead(
         &mut self,
         peer: NodeId,
@@ -76,8 +81,8 @@ impl PullState {
             .map(|(&node, _)| node)
             .collect();
         if similar.len() >= MAX_CLAIMS && !similar.contains(&peer) {
-            // Remove the claim of a peer that did not help, or else a random one, so that many invented ids cannot
-            // permanently keep out the claims of others.
+            // Remove the claim of a peer that did not help, or else a random one, so that many
+            // invented ids cannot permanently keep out the claims of others.
             let removed = similar
                 .iter()
                 .find(|node| self.failed.contains(node))
@@ -112,7 +117,8 @@ impl PullState {
         );
     }
 
-    /// The delay or the timeout of an attempt has passed. Returns the next request, and its recipient.
+    /// The delay or the timeout of an attempt has passed. Returns the next request, and its
+    /// recipient.
     pub(super) fn on_timer(
         &mut self,
         attempt: u64,
@@ -155,7 +161,8 @@ impl PullState {
                 .map(|claim| claim.index)
                 .max()
                 .unwrap_or(after);
-            // Only voters keep deferred events long enough, and any other voter would cost a connection.
+            // Only voters keep deferred events long enough, and any other voter would cost a
+            // connection.
             let needs_voter =
                 self.ship.pace == EventPace::Deferred || !self.claims.contains_key(&target);
             if self.ship.takes_snapshot(last, cluster_state, peers) {
@@ -197,7 +204,8 @@ impl PullState {
             return None;
         }
         let now = ctx.now.time;
-        // A peer that is not a member in this node's state cannot be asked, because its key is not known.
+        // A peer that is not a member in this node's state cannot be asked, because its key is not
+        // known.
         let is_usable = |node: &NodeId| {
             cluster_state.is_member(*node)
                 && !self.failed.contains(node)
@@ -263,8 +271,8 @@ impl PullState {
         if self.claims.remove(&peer).is_some() {
             self.mark_failed(peer, PeerFault::Malicious, ctx);
         } else if cluster_state.is_voter(peer) {
-            // This voter was only asked because the peers that claim newer events did not deliver them. It has none
-            // either, so the claims are false.
+            // This voter was only asked because the peers that claim newer events did not deliver
+            // them. It has none either, so the claims are false.
             let malicious: BTreeSet<NodeId> = self
                 .claims
                 .keys()
@@ -278,8 +286,8 @@ impl PullState {
         }
     }
 
-    /// Ends the wait for the response of `peer`. Returns this node's last event when it asked, or `None` if it does not
-    /// wait for `peer`.
+    /// Ends the wait for the response of `peer`. Returns this node's last event when it asked, or
+    /// `None` if it does not wait for `peer`.
     fn stop_waiting_for(&mut self, peer: NodeId) -> Option<Index> {
         match self.waiting {
             Some(Waiting::Response { from, after, .. }) if from == peer => {
@@ -306,7 +314,8 @@ impl PullState {
         self.may_ask_voters = true;
     }
 
-    /// `peer` no longer has the events below `floor`, but this node got them from another peer meanwhile.
+    /// `peer` no longer has the events below `floor`, but this node got them from another peer
+    /// meanwhile.
     pub(super) fn on_late_compacted(&mut self, peer: NodeId, floor: Index, ctx: &Context<'_>) {
         if self
             .stop_waiting_for(peer)
@@ -365,8 +374,8 @@ impl PullState {
     }
 }
 
-/// The node that is penalized for a false claim of `node`. All nodes that are not members share one entry, because they
-/// can invent ids.
+/// The node that is penalized for a false claim of `node`. All nodes that are not members share one
+/// entry, because they can invent ids.
 fn accountable_node(node: NodeId, cluster_state: &ClusterState) -> NodeId {
     if cluster_state.is_member(node) {
         node

@@ -17,7 +17,8 @@ use crate::time::Time;
 const FORMER_MEMBER_LIMIT: usize = 16 << 10;
 /// The cost of a response besides its events, in bytes, so that empty responses are not free.
 const RESPONSE_COST: usize = 2 << 10;
-/// The number of peers with their own limit. Further peers are refused until one of these has used nothing for a while.
+/// The number of peers with their own limit. Further peers are refused until one of these has used
+/// nothing for a while.
 const TRACKED_PEERS: usize = 256;
 
 #[derive(Debug, Default)]
@@ -104,8 +105,8 @@ impl PullRateLimit {
 }
 
 impl EventLog {
-    /// Whether `peer` may get a response of this size now. If so, it counts as sent. Snapshots and pulls
-    /// share the limit.
+    /// Whether `peer` may get a response of this size now. If so, it counts as sent. Snapshots and
+    /// pulls share the limit.
     pub fn use_rate_limit(&mut self, peer: NodeId, bytes: usize, ctx: &Context<'_>) -> bool {
         let is_allowed = self
             .rate_limit
@@ -163,7 +164,8 @@ impl EventLog {
         ctx.transmit(peer, Channel::Ordered, NodeMessage::Events(response));
     }
 
-    /// The events after a position, with a checkpoint for the last one. A voter signs it if there is none.
+    /// The events after a position, with a checkpoint for the last one. A voter signs it if there
+    /// is none.
     fn signed_range(&mut self, after: &Position, bytes: usize, ctx: &Context<'_>) -> TailRange {
         let can_sign = self.cluster_state.is_voter(ctx.node);
         let mut range = self.tail.range_after(after, bytes, can_sign);
@@ -181,8 +183,8 @@ impl EventLog {
         range
     }
 
-    /// The events for a former member that knows the log up to `index`. They include the end of its membership. `None`
-    /// if they are not available or not signed.
+    /// The events for a former member that knows the log up to `index`. They include the end of its
+    /// membership. `None` if they are not available or not signed.
     pub fn events_for_former_member(
         &mut self,
         index: Index,

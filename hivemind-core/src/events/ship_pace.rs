@@ -1,9 +1,11 @@
 //! Decides when a host of a ship pulls events across its link.
 //!
-//! The hosts take turns. Usually the first one has passed the events on before the turn of the second, so they cross once.
+//! The hosts take turns. Usually the first one has passed the events on before the turn of the
+//! second, so they cross once.
 //!
-//! A ship that is limited to some services also *defers* events, until its home voter announces a needed event. Events form a chain, so it
-//! then gets all of them, or a snapshot if that is smaller. So it always has a state that the cluster has had.
+//! A ship that is limited to some services also *defers* events, until its home voter announces a
+//! needed event. Events form a chain, so it then gets all of them, or a snapshot if that is
+//! smaller. So it always has a state that the cluster has had.
 
 use std::time::Duration;
 
@@ -17,7 +19,8 @@ use crate::time::Time;
 
 /// The length of a turn, apart from two round trips.
 const TURN: Duration = Duration::from_secs(1);
-/// Further hosts share the last turn, so that a revocation does not wait for many hosts without a link.
+/// Further hosts share the last turn, so that a revocation does not wait for many hosts without a
+/// link.
 const LAST_TURN: usize = 2;
 /// Events are deferred for at most this time.
 const MAX_DEFERRAL: Duration = Duration::from_hours(6);
@@ -57,7 +60,8 @@ impl ShipPace {
         self.pace != EventPace::AtOnce && state.site_of(peer) != state.site_of(ctx.node)
     }
 
-    /// Notes a frame from the shore, whose sender has the event `index`. Returns whether to ignore that it is ahead of `own`.
+    /// Notes a frame from the shore, whose sender has the event `index`. Returns whether to ignore
+    /// that it is ahead of `own`.
     pub(super) fn defers(
         &mut self,
         peer: NodeId,
@@ -71,7 +75,8 @@ impl ShipPace {
             return false;
         }
         let is_overdue = now.since(*self.deferred_since.get_or_insert(now)) >= MAX_DEFERRAL;
-        // A control message answers a caller aboard, which then waits for its event. A voter announces only events that the ship needs.
+        // A control message answers a caller aboard, which then waits for its event. A voter
+        // announces only events that the ship needs.
         if matches!(message, NodeMessage::Control(_)) {
             self.await_events(index);
         } else if is_overdue || matches!(message, NodeMessage::Events(EventsMessage::Announce)) {
@@ -113,9 +118,11 @@ impl ShipPace {
             < wait
     }
 
-    /// Whether to request a snapshot instead of the events up to `last`. Voters sign only its position, so each host needs its own.
+    /// Whether to request a snapshot instead of the events up to `last`. Voters sign only its
+    /// position, so each host needs its own.
     ///
-    /// There is one attempt. Events cross in parts, so they also arrive over a link that is too poor for the snapshot.
+    /// There is one attempt. Events cross in parts, so they also arrive over a link that is too
+    /// poor for the snapshot.
     pub(super) fn takes_snapshot(
         &mut self,
         last: Index,
@@ -129,7 +136,8 @@ impl ShipPace {
         takes
     }
 
-    /// This node has got events. While they come from another host aboard, it leaves the link to that one.
+    /// This node has got events. While they come from another host aboard, it leaves the link to
+    /// that one.
     pub(super) fn on_events(&mut self, is_from_shore: bool, has_all: bool) {
         self.deferred_since = None;
         if has_all || !is_from_shore {

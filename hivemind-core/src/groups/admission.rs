@@ -1,4 +1,5 @@
-//! What the leader does with the batches of other nodes: it checks their commands, and tells how far they are.
+//! What the leader does with the batches of other nodes: it checks their commands, and tells how
+//! far they are.
 
 use std::cell::LazyCell;
 
@@ -25,7 +26,8 @@ const MAX_HELD_BYTES: usize = 32 << 20;
 pub(super) struct Admission {
     pub(super) rules: AccessRules,
     pub(super) is_disk_full: bool,
-    /// Whether a voter with more room is about to lead. A command for which this node lacks the room waits for that.
+    /// Whether a voter with more room is about to lead. A command for which this node lacks the
+    /// room waits for that.
     pub(super) awaits_successor: bool,
     /// See [`Versions::delays_commands`](super::versions::Versions::delays_commands).
     pub(super) awaits_version: bool,
@@ -38,7 +40,8 @@ enum Unchecked {
 }
 
 impl Admission {
-    /// Appends a batch with the commands that pass. Returns it if the check needs the data, and `may_use_data` is not set.
+    /// Appends a batch with the commands that pass. Returns it if the check needs the data, and
+    /// `may_use_data` is not set.
     pub(super) fn admit<D: ReplicatedData>(
         &self,
         group: &mut RaftGroup<ReplicatedState<D>>,
@@ -52,7 +55,8 @@ impl Admission {
             Err(Unchecked::Refused(reason)) => Err(reason.into()),
         };
         match admitted {
-            // The sender decides how long it waits. Until then, the leader must recognize the batch.
+            // The sender decides how long it waits. Until then, the leader must recognize the
+            // batch.
             Ok(batch) => group.append_with_next_write(
                 Proposal {
                     command: batch.without_credentials(),
@@ -136,7 +140,8 @@ impl Admission {
                 Err(GroupOutcome::Full { .. } | GroupOutcome::NoDiskSpace) if !may_use_data => {
                     return Err(Unchecked::NeedsData);
                 }
-                // The coming state of a program would cost a clone, and its check does not depend on it.
+                // The coming state of a program would cost a clone, and its check does not depend
+                // on it.
                 Err(refusal @ (GroupOutcome::Full { .. } | GroupOutcome::NoDiskSpace))
                     if D::RUNS_PROGRAM =>
                 {
@@ -179,7 +184,8 @@ impl Admission {
     }
 }
 
-/// Whether an entry that is not applied has the number of this batch. Its sender may have had another id then.
+/// Whether an entry that is not applied has the number of this batch. Its sender may have had
+/// another id then.
 fn may_repeat_entry<D: ReplicatedData>(
     group: &RaftGroup<ReplicatedState<D>>,
     proposal: &Proposal<Batch>,
@@ -205,7 +211,8 @@ fn version_refusal(required: u32, current: u32, can_rise: bool) -> GroupOutcome 
     }
 }
 
-/// Replaces the refused commands by their reasons, so that a repetition gets the same outcomes. If no command remains, the log gets nothing.
+/// Replaces the refused commands by their reasons, so that a repetition gets the same outcomes. If
+/// no command remains, the log gets nothing.
 fn without_refused(
     batch: Batch,
     mut refusals: Vec<(usize, GroupOutcome)>,

@@ -1,7 +1,8 @@
 //! Keeps a wrong clock from deleting the records of a region.
 //!
-//! The leader notes each jump of the log clock, in the first entry with the new time. That time counts for the age of records only after a
-//! confirmation. Both are commands, so all voters remove the same records.
+//! The leader notes each jump of the log clock, in the first entry with the new time. That time
+//! counts for the age of records only after a confirmation. Both are commands, so all voters remove
+//! the same records.
 
 use hivemind_records::StreamName;
 use hivemind_records::internal::{Ages, KnownDate, MAX_CLOCK_STEP_MS, Operation, wire};
@@ -38,7 +39,8 @@ pub(super) struct ClockGuard {
 }
 
 impl ClockGuard {
-    /// As the leader, notes that the log clock is about to jump. Call this before any other command is appended.
+    /// As the leader, notes that the log clock is about to jump. Call this before any other command
+    /// is appended.
     pub(super) fn note_jump<D: ReplicatedData>(
         &mut self,
         group: &mut Group<D>,
@@ -72,7 +74,8 @@ impl ClockGuard {
         }
     }
 
-    /// As the leader, confirms the jumps for which a date is evidence, and checks whether the others keep records.
+    /// As the leader, confirms the jumps for which a date is evidence, and checks whether the
+    /// others keep records.
     pub(super) fn handle_date<D: ReplicatedData>(
         &mut self,
         group: &mut Group<D>,

@@ -24,7 +24,8 @@ pub struct RegionCopy {
     pub has_leader: bool,
 }
 
-/// Each method waits for the workers of the groups that it reads. Frequent reads belong in [`Overview`](super::Overview).
+/// Each method waits for the workers of the groups that it reads. Frequent reads belong in
+/// [`Overview`](super::Overview).
 #[derive(Clone, Copy)]
 pub(crate) struct Contents<'a> {
     pub(super) groups: &'a BTreeMap<GroupId, Group>,
@@ -75,7 +76,8 @@ impl<'a> Contents<'a> {
         group.describe_entry_panic(&panic?)
     }
 
-    /// The name of a state machine whose fixed group has stopped, or will stop when its entries are committed.
+    /// The name of a state machine whose fixed group has stopped, or will stop when its entries are
+    /// committed.
     pub(crate) fn stopped_fixed_group(self, keys: &dyn Keys) -> Option<&'a str> {
         let mut fixed = self
             .groups
@@ -98,7 +100,8 @@ impl<'a> Contents<'a> {
             .filter_map(|(&id, group)| Some((id, group.replica.wait().log_end(ctx.keys)?.time)))
     }
 
-    /// Describes what each installed group changed after these times. Regions are not affected by a recovery of the cluster. At most `max` changes of each.
+    /// Describes what each installed group changed after these times. Regions are not affected by a
+    /// recovery of the cluster. At most `max` changes of each.
     pub(crate) fn changes_after(
         self,
         times: &BTreeMap<GroupId, Timestamp>,
@@ -123,7 +126,8 @@ impl<'a> Contents<'a> {
         replica.log_end(keys).zip(replica.freeze())
     }
 
-    /// Encodes the data of each group for a backup. `None` for an installed group without data on this node. Regions without data are left out.
+    /// Encodes the data of each group for a backup. `None` for an installed group without data on
+    /// this node. Regions without data are left out.
     pub(crate) fn encoders(
         self,
     ) -> impl Iterator<Item = (GroupId, Option<Box<dyn SnapshotEncoder + Send>>)> {

@@ -1,11 +1,13 @@
-//! Compares the disks of the voters of a group, so that one which is short of room costs no more than one which is off.
+//! Compares the disks of the voters of a group, so that one which is short of room costs no more
+//! than one which is off.
 //!
 //! | a voter | reports its room each second | effect |
 //! |---|---|---|
 //! | follows, and uses files or is short of room | to the leader | the group may grow by the room that a majority has |
 //! | leads, and is short of room | to the other voters | one with clearly more room [asks for leadership](super::leader_moves) |
 //!
-//! Leadership only moves to more room, so it comes to rest. Reports never change how a command is applied, so losing one is safe.
+//! Leadership only moves to more room, so it comes to rest. Reports never change how a command is
+//! applied, so losing one is safe.
 
 use std::cmp::Ordering;
 use std::collections::{BTreeMap, BTreeSet};
@@ -94,7 +96,8 @@ pub(super) struct DiskRoom {
     reports: BTreeMap<NodeId, (Room, Time)>,
 }
 
-/// Whether all voters understand the reports of a shortage, and the request for leadership that follows.
+/// Whether all voters understand the reports of a shortage, and the request for leadership that
+/// follows.
 fn may_report_shortage(rules: &AccessRules, ctx: &Context<'_>) -> bool {
     rules.has_feature(RECORDS_3)
         && rules.has_feature(SITES)
@@ -121,7 +124,8 @@ impl DiskRoom {
         }
     }
 
-    /// Notes the room of this node. A leader that cannot write its files has none, whatever the cause.
+    /// Notes the room of this node. A leader that cannot write its files has none, whatever the
+    /// cause.
     pub(super) fn measure<S: StateMachine>(
         &mut self,
         group: &RaftGroup<S>,
@@ -196,7 +200,8 @@ impl DiskRoom {
             .map_or(Room::UNLIMITED, |(room, _)| *room)
     }
 
-    /// `Greater` if this node should replace the leader because of its room, and `Less` if it would be replaced again.
+    /// `Greater` if this node should replace the leader because of its room, and `Less` if it would
+    /// be replaced again.
     pub(super) fn compare_with(&self, leader: NodeId) -> Ordering {
         let of_leader = self.room_of(leader);
         if self.own.should_replace(of_leader) {
@@ -264,7 +269,8 @@ impl DiskRoom {
         self.room_of_majority(&configuration, &running).0
     }
 
-    /// The most room that each voter of a running majority has. Without a majority, it is not the room that stops writes.
+    /// The most room that each voter of a running majority has. Without a majority, it is not the
+    /// room that stops writes.
     fn room_of_majority(&self, configuration: &Configuration, running: &BTreeSet<NodeId>) -> Room {
         let nodes_with = |room: Room| {
             running
@@ -280,7 +286,8 @@ impl DiskRoom {
             .unwrap_or(Room::UNLIMITED)
     }
 
-    /// The nodes whose disks limit the group. It lists all that are about as full, so that the list rarely changes.
+    /// The nodes whose disks limit the group. It lists all that are about as full, so that the list
+    /// rarely changes.
     pub(super) fn limiting_nodes(&self, own: NodeId, room_of_others: i64) -> Vec<NodeId> {
         let limit = self.own.min(Room(room_of_others));
         if limit == Room::UNLIMITED {

@@ -1,4 +1,5 @@
-//! Tells which groups have stopped on this node, and why. [`FailureKind`] lists how each of them continues.
+//! Tells which groups have stopped on this node, and why. [`FailureKind`] lists how each of them
+//! continues.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -78,7 +79,8 @@ impl<'a> Failures<'a> {
         ))
     }
 
-    /// The groups whose log is lost, and whether the leader of each has sent a message within `limit`.
+    /// The groups whose log is lost, and whether the leader of each has sent a message within
+    /// `limit`.
     pub(crate) fn lost(self, limit: Duration, now: Time) -> impl Iterator<Item = (GroupId, bool)> {
         self.groups.iter().filter_map(move |(&id, group)| {
             let FailureKind::LogLost { leader_heard_at } = group.failure_kind()? else {

@@ -24,13 +24,16 @@ const MAX_TAIL_BYTES: usize = 256 * STREAM_LIMIT;
 
 /// All that a replica had, with the type of the data erased.
 pub(crate) trait FrozenCopy: Send {
-    /// See [`ReplicatedData::last_revision`]; for a state machine, its position. Includes the commands that are not known to be committed.
+    /// See [`ReplicatedData::last_revision`]; for a state machine, its position. Includes the
+    /// commands that are not known to be committed.
     fn revision(&self, keys: &dyn Keys) -> u64;
-    /// Appends the encoding that [`InstalledGroup::decode_copy`](super::InstalledGroup::decode_copy) reads.
+    /// Appends the encoding that
+    /// [`InstalledGroup::decode_copy`](super::InstalledGroup::decode_copy) reads.
     fn encode(&self, bytes: &mut Vec<u8>);
     /// Encodes the data for a backup.
     fn encoder(&self, keys: &dyn Keys) -> Result<Box<dyn SnapshotEncoder + Send>, ReadError>;
-    /// The log with which `voter` continues the data alone, in a new Raft group. New revisions are above `revision`.
+    /// The log with which `voter` continues the data alone, in a new Raft group. New revisions are
+    /// above `revision`.
     fn continued_log(
         &self,
         voter: NodeId,
@@ -83,7 +86,8 @@ impl<D: ReplicatedData> Frozen<D> {
         })
     }
 
-    /// The position after the tail, without applying it. A command that the log has twice counts twice.
+    /// The position after the tail, without applying it. A command that the log has twice counts
+    /// twice.
     pub(super) fn final_position(&self) -> u64 {
         let commands = self
             .tail

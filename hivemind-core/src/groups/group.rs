@@ -1,4 +1,5 @@
-//! One group on this node: its replica of the data, if the node is a voter or learner, and the requests of this node.
+//! One group on this node: its replica of the data, if the node is a voter or learner, and the
+//! requests of this node.
 
 use std::collections::{BTreeSet, VecDeque};
 
@@ -119,7 +120,8 @@ impl Group {
         }
     }
 
-    /// Whether a node should have been a voter or learner of the group at any time since this node started.
+    /// Whether a node should have been a voter or learner of the group at any time since this node
+    /// started.
     pub(super) fn is_known_voter(&self, node: NodeId) -> bool {
         self.known_voters.contains(&node)
     }
@@ -129,7 +131,8 @@ impl Group {
             && self.replica.status.leader == self.replica.status.node
     }
 
-    /// The voters, if they are the wanted ones, no change is going on, and the votes of former ones are not needed any more.
+    /// The voters, if they are the wanted ones, no change is going on, and the votes of former ones
+    /// are not needed any more.
     pub(super) fn settled_voters(&self) -> Option<BTreeSet<NodeId>> {
         let configuration = self.replica.status.configuration.clone()?;
         let wanted = self
@@ -144,7 +147,8 @@ impl Group {
         is_settled.then_some(configuration.incoming)
     }
 
-    /// The nodes that can become voters at any moment: the learners, and the wanted voters. A promotion may be in the log already.
+    /// The nodes that can become voters at any moment: the learners, and the wanted voters. A
+    /// promotion may be in the log already.
     pub(super) fn coming_voters(&self) -> impl Iterator<Item = NodeId> {
         let learners = self
             .replica
@@ -167,7 +171,8 @@ impl Group {
             .retain(|output| !matches!(output, GroupsOutput::Persist { .. }));
     }
 
-    /// Stops the replica until the next start of the node. A group that has failed before keeps its way to continue.
+    /// Stops the replica until the next start of the node. A group that has failed before keeps its
+    /// way to continue.
     pub(super) fn fail(&mut self, error: String) {
         self.fail_as(self.failure_kind().unwrap_or(FailureKind::Stopped), error);
     }
@@ -208,8 +213,8 @@ impl Group {
         self.failure = None;
     }
 
-    /// The node took part in the group under its id, but has no log. It must not act as if it had promised nothing. `unreadable`: why the log
-    /// cannot be read now, although it may be intact.
+    /// The node took part in the group under its id, but has no log. It must not act as if it had
+    /// promised nothing. `unreadable`: why the log cannot be read now, although it may be intact.
     pub(super) fn start_without_log(
         &mut self,
         node: NodeId,
@@ -298,7 +303,9 @@ impl Group {
 
     fn fail_at(&mut self, data: UnknownData) {
         match self.id.is_state_machine() {
-            true => self.fail("it has a later version than this program supports, so this host needs the newer program".to_owned()),
+            true => {
+                self.fail("it has a later version than this program supports, so this host needs the newer program".to_owned())
+            }
             false => self.fail(RecoverError::Unknown(data).to_string()),
         }
     }
@@ -342,7 +349,8 @@ impl Group {
         else {
             return Ok(());
         };
-        // Until the others have a leader, the rest of such a log may be the best copy for a recovery.
+        // Until the others have a leader, the rest of such a log may be the best copy for a
+        // recovery.
         if self.replica.status.loss.is_some_and(LogLoss::is_unbounded)
             && matches!(&message, GroupMessage::Raft(bytes) if is_from_leader(bytes))
         {
@@ -377,7 +385,8 @@ impl Group {
         format!("{} {}", self.replica.status.kind, self.name)
     }
 
-    /// Names the entry of a panic, and the way out. `None` unless this is a region, and an entry is at fault.
+    /// Names the entry of a panic, and the way out. `None` unless this is a region, and an entry is
+    /// at fault.
     pub(super) fn describe_entry_panic(&self, panic: &GroupPanic) -> Option<String> {
         if self.id != GLOBAL && !self.id.is_created_region() {
             return None;
@@ -399,7 +408,8 @@ impl Group {
         ))
     }
 
-    /// Lasting problems on this node, except a lost or failed log. The leader also reports those of the data.
+    /// Lasting problems on this node, except a lost or failed log. The leader also reports those of
+    /// the data.
     pub(super) fn problems(&self, settings: &Settings, now: Time) -> Vec<Symptom> {
         let name = self.title();
         let of_host = |what: &str, message: String| {

@@ -46,20 +46,23 @@ pub enum StopObstacle {
     NeededForMajority,
     /// The group is replacing voters.
     VotersChange,
-    /// The node that was asked has no copy of the group, so it does not know its voters for certain.
+    /// The node that was asked has no copy of the group, so it does not know its voters for
+    /// certain.
     VotersUnknown,
 }
 
 /// The voters of a group, and the state of their copies.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct GroupHealth {
-    /// Each set of voters that the group has, or is about to have. There are several during a change.
+    /// Each set of voters that the group has, or is about to have. There are several during a
+    /// change.
     pub(crate) voter_sets: BTreeSet<BTreeSet<NodeId>>,
     /// Former voters that the group may still need.
     pub(crate) leaving: BTreeSet<NodeId>,
     /// Whether the group has confirmed its last change. Only created regions do that.
     pub(crate) is_settled: bool,
-    /// Whether the voters are known from the group itself. Otherwise, they are those that it should have.
+    /// Whether the voters are known from the group itself. Otherwise, they are those that it should
+    /// have.
     pub(crate) is_exact: bool,
     pub(crate) has_leader: bool,
     /// The voter of a region that has answered as its leader.
@@ -108,7 +111,8 @@ impl GroupHealth {
         self.copies.get(&node).copied()
     }
 
-    /// The voters and learners that are fetching or repairing their copies, or lack records. Empty without the feature `records-3`.
+    /// The voters and learners that are fetching or repairing their copies, or lack records. Empty
+    /// without the feature `records-3`.
     pub fn progress(&self) -> impl Iterator<Item = (NodeId, CopyProgress)> {
         self.reports
             .iter()
@@ -127,7 +131,8 @@ impl GroupHealth {
         self.has_leader
     }
 
-    /// The leader of a region. `None` for the control plane, and without the features `records-3` and `sites`.
+    /// The leader of a region. `None` for the control plane, and without the features `records-3`
+    /// and `sites`.
     pub fn leader(&self) -> Option<NodeId> {
         self.leader.filter(|_| self.has_leader)
     }
@@ -147,8 +152,8 @@ impl GroupHealth {
         self.voter_sets.len() > 1 || !self.is_settled
     }
 
-    /// Whether a member votes before and after the current change, and has a copy that has caught up. A member that is down keeps its vote.
-    /// So does one that repairs its copy.
+    /// Whether a member votes before and after the current change, and has a copy that has caught
+    /// up. A member that is down keeps its vote. So does one that repairs its copy.
     pub fn is_voter(&self, node: NodeId) -> bool {
         let has_copy = match self.copy(node) {
             None | Some(CopyState::Current) => true,
@@ -175,7 +180,8 @@ impl GroupHealth {
             .unwrap_or(0)
     }
 
-    /// Why a member must not stop now. `None` if the group certainly continues without it, or does not have it.
+    /// Why a member must not stop now. `None` if the group certainly continues without it, or does
+    /// not have it.
     pub fn stop_obstacle(&self, node: NodeId) -> Option<StopObstacle> {
         let is_host = self.hosts().contains(&node);
         if !is_host && self.is_exact {
@@ -196,7 +202,8 @@ impl GroupHealth {
     }
 }
 
-/// What the voters have said about the comparison of their copies. Empty if the group is not compared.
+/// What the voters have said about the comparison of their copies. Empty if the group is not
+/// compared.
 pub fn surveyed_comparisons(health: &GroupHealth) -> &BTreeMap<NodeId, ComparisonStatus> {
     &health.comparisons
 }

@@ -1,7 +1,9 @@
-//! What the log has fixed about the state machine of a program: its version, and a hash of all its results.
+//! What the log has fixed about the state machine of a program: its version, and a hash of all its
+//! results.
 //!
-//! Equal states of a program need not have equal snapshots, so the voters compare this hash instead. It is in each snapshot. So two copies
-//! that have once applied a command differently stay different, until one replaces the other.
+//! Equal states of a program need not have equal snapshots, so the voters compare this hash
+//! instead. It is in each snapshot. So two copies that have once applied a command differently stay
+//! different, until one replaces the other.
 
 use std::collections::BTreeSet;
 
@@ -14,10 +16,12 @@ use crate::ids::{Index, NodeId};
 /// The version of a state machine until its log says otherwise.
 pub(super) const FIRST_VERSION: u32 = 1;
 
-/// A command that needs a later version begins with this, and with that version. No JSON begins like it.
+/// A command that needs a later version begins with this, and with that version. No JSON begins
+/// like it.
 const REQUIREMENT: &[u8] = b"\xffversion";
 
-/// Marks a command, so that the leader refuses it until the state machine has this version. The leader need not know the command.
+/// Marks a command, so that the leader refuses it until the state machine has this version. The
+/// leader need not know the command.
 pub fn with_required_version(version: u32, command: Vec<u8>) -> Vec<u8> {
     if version <= FIRST_VERSION {
         command
@@ -44,12 +48,14 @@ pub(super) struct ResultSum {
     sum: u64,
 }
 
-/// An entry of the leader itself. It counts only in a proposal with an internal id, which the leader takes from no other node.
+/// An entry of the leader itself. It counts only in a proposal with an internal id, which the
+/// leader takes from no other node.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) enum HistoryEntry {
     /// The following commands have at least this version. The first such entry begins the history.
     Version(u32),
-    /// The results of the leader. Commands may come between `latest` and this entry, but each copy remembers its own sum at the last one.
+    /// The results of the leader. Commands may come between `latest` and this entry, but each copy
+    /// remembers its own sum at the last one.
     Results {
         latest: ResultSum,
         at_last_entry: ResultSum,
@@ -66,7 +72,8 @@ pub(super) struct History {
     at_last_entry: ResultSum,
     /// The latest position in that entry.
     logged: Index,
-    /// The leaders that have logged other results than this copy has. A node that finds itself here has replayed its log with other rules.
+    /// The leaders that have logged other results than this copy has. A node that finds itself here
+    /// has replayed its log with other rules.
     contradicted: BTreeSet<NodeId>,
 }
 
@@ -123,7 +130,8 @@ impl History {
         self.contradicted.clear();
     }
 
-    /// A recovery continues this copy on one voter. It answers for the former leaders, which cannot report anything any more.
+    /// A recovery continues this copy on one voter. It answers for the former leaders, which cannot
+    /// report anything any more.
     pub(super) fn continue_on(&mut self, voter: NodeId) {
         if !self.contradicted.is_empty() {
             self.contradicted = BTreeSet::from([voter]);

@@ -27,7 +27,8 @@ pub struct InstalledGroup {
 }
 
 impl InstalledGroup {
-    /// Installs a group. A new cluster starts it with this data. All voters of a cluster must install the same groups.
+    /// Installs a group. A new cluster starts it with this data. All voters of a cluster must
+    /// install the same groups.
     ///
     /// # Panics
     /// If `id` is [`GroupId::CONTROL`].
@@ -45,7 +46,8 @@ impl InstalledGroup {
         }
     }
 
-    /// Installs the state machine of a program. It becomes a region, and requests reach it under [`GroupId::of_state_machine`].
+    /// Installs the state machine of a program. It becomes a region, and requests reach it under
+    /// [`GroupId::of_state_machine`].
     #[doc(hidden)]
     pub fn state_machine<D: ReplicatedData>(name: RegionName, data: D) -> Self {
         let id = GroupId::of_state_machine(name.as_str());
@@ -81,7 +83,8 @@ impl InstalledGroup {
         self.id
     }
 
-    /// The log with which `voter` continues the group alone from a backup, `steps` generations later. Without a snapshot, the group starts with its initial data.
+    /// The log with which `voter` continues the group alone from a backup, `steps` generations
+    /// later. Without a snapshot, the group starts with its initial data.
     ///
     /// # Errors
     /// [`SnapshotError`]: the snapshot is damaged, or of another version.
@@ -107,7 +110,8 @@ impl InstalledGroup {
         self.replica.decode_copy(bytes)
     }
 
-    /// All that `node` has in a log whose replica has not started. `None` if the log has no data, or is damaged.
+    /// All that `node` has in a log whose replica has not started. `None` if the log has no data,
+    /// or is damaged.
     pub(crate) fn freeze_log(
         self,
         node: NodeId,

@@ -22,7 +22,8 @@ impl InstalledLifecycle<'_> {
             .map(|(&id, group)| (id, group))
     }
 
-    /// Bootstraps the installed groups with this node as their only voter, except the `skipped` ones.
+    /// Bootstraps the installed groups with this node as their only voter, except the `skipped`
+    /// ones.
     pub(crate) fn bootstrap(
         &mut self,
         node: NodeId,
@@ -36,9 +37,10 @@ impl InstalledLifecycle<'_> {
         }
     }
 
-    /// Continues the installed groups from their logs, and starts learners of new groups. `former` are the groups in which the node took
-    /// part under its id. If the log of one of them is missing or damaged, that group stops on this node: it must not forget
-    /// the votes and entries that it acknowledged.
+    /// Continues the installed groups from their logs, and starts learners of new groups. `former`
+    /// are the groups in which the node took part under its id. If the log of one of them is
+    /// missing or damaged, that group stops on this node: it must not forget the votes and entries
+    /// that it acknowledged.
     pub(crate) fn recover(
         &mut self,
         node: NodeId,
@@ -60,7 +62,8 @@ impl InstalledLifecycle<'_> {
         }
     }
 
-    /// This node is a voter or learner of the control plane. Starts a learner of each installed group that does not run yet.
+    /// This node is a voter or learner of the control plane. Starts a learner of each installed
+    /// group that does not run yet.
     pub(crate) fn start_learners(&mut self, node: NodeId, seed: u64, ctx: &mut Context<'_>) {
         for (_, group) in self
             .iter_mut()
@@ -70,8 +73,8 @@ impl InstalledLifecycle<'_> {
         }
     }
 
-    /// The logs with which the installed groups continue with this node as their only voter in `generation`, `steps` generations later.
-    /// Groups that have stopped on this node are left out.
+    /// The logs with which the installed groups continue with this node as their only voter in
+    /// `generation`, `steps` generations later. Groups that have stopped on this node are left out.
     pub(crate) fn logs_as_sole_voter(
         &mut self,
         generation: u16,
@@ -87,7 +90,8 @@ impl InstalledLifecycle<'_> {
             .collect()
     }
 
-    /// Stops the groups that have the voters of the control plane, because a new generation replaces their logs.
+    /// Stops the groups that have the voters of the control plane, because a new generation
+    /// replaces their logs.
     pub(crate) fn stop(&mut self) {
         for (_, group) in self.iter_mut() {
             if group.is_lost() {

@@ -1,7 +1,9 @@
-//! Lets the leader of a region know which followers have readers. These get its entries at once, and the others up to a tick later.
+//! Lets the leader of a region know which followers have readers. These get its entries at once,
+//! and the others up to a tick later.
 //!
-//! A follower *announces* the streams for which queries wait there. Each change of such a stream is a sign of a reader, and so is the
-//! announcement itself. So a follower repeats it while it answers queries that do not wait.
+//! A follower *announces* the streams for which queries wait there. Each change of such a stream is
+//! a sign of a reader, and so is the announcement itself. So a follower repeats it while it answers
+//! queries that do not wait.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -16,11 +18,14 @@ use crate::node_message::{Interest, NodeMessage};
 use crate::raft::{READER_ENTRIES, RaftGroup};
 use crate::time::Time;
 
-/// A key stays announced for this time after a query began to wait for it. A watcher asks several times as often.
+/// A key stays announced for this time after a query began to wait for it. A watcher asks several
+/// times as often.
 const KEY_LIFETIME: Duration = Duration::from_secs(10);
-/// An announcement may be lost, so it is repeated after this many entries. An idle region sends none.
+/// An announcement may be lost, so it is repeated after this many entries. An idle region sends
+/// none.
 const REPEAT_ENTRIES: u64 = 4096;
-/// The leader foresees the changes of this many commands of a batch. Decoding all would slow large batches, which are hardly deferred.
+/// The leader foresees the changes of this many commands of a batch. Decoding all would slow large
+/// batches, which are hardly deferred.
 const FORESEEN_COMMANDS: usize = 8;
 
 #[derive(Clone, Copy)]
@@ -82,7 +87,8 @@ impl Interests {
             REPEAT_ENTRIES
         };
         let Some(leader) = group.leader() else { return };
-        // A program sees its own state change without any query. So its followers stay silent, and get everything at once.
+        // A program sees its own state change without any query. So its followers stay silent, and
+        // get everything at once.
         if !id.has_records()
             || !group.has_digests
             || group.is_leader()
@@ -131,7 +137,8 @@ impl Interests {
         group.note_reader(from, ctx);
     }
 
-    /// Lets the followers that wait for a batch store it during its round. Afterwards, their watchers would wait for a second sync.
+    /// Lets the followers that wait for a batch store it during its round. Afterwards, their
+    /// watchers would wait for a second sync.
     pub(super) fn on_proposed<D: ReplicatedData>(
         &self,
         batch: &Batch,

@@ -1,13 +1,16 @@
-//! What voters compare of the JSON of a program. Correct voters can write the same value in different ways.
+//! What voters compare of the JSON of a program. Correct voters can write the same value in
+//! different ways.
 //!
-//! Snapshots contain sums of these numbers. So a change of them needs an entry of the log from which on it counts.
+//! Snapshots contain sums of these numbers. So a change of them needs an entry of the log from
+//! which on it counts.
 
 use hivemind_records::internal::EffectHash;
 
 /// What a new field usually has while the program does not use it.
 const EMPTY_VALUES: [&[u8]; 5] = [b"null", b"false", b"0", b"0.0", b"\"\""];
 
-/// The brackets, colons, strings, numbers and words of JSON. A parser would round numbers, limit the depth, and allocate for each value.
+/// The brackets, colons, strings, numbers and words of JSON. A parser would round numbers, limit
+/// the depth, and allocate for each value.
 fn tokens(mut rest: &[u8]) -> impl Iterator<Item = &[u8]> {
     std::iter::from_fn(move || {
         let is_gap = |byte: &u8| byte.is_ascii_whitespace() || *byte == b',';
@@ -46,7 +49,8 @@ struct Container<'a> {
 }
 
 impl Container<'_> {
-    /// Whether the next value is a field of a struct, and neither an item of an array nor the content of a variant, as in `{"Err":null}`.
+    /// Whether the next value is a field of a struct, and neither an item of an array nor the
+    /// content of a variant, as in `{"Err":null}`.
     fn is_at_field(&self, is_last: bool) -> bool {
         let is_variant =
             self.members == 1 && is_last && self.key.get(1).is_some_and(u8::is_ascii_uppercase);
@@ -54,8 +58,8 @@ impl Container<'_> {
     }
 }
 
-/// A hash that ignores the order in objects, and also in arrays, because a set is an array. It leaves out members that are `null`, so that
-/// a result can gain an optional field.
+/// A hash that ignores the order in objects, and also in arrays, because a set is an array. It
+/// leaves out members that are `null`, so that a result can gain an optional field.
 pub fn json_hash(json: &[u8]) -> u64 {
     let mut tokens = tokens(json).peekable();
     let mut outer = Vec::new();
@@ -84,8 +88,8 @@ pub fn json_hash(json: &[u8]) -> u64 {
     current.sum
 }
 
-/// How many values of a command a program has ignored. `parsed` is the command after the program has decoded and encoded it. Empty
-/// values do not count.
+/// How many values of a command a program has ignored. `parsed` is the command after the program
+/// has decoded and encoded it. Empty values do not count.
 pub fn dropped_values(sent: &[u8], parsed: &[u8]) -> u64 {
     if sent == parsed {
         0

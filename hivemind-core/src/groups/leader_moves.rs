@@ -1,6 +1,8 @@
-//! Moves the leader of a region: at an operator's request, to a disk with room, or to the site that the region prefers.
+//! Moves the leader of a region: at an operator's request, to a disk with room, or to the site that
+//! the region prefers.
 //!
-//! A voter asks for leadership itself, because only it knows whether its copy and its disk are fit to lead.
+//! A voter asks for leadership itself, because only it knows whether its copy and its disk are fit
+//! to lead.
 
 use std::cmp::Ordering;
 use std::collections::{BTreeMap, BTreeSet};
@@ -43,7 +45,8 @@ impl Reason {
 
     fn retry_delay(self, ctx: &mut Context<'_>) -> Duration {
         match self {
-            // The leader follows the first request. A voter whose transfers fail must not always be the first.
+            // The leader follows the first request. A voter whose transfers fail must not always be
+            // the first.
             Reason::Room => URGENT_RETRY_DELAY + ctx.rng.duration_below(2 * URGENT_RETRY_DELAY),
             Reason::Site => RETRY_DELAY,
         }
@@ -97,8 +100,8 @@ impl LeaderPreferences {
         self.voters.insert(group, preferred.collect());
     }
 
-    /// Asks for the leadership of a group, if this node should have it and the time has come. `is_eligible`: this node is meant to stay
-    /// a voter, and its disk is not full.
+    /// Asks for the leadership of a group, if this node should have it and the time has come.
+    /// `is_eligible`: this node is meant to stay a voter, and its disk is not full.
     pub(super) fn claim(
         &mut self,
         group: GroupId,
@@ -166,7 +169,8 @@ fn is_fit_to_lead(status: &ReplicaStatus, ctx: &Context<'_>) -> bool {
     has_vote && !is_impaired && !disk_hangs && status.has_contact(ctx.settings, now)
 }
 
-/// Starts a transfer, if this node is the leader and `target` is a voter that can take over at once.
+/// Starts a transfer, if this node is the leader and `target` is a voter that can take over at
+/// once.
 pub(super) fn transfer<S: StateMachine>(
     group: &mut RaftGroup<S>,
     target: NodeId,

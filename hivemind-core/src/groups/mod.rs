@@ -1,15 +1,18 @@
 //! Raft groups other than the control plane's. Each replicates data of its own.
 //!
 //! There are two kinds:
-//! - *Installed* groups have the voters of the control plane. All voters install the same ones. The first node of a cluster bootstraps them.
-//! - The groups of *regions* come and go with the events of the cluster (`RegionLifecycle`). The control plane chooses their voters. The first ones
-//!   bootstrap the group together, so it decides nothing before a majority of them runs. Their content is records, or the state machine of a
+//! - *Installed* groups have the voters of the control plane. All voters install the same ones. The
+//!   first node of a cluster bootstraps them.
+//! - The groups of *regions* come and go with the events of the cluster (`RegionLifecycle`). The
+//!   control plane chooses their voters. The first ones bootstrap the group together, so it decides
+//!   nothing before a majority of them runs. Their content is records, or the state machine of a
 //!   program (`state_machines`).
 //!
-//! The leader of each group adds and removes voters until they are the wanted ones. The membership of a node does not end while a group still needs its vote
-//! (`Overview::needed_voters`).
+//! The leader of each group adds and removes voters until they are the wanted ones. The membership
+//! of a node does not end while a group still needs its vote (`Overview::needed_voters`).
 //!
-//! If the log of a group fails, the group stops on this node until the log works again. Membership continues. If the log is lost, the node gets a new id, and a new copy with it.
+//! If the log of a group fails, the group stops on this node until the log works again. Membership
+//! continues. If the log is lost, the node gets a new id, and a new copy with it.
 //!
 //! ```text
 //! Groups                 all groups of the node
@@ -107,7 +110,8 @@ use crate::wire::feature;
 pub(crate) enum GroupsOutput {
     /// A message of this member violates a rule.
     Invalid { from: NodeId, rule: &'static str },
-    /// Make these writes durable. Then call [`Groups::handle_persisted`], or [`Groups::handle_log_failure`].
+    /// Make these writes durable. Then call [`Groups::handle_persisted`], or
+    /// [`Groups::handle_log_failure`].
     Persist {
         group: GroupId,
         number: u64,
@@ -115,7 +119,8 @@ pub(crate) enum GroupsOutput {
     },
     /// A group needs the room of these files, although its snapshot names them.
     ObsoleteFiles { group: GroupId, files: Vec<FileId> },
-    /// Set this data aside before the next write of its group, because it differs from that of the other voters.
+    /// Set this data aside before the next write of its group, because it differs from that of the
+    /// other voters.
     Differs {
         group: GroupId,
         end: LogEnd,
@@ -126,11 +131,14 @@ pub(crate) enum GroupsOutput {
         request: RequestId,
         outcome: GroupOutcome,
     },
-    /// A group has forgotten entries that it acknowledged, because the disk of this node was replaced by an old copy.
+    /// A group has forgotten entries that it acknowledged, because the disk of this node was
+    /// replaced by an old copy.
     EntriesForgotten,
-    /// The leader lacks entries that this node has applied, because the disks of other voters have lost them.
+    /// The leader lacks entries that this node has applied, because the disks of other voters have
+    /// lost them.
     OtherHistory,
-    /// The answer to a read of the driver. If it is confirmed, the data on this node is up to date for the read.
+    /// The answer to a read of the driver. If it is confirmed, the data on this node is up to date
+    /// for the read.
     Read {
         request: RequestId,
         is_confirmed: bool,
@@ -142,7 +150,8 @@ pub(crate) enum GroupsOutput {
     },
 }
 
-/// All groups of a node except the control plane's. It passes inputs to them. Each other subject has a type that borrows the groups.
+/// All groups of a node except the control plane's. It passes inputs to them. Each other subject
+/// has a type that borrows the groups.
 pub(crate) struct Groups {
     groups: BTreeMap<GroupId, Group>,
     /// By their fixed ids.
@@ -152,7 +161,8 @@ pub(crate) struct Groups {
     /// The groups that [`Groups::process`] must process.
     changed: BTreeSet<GroupId>,
     environment: Environment,
-    /// The highest number of a request to a region that was removed. A restored cluster may have its group again, with the outcomes.
+    /// The highest number of a request to a region that was removed. A restored cluster may have
+    /// its group again, with the outcomes.
     last_removed_request: u64,
     leader_preferences: LeaderPreferences,
 }
@@ -220,7 +230,8 @@ impl Groups {
         }
     }
 
-    /// The last entry at which each group has set its data aside, because that differed. Call this before the first input.
+    /// The last entry at which each group has set its data aside, because that differed. Call this
+    /// before the first input.
     pub(crate) fn set_differing_ends(&mut self, ends: BTreeMap<GroupId, LogEnd>) {
         for (id, end) in &ends {
             if let Some(group) = self.groups.get_mut(id) {
@@ -318,7 +329,8 @@ impl Groups {
         self.environment.unreadable = Some(error);
     }
 
-    /// A write to the log of a group has failed. The group stops on this node until the logs are open again.
+    /// A write to the log of a group has failed. The group stops on this node until the logs are
+    /// open again.
     pub(crate) fn handle_log_failure(&mut self, id: GroupId, error: String) {
         // The log does not help a group that has stopped for another reason.
         if let Some(group) = self
@@ -377,7 +389,8 @@ impl Groups {
         ctx: &mut Context<'_>,
     ) -> Result<(), &'static str> {
         let Some(group) = self.groups.get_mut(&id) else {
-            // Silence would leave the outcome of a command open, so a group without a replica refuses it.
+            // Silence would leave the outcome of a command open, so a group without a replica
+            // refuses it.
             if id.is_fixed_group() && message.is_open_to_members() {
                 let mut absent = self.environment.new_group(self.state_machine(id, ""));
                 absent.handle_message(from, message, ctx)?;
@@ -390,7 +403,8 @@ impl Groups {
                 Err("a message of a Raft group that this node does not know")
             };
         };
-        // A voter of the group may have left the control plane before. A new learner does not know the voters yet.
+        // A voter of the group may have left the control plane before. A new learner does not know
+        // the voters yet.
         let is_voter = group.is_known_voter(from)
             || group
                 .replica
@@ -535,8 +549,8 @@ impl Groups {
         self.changed.insert(id);
     }
 
-    /// Starts a linearizable read, which needs a copy of the data on this node. The answer follows once as
-    /// [`GroupsOutput::Read`].
+    /// Starts a linearizable read, which needs a copy of the data on this node. The answer follows
+    /// once as [`GroupsOutput::Read`].
     pub(crate) fn read(&mut self, request: RequestId, id: GroupId, ctx: &mut Context<'_>) {
         let id = self.current(id);
         let Some(group) = self.groups.get_mut(&id) else {
@@ -549,8 +563,8 @@ impl Groups {
         self.changed.insert(id);
     }
 
-    /// Asks about the data of a group: on this node if it has a copy, otherwise on a voter. The answer follows once as
-    /// [`GroupsOutput::Answer`].
+    /// Asks about the data of a group: on this node if it has a copy, otherwise on a voter. The
+    /// answer follows once as [`GroupsOutput::Answer`].
     pub(crate) fn query(
         &mut self,
         request: RequestId,
@@ -593,7 +607,8 @@ impl Groups {
         !self.changed.is_empty()
     }
 
-    /// Processes everything that was handled since the last call. One message, write and answer can then cover several proposals.
+    /// Processes everything that was handled since the last call. One message, write and answer can
+    /// then cover several proposals.
     pub(crate) fn process(&mut self, ctx: &mut Context<'_>) {
         for id in std::mem::take(&mut self.changed) {
             if let Some(group) = self.groups.get_mut(&id) {
@@ -608,7 +623,8 @@ impl Groups {
             .or_else(|| self.groups.values_mut().find_map(Group::poll_output))
     }
 
-    /// Whether the disk of this node is almost full. As the leader, the node then refuses proposals that add data. The control plane goes on.
+    /// Whether the disk of this node is almost full. As the leader, the node then refuses proposals
+    /// that add data. The control plane goes on.
     pub(crate) fn set_disk_full(&mut self, is_full: bool) {
         self.environment.is_disk_full = is_full;
         for group in self.groups.values_mut() {

@@ -1,7 +1,8 @@
 //! The copy of a state machine, for a node or tool that cannot run it.
 //!
-//! Only the program can apply a command. So a copy keeps the commands after its snapshot, until a host with the program continues it.
-//! In a backup, the first byte tells such a copy from a plain snapshot.
+//! Only the program can apply a command. So a copy keeps the commands after its snapshot, until a
+//! host with the program continues it. In a backup, the first byte tells such a copy from a plain
+//! snapshot.
 
 use std::ops::RangeInclusive;
 use std::sync::Arc;
@@ -19,7 +20,8 @@ use crate::raft::{LogEnd, RecoverError, SnapshotEncoder, SnapshotError, StateMac
 use crate::storage::RecoveredRaftLog;
 use crate::time::Timestamp;
 
-/// In a backup, an [encoded](FrozenCopy::encode) copy follows this byte. No snapshot begins with it.
+/// In a backup, an [encoded](FrozenCopy::encode) copy follows this byte. No snapshot begins with
+/// it.
 const COPY_MARK: u8 = 0;
 
 pub(crate) struct OpaqueCopy(Frozen<OpaqueState>);
@@ -41,7 +43,8 @@ impl OpaqueCopy {
         }
     }
 
-    /// All commands of a log, committed or not. `None` if it has no data, or this version cannot read it.
+    /// All commands of a log, committed or not. `None` if it has no data, or this version cannot
+    /// read it.
     pub(crate) fn of_log(log: &RecoveredRaftLog) -> Option<Self> {
         OpaqueLog::decode(log).ok()?.up_to(u64::MAX).ok()
     }

@@ -1,7 +1,7 @@
 //! What a replica does before its node stops.
 //!
-//! A program stores its state: the next program may have other rules, so it must find no command to replay. A region of records only
-//! flushes the entries that its leader has deferred.
+//! A program stores its state: the next program may have other rules, so it must find no command to
+//! replay. A region of records only flushes the entries that its leader has deferred.
 
 use std::time::Duration;
 
@@ -20,7 +20,8 @@ const MAX_SETTLING_TIME: Duration = Duration::from_millis(500);
 pub(super) enum OrderlyStop {
     #[default]
     Running,
-    /// The replica hands its leadership over, and waits to apply its log up to `through`. The leader may have acknowledged all of that.
+    /// The replica hands its leadership over, and waits to apply its log up to `through`. The
+    /// leader may have acknowledged all of that.
     Settling {
         through: u64,
         until: Time,
@@ -119,7 +120,8 @@ impl OrderlyStop {
         matches!(self, OrderlyStop::Saving | OrderlyStop::Ready)
     }
 
-    /// Whether the replica must treat an input as if the node had stopped. Under load, the log would otherwise outrun each snapshot.
+    /// Whether the replica must treat an input as if the node had stopped. Under load, the log
+    /// would otherwise outrun each snapshot.
     pub(super) fn ignores(self, input: &ReplicaInput) -> bool {
         match self {
             OrderlyStop::Running

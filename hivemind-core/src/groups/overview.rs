@@ -109,7 +109,8 @@ impl<'a> Overview<'a> {
         Some(self.active_replica(id)?.term)
     }
 
-    /// How long this node has not heard a leader of a group. `None` unless it is a voter or learner with a copy of the data.
+    /// How long this node has not heard a leader of a group. `None` unless it is a voter or learner
+    /// with a copy of the data.
     pub(crate) fn time_without_leader(self, id: GroupId, now: Time) -> Option<Duration> {
         Some(self.active_replica(id)?.time_without_leader(now))
     }
@@ -119,7 +120,8 @@ impl<'a> Overview<'a> {
         self.active_replica(id)?.configuration.clone()
     }
 
-    /// Whether `node`, this one, is a voter according to a copy that has heard a leader within `limit`.
+    /// Whether `node`, this one, is a voter according to a copy that has heard a leader within
+    /// `limit`.
     pub(crate) fn has_vote(self, node: NodeId, limit: Duration, now: Time) -> bool {
         let active = self
             .groups
@@ -131,8 +133,9 @@ impl<'a> Overview<'a> {
         })
     }
 
-    /// The nodes whose votes an installed group may need. If this node has no copy of a group's data, all members that are eligible as voters count.
-    /// That includes a lost copy: the group then needs all its other voters, but cannot use the vote of this node (`own`).
+    /// The nodes whose votes an installed group may need. If this node has no copy of a group's
+    /// data, all members that are eligible as voters count. That includes a lost copy: the group
+    /// then needs all its other voters, but cannot use the vote of this node (`own`).
     pub(crate) fn needed_voters(
         self,
         cluster_state: &ClusterState,
@@ -172,7 +175,8 @@ impl<'a> Overview<'a> {
         })
     }
 
-    /// The regions whose leader is this node, and which have exactly the wanted voters and need no others.
+    /// The regions whose leader is this node, and which have exactly the wanted voters and need no
+    /// others.
     pub(crate) fn settled_regions(self) -> impl Iterator<Item = (GroupId, BTreeSet<NodeId>)> {
         let leading = self
             .groups
@@ -265,10 +269,13 @@ impl<'a> Overview<'a> {
         })
     }
 
-    /// One problem for each region that this node leads, and that keeps records until the date is confirmed.
+    /// One problem for each region that this node leads, and that keeps records until the date is
+    /// confirmed.
     pub(crate) fn date_problems(self) -> impl Iterator<Item = String> {
         self.groups.values().filter_map(|group| {
-            let JumpStatus::Keeps(stream) = &group.replica.status.jumps else { return None };
+            let JumpStatus::Keeps(stream) = &group.replica.status.jumps else {
+                return None;
+            };
             let name = &group.name;
             Some(format!(
                 "the clock has jumped by more than a day, so the region {name} keeps records that this date would remove, for example in \

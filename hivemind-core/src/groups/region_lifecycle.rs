@@ -91,7 +91,8 @@ impl RegionLifecycle<'_> {
         }
     }
 
-    /// Starts the replica of a region. `was_voter`: the node took part in the group under its id, so its log must exist.
+    /// Starts the replica of a region. `was_voter`: the node took part in the group under its id,
+    /// so its log must exist.
     pub(crate) fn start(
         &mut self,
         id: GroupId,
@@ -114,7 +115,8 @@ impl RegionLifecycle<'_> {
         self.changed.insert(id);
     }
 
-    /// Stops the replica of a region, because this node does not take part any more. Returns what remains of its log: the term and the vote.
+    /// Stops the replica of a region, because this node does not take part any more. Returns what
+    /// remains of its log: the term and the vote.
     pub(crate) fn stop(&mut self, id: GroupId) -> Option<Bytes> {
         let group = self.groups.get_mut(&id)?;
         let ballot = group.replica.wait().ballot();

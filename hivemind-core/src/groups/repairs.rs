@@ -1,7 +1,7 @@
 //! Connects the [repair](hivemind_records::repair) of a region to its Raft group.
 //!
-//! A damaged file says nothing about the log and the vote, so the voter keeps both. If it cannot apply the next entry, it hands the
-//! leadership over, or skips to the state of the leader.
+//! A damaged file says nothing about the log and the vote, so the voter keeps both. If it cannot
+//! apply the next entry, it hands the leadership over, or skips to the state of the leader.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -24,7 +24,8 @@ use crate::wire::feature;
 const RETRY_DELAY: Duration = Duration::from_secs(1);
 /// The same, for a leader that does not know which voter can go on.
 const BLIND_RETRY_DELAY: Duration = Duration::from_secs(5);
-/// A copy that differs asks this often for a leader from the majority. Then any leader serves, unless that knows of a difference itself.
+/// A copy that differs asks this often for a leader from the majority. Then any leader serves,
+/// unless that knows of a difference itself.
 const MAX_LEADER_REQUESTS: u32 = 30;
 
 #[derive(Default)]
@@ -98,7 +99,8 @@ impl Repairs {
     ) {
         let situation = situation(group, ctx.now.time);
         let mut others = others(group);
-        // A stalled leader cannot apply the removal of a voter, and must not wait for its answer for ever.
+        // A stalled leader cannot apply the removal of a voter, and must not wait for its answer
+        // for ever.
         if group.is_stalled() && group.is_leader() && !self.chosen.is_empty() {
             let reachable = group.reachable_nodes(ctx);
             others.retain(|node| {

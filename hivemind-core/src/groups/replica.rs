@@ -169,9 +169,11 @@ pub(super) struct ReplicaStatus {
     pub(super) state_bytes: usize,
     /// `None` on the leader.
     pub(super) leader_heard_at: Option<Time>,
-    /// The last tick of a replica that runs a program. While it ticks, a late answer is not a sign of a fault.
+    /// The last tick of a replica that runs a program. While it ticks, a late answer is not a sign
+    /// of a fault.
     pub(super) program_ticked_at: Option<Time>,
-    /// The number of applied commands. `None` without a copy of the data, like the next three fields.
+    /// The number of applied commands. `None` without a copy of the data, like the next three
+    /// fields.
     pub(super) position: Option<Index>,
     pub(super) configuration: Option<Configuration>,
     /// The nodes whose votes the group may need.
@@ -190,7 +192,8 @@ pub(super) struct ReplicaStatus {
     pub(super) loss: Option<LogLoss>,
     /// See [`RaftGroup::oldest_log_write`].
     pub(super) oldest_log_write: Option<Time>,
-    /// See [`DiskRoom::compare_with`](super::disk_room::DiskRoom::compare_with). `None` without a leader.
+    /// See [`DiskRoom::compare_with`](super::disk_room::DiskRoom::compare_with). `None` without a
+    /// leader.
     pub(super) room_beside_leader: Option<Ordering>,
     pub(super) repair_counts: RepairCounts,
     /// `None` unless the copies are compared.
@@ -215,7 +218,8 @@ impl ReplicaStatus {
             && self.time_without_leader(now) < settings.control.voter_degraded_after
     }
 
-    /// The time since this node last had contact with the leader. A learner does not notice its failure otherwise.
+    /// The time since this node last had contact with the leader. A learner does not notice its
+    /// failure otherwise.
     pub(super) fn time_without_leader(&self, now: Time) -> Duration {
         self.leader_heard_at
             .map_or(Duration::ZERO, |heard_at| now.since(heard_at))
@@ -258,11 +262,14 @@ pub(super) enum ReplicaOutput {
     ObsoleteFiles(Vec<FileId>),
     /// The data differs from that of the other voters. It must be set aside before the next write.
     Differs(LogEnd, Box<dyn FrozenCopy>),
-    /// The replica has forgotten entries that it acknowledged, because the disk of this node was replaced by an old copy.
+    /// The replica has forgotten entries that it acknowledged, because the disk of this node was
+    /// replaced by an old copy.
     EntriesForgotten,
-    /// The leader lacks entries that this node has applied, because the disks of other voters have lost them.
+    /// The leader lacks entries that this node has applied, because the disks of other voters have
+    /// lost them.
     OtherHistory,
-    /// A newer version wrote the next entry or snapshot. The replica must stop until the node is upgraded.
+    /// A newer version wrote the next entry or snapshot. The replica must stop until the node is
+    /// upgraded.
     UnknownData(UnknownData),
     /// Run this beside the replica, and then process the replica.
     Job(Job),
@@ -288,9 +295,11 @@ pub(super) trait Replica: Send {
     ) -> Result<(), RecoverError>;
     fn start_learner(&mut self, node: NodeId, seed: u64, ctx: &mut Context<'_>);
     fn stop(&mut self);
-    /// A log from which the running replica can [recover](Replica::recover). `None` while it gets the data of the leader.
+    /// A log from which the running replica can [recover](Replica::recover). `None` while it gets
+    /// the data of the leader.
     fn export_log(&self) -> Option<RecoveredRaftLog>;
-    /// The log with which this node continues the group alone. Without a copy of the data, the group starts with its initial data.
+    /// The log with which this node continues the group alone. Without a copy of the data, the
+    /// group starts with its initial data.
     fn log_as_sole_voter(
         &self,
         generation: u16,
@@ -301,11 +310,14 @@ pub(super) trait Replica: Send {
     fn log_end(&self, keys: &dyn Keys) -> Option<LogEnd>;
     /// The panic that an entry in the log will cause when it is committed.
     fn coming_panic(&self, keys: &dyn Keys) -> Option<GroupPanic>;
-    /// See [`ReplicatedData::changes_after`]. Includes commands that may be committed without the knowledge of this node.
+    /// See [`ReplicatedData::changes_after`]. Includes commands that may be committed without the
+    /// knowledge of this node.
     fn changes_after(&self, time: Timestamp, max: usize, keys: &dyn Keys) -> Vec<String>;
-    /// Encodes the data for a backup. `None` without a copy of the data, or if that differs from those of the other voters.
+    /// Encodes the data for a backup. `None` without a copy of the data, or if that differs from
+    /// those of the other voters.
     fn encoder(&self) -> Option<Box<dyn SnapshotEncoder + Send>>;
-    /// The log with which `voter` continues the group alone from a backup. Without a snapshot, the group starts with its initial data.
+    /// The log with which `voter` continues the group alone from a backup. Without a snapshot, the
+    /// group starts with its initial data.
     fn restored_log(
         &self,
         voter: NodeId,
@@ -322,21 +334,25 @@ pub(super) trait Replica: Send {
         snapshot: &[u8],
     ) -> Result<(LogEnd, Box<dyn FrozenCopy>), SnapshotError>;
 
-    /// The current term and vote, which the node must never forget under its id. `None` if the replica is not running.
+    /// The current term and vote, which the node must never forget under its id. `None` if the
+    /// replica is not running.
     fn ballot(&self) -> Option<Bytes>;
     fn data(&self) -> Option<&dyn Any>;
 
     /// Where the data may keep files. Call this before the first input.
     fn set_files(&mut self, files: Option<&Arc<dyn Files>>);
-    /// The data at this entry was set aside, because it differs. Call this before [`Replica::recover`].
+    /// The data at this entry was set aside, because it differs. Call this before
+    /// [`Replica::recover`].
     fn set_differing_end(&mut self, end: LogEnd);
-    /// Determines the rights of all requests from now on, and whether the leader refuses proposals that add data.
+    /// Determines the rights of all requests from now on, and whether the leader refuses proposals
+    /// that add data.
     fn set_conditions(&mut self, rules: &AccessRules, is_disk_full: bool);
     fn handle(&mut self, input: ReplicaInput, ctx: &mut Context<'_>);
     /// Tells the origin of a query that there is no answer.
     fn give_up(&mut self, asker: Option<Asker>);
-    /// Processes the pending work of the group and its consequences. Unless `may_use_data` is set, it stops before the data, and returns false;
-    /// then a call with that flag must come before the next input.
+    /// Processes the pending work of the group and its consequences. Unless `may_use_data` is set,
+    /// it stops before the data, and returns false; then a call with that flag must come before the
+    /// next input.
     fn process(&mut self, may_use_data: bool, ctx: &mut Context<'_>) -> bool;
     fn take_outputs(&mut self) -> VecDeque<ReplicaOutput>;
     fn status(&self) -> ReplicaStatus;

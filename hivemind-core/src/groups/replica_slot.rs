@@ -44,7 +44,8 @@ use crate::wire::feature;
 /// How often the leader compares its data with the members of the cluster, in milliseconds.
 const MEMBERSHIP_ROUND_MS: u64 = 250;
 
-/// If the leader's wall clock jumps ahead by more than this, a term begins anew for the data. In milliseconds.
+/// If the leader's wall clock jumps ahead by more than this, a term begins anew for the data. In
+/// milliseconds.
 const MAX_CLOCK_JUMP_MS: u64 = 100;
 
 pub(super) struct ReplicaSlot<D: ReplicatedData> {
@@ -56,7 +57,8 @@ pub(super) struct ReplicaSlot<D: ReplicatedData> {
     interests: Interests,
     /// It takes all queries if the data runs a program.
     program: ProgramRunner,
-    /// Queries that wait until the machine has taken the answers of earlier ones, and the size of these answers in bytes.
+    /// Queries that wait until the machine has taken the answers of earlier ones, and the size of
+    /// these answers in bytes.
     unasked: VecDeque<(Asker, GroupRequest)>,
     answer_bytes: usize,
     /// They wait until the batches before them are checked.
@@ -74,7 +76,8 @@ pub(super) struct ReplicaSlot<D: ReplicatedData> {
     due_command: Option<ProposalId>,
     /// When the data was last compared with the members, in units of [`MEMBERSHIP_ROUND_MS`].
     membership_round: u64,
-    /// The last [`ReplicatedData::begin_term_command`] of this node, its term, and when it was proposed.
+    /// The last [`ReplicatedData::begin_term_command`] of this node, its term, and when it was
+    /// proposed.
     begin_term: Option<(ProposalId, u64, Now)>,
     clock_guard: ClockGuard,
     versions: Versions,
@@ -135,7 +138,8 @@ impl<D: ReplicatedData> ReplicaSlot<D> {
         else {
             return self.give_up(Some(asker));
         };
-        // A probe must not wait behind the slow queries of a program. But it waits for a restore, because that may fail.
+        // A probe must not wait behind the slow queries of a program. But it waits for a restore,
+        // because that may fail.
         if D::RUNS_PROGRAM
             && query.body == STATE_MACHINE_PROBE
             && state.data.preparation().is_none()
@@ -153,7 +157,8 @@ impl<D: ReplicatedData> ReplicaSlot<D> {
             node: ctx.node,
             now: ctx.now.time,
         };
-        // A stalled replica may have gone back behind the position that was confirmed for the query.
+        // A stalled replica may have gone back behind the position that was confirmed for the
+        // query.
         let answer = match group.stays_behind() {
             true => Ok(Some((asker, None))),
             false => {
@@ -186,7 +191,8 @@ impl<D: ReplicatedData> ReplicaSlot<D> {
 
     fn handle_peer_message(&mut self, from: NodeId, message: PeerMessage, ctx: &mut Context<'_>) {
         let Some(group) = &mut self.group else { return };
-        // Only a voter or learner may read all records. A replica that is behind may not have applied the admission of its leader.
+        // Only a voter or learner may read all records. A replica that is behind may not have
+        // applied the admission of its leader.
         if group.state().is_some()
             && !group.is_in_group(from)
             && group.leader() != Some(from)
@@ -228,7 +234,8 @@ impl<D: ReplicatedData> ReplicaSlot<D> {
         }
     }
 
-    /// Exchanges the room on the disks with the other voters, and tells the data how much it may grow.
+    /// Exchanges the room on the disks with the other voters, and tells the data how much it may
+    /// grow.
     fn tend_room(&mut self, ctx: &mut Context<'_>) {
         let Some(group) = &mut self.group else { return };
         let rules = &self.admission.rules;
@@ -248,7 +255,8 @@ impl<D: ReplicatedData> ReplicaSlot<D> {
         }
     }
 
-    /// Continues the repair, and notes what it or a transfer waits for. `name` is the region's name.
+    /// Continues the repair, and notes what it or a transfer waits for. `name` is the region's
+    /// name.
     fn tend_copy(&mut self, name: &str, ctx: &mut Context<'_>) {
         let Some(group) = &mut self.group else { return };
         self.repairs.advance(self.id, group, ctx);
@@ -276,10 +284,8 @@ impl<D: ReplicatedData> ReplicaSlot<D> {
             if D::RUNS_PROGRAM {
                 return format!("an operator has chosen another copy of the state machine {name}; this host fetches it as soon as its voter leads");
             }
-            format!(
-                "the copy of the region {name} on this host differs from those of the other voters; the host fetches what differs by itself, \
-                 as soon as one of them leads. Check its disk and its memory"
-            )
+            format!("the copy of the region {name} on this host differs from those of the other voters; the host fetches what differs by itself, \
+                 as soon as one of them leads. Check its disk and its memory")
         });
         self.copy_problem = group
             .transfer_failure()
@@ -318,7 +324,8 @@ impl<D: ReplicatedData> ReplicaSlot<D> {
         })
     }
 
-    /// Answers the queries for which the last changes are enough. Without changes, it answers those whose time is over.
+    /// Answers the queries for which the last changes are enough. Without changes, it answers those
+    /// whose time is over.
     fn answer_queries(&mut self, ctx: &Context<'_>) {
         let Some(state) = self.group.as_ref().and_then(RaftGroup::state) else {
             return;
@@ -372,7 +379,8 @@ impl<D: ReplicatedData> ReplicaSlot<D> {
         }
     }
 
-    /// As the leader, proposes the first command of its term. Proposes it again before the time of the log jumps.
+    /// As the leader, proposes the first command of its term. Proposes it again before the time of
+    /// the log jumps.
     fn begin_term(&mut self, ctx: &mut Context<'_>) {
         let Some(group) = self.group.as_mut().filter(|group| group.is_leader()) else {
             return;
@@ -755,7 +763,8 @@ impl<D: ReplicatedData> Replica for ReplicaSlot<D> {
                     group.continue_after_loss(|state| state.begin_generation(1), ctx);
                 }
                 group.handle_tick_timer(ctx);
-                // A leader whose copy an operator has rejected just now must log that before it hands over.
+                // A leader whose copy an operator has rejected just now must log that before it
+                // hands over.
                 self.versions.log_choice(group, ctx);
                 voter_changes::follow(group, &raft_members, &spare, ctx);
                 self.interests.expire(ctx.now.time);
@@ -807,7 +816,8 @@ impl<D: ReplicatedData> Replica for ReplicaSlot<D> {
                 group.handle_unreachable(node);
             }
             ReplicaInput::PortClosed { node } => group.handle_closed_port(node),
-            // The caller may have got an outcome together with its commit, and must then find its write.
+            // The caller may have got an outcome together with its commit, and must then find its
+            // write.
             ReplicaInput::Query { asker, query }
                 if !D::RUNS_PROGRAM && !group.has_applied_all() =>
             {
@@ -889,7 +899,8 @@ impl<D: ReplicatedData> Replica for ReplicaSlot<D> {
                         }
                         has_appended = true;
                     }
-                    // The owner processes again after each output. That would repeat a refused command for ever.
+                    // The owner processes again after each output. That would repeat a refused
+                    // command for ever.
                     GroupOutput::Outcome { id, .. } | GroupOutput::ReadIndex { id, .. }
                         if RaftGroup::<ReplicatedState<D>>::is_internal(id) => {}
                     GroupOutput::Outcome { id, outcome } => self

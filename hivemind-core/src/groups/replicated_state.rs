@@ -29,7 +29,8 @@ use crate::wire::command::Proposal;
 
 /// The version of the snapshot format.
 const VERSION: u8 = 3;
-/// The version without a [`History`]. Only the state machine of a program has one, and only with the feature `v0-1-3`.
+/// The version without a [`History`]. Only the state machine of a program has one, and only with
+/// the feature `v0-1-3`.
 const SECOND_VERSION: u8 = 2;
 /// The version without the filter of duplicates. A group writes it until it has applied a batch.
 const FIRST_VERSION: u8 = 1;
@@ -57,7 +58,8 @@ struct Replication<Outcomes = BoundedMap<ProposalId, GroupOutcome, MAX_OUTCOMES>
     position: Index,
     log_time: Timestamp,
     recent_outcomes: Outcomes,
-    /// The last proposal of each node whose outcome is forgotten. An older one that arrives late may have been applied.
+    /// The last proposal of each node whose outcome is forgotten. An older one that arrives late
+    /// may have been applied.
     forgotten: BoundedMap<NodeId, (BootNonce, u64), MAX_PROPOSERS>,
     configuration: Configuration,
     /// It follows the other fields in a snapshot.
@@ -205,7 +207,8 @@ impl<D: ReplicatedData> ReplicatedState<D> {
         }
     }
 
-    /// The same state for a new Raft group. Nodes number their proposals anew for each group, so the former ones must be forgotten.
+    /// The same state for a new Raft group. Nodes number their proposals anew for each group, so
+    /// the former ones must be forgotten.
     pub(super) fn for_new_group(mut self) -> Self {
         (self.replication.recent_outcomes, self.replication.forgotten) =
             (BoundedMap::default(), BoundedMap::default());
@@ -256,7 +259,8 @@ impl<D: ReplicatedData> ReplicatedState<D> {
     }
 
     fn apply_history_entry(&mut self, proposal: &Proposal<Batch>) -> GroupOutcome {
-        // A replica stops before such an entry. A recovery reports the panic, as it does for an unknown command.
+        // A replica stops before such an entry. A recovery reports the panic, as it does for an
+        // unknown command.
         let entry = Self::decode_history_entry(proposal)
             .expect("this program must support the version of the state machine");
         let Replication {
@@ -367,7 +371,8 @@ impl<D: ReplicatedData> ReplicatedState<D> {
         Ok(BatchOutcome::Each(outcomes))
     }
 
-    /// Applies a command of the leader itself, or of a node without batches. Voters of released versions must get the same state.
+    /// Applies a command of the leader itself, or of a node without batches. Voters of released
+    /// versions must get the same state.
     fn apply_single(&mut self, proposal: &Proposal<Batch>) -> Result<GroupOutcome, ReadError> {
         let ProposalId {
             node,
@@ -434,7 +439,8 @@ impl<D: ReplicatedData> ReplicatedState<D> {
                 break;
             }
             reply.push(&item);
-            // The outcomes of a batch without an applied command are not remembered, so they cannot come in parts.
+            // The outcomes of a batch without an applied command are not remembered, so they cannot
+            // come in parts.
             if reply.bytes() >= REPLY_BYTES && matches!(item, Item::Body(_)) {
                 break;
             }
@@ -509,7 +515,8 @@ impl<D: ReplicatedData> StateMachine for ReplicatedState<D> {
             BatchOutcome::Whole(_) => Ok(()),
             BatchOutcome::Each(outcomes) => self.complete_results(outcomes),
         };
-        // Without its records, the result would say that they do not exist. The sender repeats the proposal.
+        // Without its records, the result would say that they do not exist. The sender repeats the
+        // proposal.
         if completed.is_err() {
             *outcome = NotApplied::Unknown.into();
         }
@@ -571,7 +578,8 @@ impl<D: ReplicatedData> StateMachine for ReplicatedState<D> {
                 .as_ref()
                 .is_some_and(|history| history.version > D::VERSION)
         {
-            // It must count as newer, and not as damaged. The version of a program need not fit into this error.
+            // It must count as newer, and not as damaged. The version of a program need not fit
+            // into this error.
             return Err(SnapshotError::Version {
                 found: Some(u8::MAX),
                 expected: VERSION,
@@ -715,7 +723,8 @@ mod tests {
         );
     }
 
-    /// Handles the outputs of a group: returns the numbers of its writes, and appends what was proposed.
+    /// Handles the outputs of a group: returns the numbers of its writes, and appends what was
+    /// proposed.
     fn process(
         group: &mut RaftGroup<ReplicatedState<LastCommand>>,
         test: &mut TestContext,

@@ -48,7 +48,8 @@ pub(super) struct Place<'a> {
 }
 
 impl Place<'_> {
-    /// Whether this node can decide requests: it has a replica that hears the leader, and is not stalled. Otherwise, it asks another voter.
+    /// Whether this node can decide requests: it has a replica that hears the leader, and is not
+    /// stalled. Otherwise, it asks another voter.
     fn can_decide(&self, ctx: &Context<'_>) -> bool {
         self.replica.status.has_contact(ctx.settings, ctx.now.time)
             && !self.replica.status.is_stalled
@@ -112,7 +113,8 @@ pub(super) struct Requests {
     unconfirmed: Vec<(Asker, GroupRequest)>,
     /// Those whose confirmation has started.
     confirming: Vec<(Asker, GroupRequest)>,
-    /// When that has started. It stays until the confirmation ends, even without queries, because it cannot serve later ones.
+    /// When that has started. It stays until the confirmation ends, even without queries, because
+    /// it cannot serve later ones.
     confirming_since: Option<Time>,
     /// No other voter has answered the last query of this node, or has sent anything since.
     pub(super) is_alone: bool,
@@ -241,7 +243,8 @@ impl Requests {
                     .any(|(_, query)| channel::is_about_line(place.group, query))
                     && place.leader(ctx) != Some(ctx.node)
                 {
-                    // This voter serves them all the same, because their node may not reach the leader.
+                    // This voter serves them all the same, because their node may not reach the
+                    // leader.
                     Response::Leader(place.leader(ctx)).send(place.group, id, id.node, ctx);
                 }
                 self.readers.open(place.group, id, &mut queries, ctx);
@@ -471,7 +474,8 @@ impl Requests {
         }
     }
 
-    /// The replica of this node could not answer a query of the driver. All voters are asked in turns.
+    /// The replica of this node could not answer a query of the driver. All voters are asked in
+    /// turns.
     pub(super) fn ask_others(
         &mut self,
         request: RequestId,
@@ -564,7 +568,8 @@ impl Requests {
                 is_confirmed,
             }),
             Confirmation::Probe => self.is_probing = false,
-            // A confirmation needs the commands before it, and these may wait for a slow query: here, or on the leader.
+            // A confirmation needs the commands before it, and these may wait for a slow query:
+            // here, or on the leader.
             Confirmation::Queries
                 if !is_confirmed
                     && place.runs_program(ctx)
@@ -585,7 +590,8 @@ impl Requests {
                 for (asker, query) in std::mem::take(&mut self.confirming) {
                     match asker {
                         asker if is_confirmed => self.ask_replica(asker, query, place, ctx),
-                        // The group has a quorum, but its entries reach this node slowly. Or this node was paused, and does not know.
+                        // The group has a quorum, but its entries reach this node slowly. Or this
+                        // node was paused, and does not know.
                         Asker::Driver(request) if is_only_behind || ctx.is_late() => {
                             self.ask_others(request, query, ctx)
                         }
@@ -596,7 +602,8 @@ impl Requests {
         }
     }
 
-    /// Ends the confirmations whose position the replica has reached. Returns whether there were any.
+    /// Ends the confirmations whose position the replica has reached. Returns whether there were
+    /// any.
     pub(super) fn finish_confirmations(
         &mut self,
         place: &mut Place<'_>,
@@ -633,7 +640,8 @@ impl Requests {
         self.send_confirmations(place, ctx);
     }
 
-    /// Leaves the linearizable queries to other voters, because this replica is stalled or has stopped.
+    /// Leaves the linearizable queries to other voters, because this replica is stalled or has
+    /// stopped.
     fn pass_queries_on(&mut self, place: &mut Place<'_>, ctx: &mut Context<'_>) {
         let mut waiting = std::mem::take(&mut self.confirming);
         waiting.append(&mut self.unconfirmed);

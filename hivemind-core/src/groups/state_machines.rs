@@ -1,7 +1,8 @@
 //! The state machines that the program of this node has installed.
 //!
-//! The region of a state machine gets another group with each recovery, so drivers use its [fixed id](GroupId::of_state_machine). While this
-//! node knows no such region, it has an installed group with that id: the *fixed group*. That has data only without the feature `v0-1-3`.
+//! The region of a state machine gets another group with each recovery, so drivers use its
+//! [fixed id](GroupId::of_state_machine). While this node knows no such region, it has an installed
+//! group with that id: the *fixed group*. That has data only without the feature `v0-1-3`.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -24,7 +25,8 @@ pub(super) struct Program {
 }
 
 impl Program {
-    /// The programs among these groups, by their fixed ids. Those above the limit keep the voters of the control plane.
+    /// The programs among these groups, by their fixed ids. Those above the limit keep the voters
+    /// of the control plane.
     pub(super) fn take_from(installed: &mut [InstalledGroup]) -> BTreeMap<GroupId, Program> {
         let mut programs = BTreeMap::new();
         for group in installed {
@@ -96,7 +98,8 @@ impl Groups {
         self.is_unused(id) && self.environment.access_rules.has_feature(feature::V0_1_3)
     }
 
-    /// Lets each fixed id stand for the region of its state machine. Call this after the groups of the regions are installed.
+    /// Lets each fixed id stand for the region of its state machine. Call this after the groups of
+    /// the regions are installed.
     pub(crate) fn locate_programs(&mut self, state: &ClusterState) {
         for (&fixed, program) in &mut self.programs {
             let region = state
@@ -126,7 +129,8 @@ impl Groups {
         }
     }
 
-    /// Whether the disk has room for another log of this size. A write without room would stop all groups of this node.
+    /// Whether the disk has room for another log of this size. A write without room would stop all
+    /// groups of this node.
     pub(crate) fn has_room_for_log(&self, bytes: usize) -> bool {
         let disk = self
             .environment
@@ -144,7 +148,8 @@ impl Groups {
             .is_some_and(|group| self.has_room_for_log(group.replica.status.state_bytes))
     }
 
-    /// Removes a fixed group, and returns its log if it was running. The group stays if its log cannot be had now.
+    /// Removes a fixed group, and returns its log if it was running. The group stays if its log
+    /// cannot be had now.
     pub(crate) fn close_fixed_group(
         &mut self,
         fixed: GroupId,
@@ -163,7 +168,8 @@ impl Groups {
     }
 }
 
-/// Lets the open requests of this node continue at another group. They keep their numbers, so no command is applied twice.
+/// Lets the open requests of this node continue at another group. They keep their numbers, so no
+/// command is applied twice.
 fn pass_requests_on(groups: &mut BTreeMap<GroupId, Group>, from: GroupId, to: GroupId) {
     let mut both = groups
         .iter_mut()

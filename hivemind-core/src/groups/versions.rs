@@ -1,13 +1,17 @@
-//! Decides when the version of a program's state machine rises, and appends the other entries of its [history](super::history).
+//! Decides when the version of a program's state machine rises, and appends the other entries of
+//! its [history](super::history).
 //!
-//! A voter or learner whose program supports a later version than the log has keeps telling the others. Silence means no: the node may be
-//! down, or run the old program. So nothing is stored, and nothing is sent between upgrades.
+//! A voter or learner whose program supports a later version than the log has keeps telling the
+//! others. Silence means no: the node may be down, or run the old program. So nothing is stored,
+//! and nothing is sent between upgrades.
 //!
 //! # Why it is safe
 //!
 //! - The version is an entry of the log, so all copies apply each command with the same one.
-//! - When all support a version, the leader waits to hear that once more from each. So an earlier process of a node cannot speak for it.
-//! - A program that meets a version which it does not support stops its replica there, and keeps its data.
+//! - When all support a version, the leader waits to hear that once more from each. So an earlier
+//!   process of a node cannot speak for it.
+//! - A program that meets a version which it does not support stops its replica there, and keeps
+//!   its data.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -24,7 +28,8 @@ use crate::time::Time;
 use crate::wire::codec;
 use crate::wire::command::Proposal;
 
-/// How often a node announces a later version, and how often the leader logs the sum of new results.
+/// How often a node announces a later version, and how often the leader logs the sum of new
+/// results.
 const INTERVAL: Duration = Duration::from_millis(500);
 /// How long an announcement counts.
 const ANNOUNCEMENT_LIFETIME: Duration = Duration::from_secs(3);
@@ -234,8 +239,8 @@ impl Versions {
         Some(entry)
     }
 
-    /// Whether commands must wait for a rise. The first command of a new state machine must not meet old rules just because it is early.
-    /// The same holds after the upgrade of an only voter.
+    /// Whether commands must wait for a rise. The first command of a new state machine must not
+    /// meet old rules just because it is early. The same holds after the upgrade of an only voter.
     pub(super) fn delays_commands<D: ReplicatedData>(&self, group: &Group<D>, now: Time) -> bool {
         let Some(state) = group.state() else {
             return false;

@@ -20,8 +20,8 @@ enum Step {
     },
 }
 
-/// As the leader, takes the next step towards the voters of the control plane. `raft_members` are its voters and learners.
-/// The `spare` voters stay while they answer.
+/// As the leader, takes the next step towards the voters of the control plane. `raft_members` are
+/// its voters and learners. The `spare` voters stay while they answer.
 pub(super) fn follow<S: StateMachine>(
     group: &mut RaftGroup<S>,
     raft_members: &OrdMap<NodeId, VotingStatus>,
@@ -67,8 +67,9 @@ pub(super) fn follow<S: StateMachine>(
     }
 }
 
-/// The next step from `configuration` to the voters `wanted`. New voters first follow as learners. Then they replace old voters
-/// in one joint change, so that there are never fewer voters than wanted.
+/// The next step from `configuration` to the voters `wanted`. New voters first follow as learners.
+/// Then they replace old voters in one joint change, so that there are never fewer voters than
+/// wanted.
 fn next_step(
     configuration: &Configuration,
     wanted: &BTreeSet<NodeId>,

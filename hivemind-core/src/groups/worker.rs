@@ -1,8 +1,10 @@
-//! Lends a replica to a worker for all that uses its data, so that a slow command, query or file cannot delay failure detection.
+//! Lends a replica to a worker for all that uses its data, so that a slow command, query or file
+//! cannot delay failure detection.
 //!
-//! The machine itself steps Raft and checks proposals. If there are entries to apply, queries to answer or snapshots to tend, it passes the
-//! replica to [`Workers::start`]. Further inputs wait until it is back, so a replica never has two owners, and handles its inputs in their
-//! order. Meanwhile, the machine knows its last [`ReplicaStatus`].
+//! The machine itself steps Raft and checks proposals. If there are entries to apply, queries to
+//! answer or snapshots to tend, it passes the replica to [`Workers::start`]. Further inputs wait
+//! until it is back, so a replica never has two owners, and handles its inputs in their order.
+//! Meanwhile, the machine knows its last [`ReplicaStatus`].
 
 use std::cell::OnceCell;
 use std::collections::VecDeque;
@@ -22,28 +24,33 @@ use crate::storage::RaftSnapshot;
 use crate::time::Now;
 use crate::timers::Timers;
 
-/// The maximum size of the requests and messages that wait for a replica. Their senders repeat the ones that are dropped.
+/// The maximum size of the requests and messages that wait for a replica. Their senders repeat the
+/// ones that are dropped.
 const MAX_WAITING_BYTES: usize = 64 << 20;
 
 /// Runs the tasks of Raft groups beside the machine. A group has at most one task at a time.
 pub trait Workers: Send + Sync {
-    /// Has [`Task::run`] called soon. After that, the driver must report [`TasksFinished`](crate::machine::MachineInput::TasksFinished).
+    /// Has [`Task::run`] called soon. After that, the driver must report
+    /// [`TasksFinished`](crate::machine::MachineInput::TasksFinished).
     fn start(&self, task: Box<Task>);
 
     /// Whether the last task of a group has run. Does not wait.
     fn has_finished(&self, group: GroupId) -> bool;
 
-    /// Returns the last task of a group, and waits for it if necessary. The machine waits only if it needs the data itself: to back it up or
-    /// to set it aside, and for [`Machine::group_data`](crate::machine::Machine::group_data).
+    /// Returns the last task of a group, and waits for it if necessary. The machine waits only if
+    /// it needs the data itself: to back it up or to set it aside, and for
+    /// [`Machine::group_data`](crate::machine::Machine::group_data).
     fn take(&self, group: GroupId) -> Box<Task>;
 
-    /// Runs code of a program, or encodes a snapshot, beside all tasks and other jobs. It may never end, and the machine never waits for it.
-    /// After it, the driver must report [`TasksFinished`](crate::machine::MachineInput::TasksFinished). By default, it runs at once.
+    /// Runs code of a program, or encodes a snapshot, beside all tasks and other jobs. It may never
+    /// end, and the machine never waits for it. After it, the driver must report
+    /// [`TasksFinished`](crate::machine::MachineInput::TasksFinished). By default, it runs at once.
     fn start_job(&self, _group: GroupId, job: Box<dyn FnOnce() + Send>) {
         job();
     }
 
-    /// A job calls this with a snapshot that its group will probably store. The driver may write the file now, so that no log waits for it.
+    /// A job calls this with a snapshot that its group will probably store. The driver may write
+    /// the file now, so that no log waits for it.
     fn write_ahead(&self, _group: GroupId, _snapshot: &RaftSnapshot) {}
 }
 
@@ -99,7 +106,8 @@ impl Task {
         (self.out, self.timers) = (out, timers);
     }
 
-    /// Handles the inputs and their consequences. Unless `may_use_data` is set, it stops before the data. Returns whether all is done.
+    /// Handles the inputs and their consequences. Unless `may_use_data` is set, it stops before the
+    /// data. Returns whether all is done.
     fn work(&mut self, may_use_data: bool, ctx: &mut Context<'_>) -> bool {
         while let Some(input) = self
             .inputs
@@ -274,7 +282,8 @@ impl LentReplica {
         !self.is_done || !self.waiting.is_empty() || self.has_job_ended.load(Ordering::Acquire)
     }
 
-    /// Takes the results of the worker, handles the inputs that wait, and lends the replica if it needs its data. Returns its outputs.
+    /// Takes the results of the worker, handles the inputs that wait, and lends the replica if it
+    /// needs its data. Returns its outputs.
     pub(super) fn process(&mut self, ctx: &mut Context<'_>) -> VecDeque<ReplicaOutput> {
         if self.is_lent && !self.has_returned() {
             return VecDeque::new();

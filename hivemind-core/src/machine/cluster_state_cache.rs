@@ -17,14 +17,16 @@ use crate::wire::host_config::HeldConfig;
 
 /// This many events before the saved cluster state are kept as history.
 const KEPT_EVENTS: u64 = 256;
-/// The cluster state is saved after this many events, so the cost per event does not grow. Later events are applied to it at the start.
+/// The cluster state is saved after this many events, so the cost per event does not grow. Later
+/// events are applied to it at the start.
 fn save_interval(cluster_state: &ClusterState) -> u64 {
     (cluster_state.members().len() as u64 / 8)
         .next_power_of_two()
         .max(64)
 }
 
-/// Restores the event log and the configs. If the cache is damaged or outdated, the node starts without it and resyncs.
+/// Restores the event log and the configs. If the cache is damaged or outdated, the node starts
+/// without it and resyncs.
 pub(super) fn restore(
     cache: &[(Bytes, Bytes)],
     identity: &Identity,
@@ -70,8 +72,8 @@ fn restore_event_log(
             "the cluster state belongs to another cluster",
         ));
     }
-    // After a crash, the cache may be older than the identity. A partial state of a former membership
-    // cannot be updated.
+    // After a crash, the cache may be older than the identity. A partial state of a former
+    // membership cannot be updated.
     if identity.node != NodeId::NONE && !cluster_state.scope().is_valid_for(identity.node) {
         return Err(Report::CacheDamaged(
             "the cluster state belongs to a former membership",

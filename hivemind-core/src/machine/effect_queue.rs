@@ -116,7 +116,8 @@ impl EffectQueue {
         self.last_drop_of_logs > Some(write_id)
     }
 
-    /// The node's Raft logs are dropped, so pending writes must not start Raft groups any more. A pending recovery fails.
+    /// The node's Raft logs are dropped, so pending writes must not start Raft groups any more. A
+    /// pending recovery fails.
     pub(crate) fn cancel_raft_starts(&mut self) {
         let starts_raft = |_: &WriteId, after: &mut AfterWrite| {
             matches!(

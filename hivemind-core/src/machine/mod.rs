@@ -1,16 +1,16 @@
-//! The state machine of one node. It passes inputs to the subsystems and routes their outputs; the subsystems do not
-//! know each other.
+//! The state machine of one node. It passes inputs to the subsystems and routes their outputs; the
+//! subsystems do not know each other.
 //!
 //! # The driver's duties
 //!
 //! 1. Create the machine from the data on disk ([`Machine::new`]).
 //! 2. Report everything that happens with [`Machine::handle_input`], together with the time.
-//! 3. Carry out the effects in their order, until there are none ([`Machine::poll_effect`]). Answer `Store` with
-//!    `Stored` when the writes are durable. Nothing else needs to wait: the machine holds back frames that depend
-//!    on a write.
-//! 4. Call [`Machine::handle_input`] with `Timeout` at [`Machine::poll_timeout`]. Only this fires timers. Early and
-//!    additional calls are harmless. First report all frames that have arrived, so that the machine does not mistake an
-//!    unread answer for silence.
+//! 3. Carry out the effects in their order, until there are none ([`Machine::poll_effect`]). Answer
+//!    `Store` with `Stored` when the writes are durable. Nothing else needs to wait: the machine
+//!    holds back frames that depend on a write.
+//! 4. Call [`Machine::handle_input`] with `Timeout` at [`Machine::poll_timeout`]. Only this fires
+//!    timers. Early and additional calls are harmless. First report all frames that have arrived,
+//!    so that the machine does not mistake an unread answer for silence.
 //! 5. After `Halt`, report nothing more.
 //!
 //! A driver with threads should also offer them to the regions ([`Machine::use_workers`]).
@@ -210,10 +210,12 @@ pub struct Machine {
 }
 
 impl Machine {
-    /// Handles an input. Afterwards, call [`Machine::poll_effect`] until it returns `None`,
-    /// and then [`Machine::poll_timeout`]. If several inputs are waiting, handle them first: their effects are then fewer.
+    /// Handles an input. Afterwards, call [`Machine::poll_effect`] until it returns `None`, and
+    /// then [`Machine::poll_timeout`]. If several inputs are waiting, handle them first: their
+    /// effects are then fewer.
     ///
-    /// Returns the answer that the documentation of the input names. A machine that has stopped answers nothing.
+    /// Returns the answer that the documentation of the input names. A machine that has stopped
+    /// answers nothing.
     pub fn handle_input(&mut self, input: MachineInput, now: Now) -> Option<InputAnswer> {
         self.now = Now {
             time: self.now.time.max(now.time),
@@ -354,7 +356,8 @@ impl Machine {
                 self.send_requests();
             }
             MachineInput::Read { request } => self.effects.reply(request, Reply::NotReadable),
-            // Like a proposal to the control plane, which has the same voters. Later, nobody could tell whether one of them has it in its log.
+            // Like a proposal to the control plane, which has the same voters. Later, nobody could
+            // tell whether one of them has it in its log.
             MachineInput::ProposeToGroup { request, group, .. }
             | MachineInput::ProposePatiently { request, group, .. }
                 if self.is_degraded_for(group) =>
@@ -437,7 +440,8 @@ impl Machine {
                     .respond(request, chunk, &mut context!(self))
             }
             MachineInput::TasksFinished => {
-                // There are no outputs yet: `poll_effect` collects the results, once for a whole batch of inputs.
+                // There are no outputs yet: `poll_effect` collects the results, once for a whole
+                // batch of inputs.
                 self.groups.handle_workers();
                 return None;
             }
@@ -493,8 +497,9 @@ impl Machine {
         answer
     }
 
-    /// Lets workers apply the commands of regions and other Raft groups, answer their queries and encode their snapshots. Otherwise, the
-    /// machine does that itself, and detects no failures meanwhile. Call this before the first input.
+    /// Lets workers apply the commands of regions and other Raft groups, answer their queries and
+    /// encode their snapshots. Otherwise, the machine does that itself, and detects no failures
+    /// meanwhile. Call this before the first input.
     pub fn use_workers(&mut self, workers: Arc<dyn Workers>) {
         self.groups.set_workplace(Workplace {
             workers,
@@ -516,7 +521,8 @@ impl Machine {
         }
     }
 
-    /// The latest time for the next [`MachineInput::Timeout`]. [`Machine::handle_input`] may change it.
+    /// The latest time for the next [`MachineInput::Timeout`]. [`Machine::handle_input`] may change
+    /// it.
     pub fn poll_timeout(&self) -> Option<Time> {
         if self.phase == Phase::Stopped {
             None
@@ -550,7 +556,8 @@ impl Machine {
         }
     }
 
-    /// When the last new leader heartbeat arrived. `None` if no leader has sent one since the start of the process.
+    /// When the last new leader heartbeat arrived. `None` if no leader has sent one since the start
+    /// of the process.
     pub fn last_leader_heartbeat(&self) -> Option<Time> {
         self.condition_monitor.last_leader_contact()
     }
@@ -595,19 +602,22 @@ impl Machine {
             .filter(move |status| exists(status.group))
     }
 
-    /// The group that the [fixed id](GroupId::of_state_machine) of a state machine stands for now. Any other id stands for itself.
+    /// The group that the [fixed id](GroupId::of_state_machine) of a state machine stands for now.
+    /// Any other id stands for itself.
     #[doc(hidden)]
     pub fn current_group(&self, group: GroupId) -> GroupId {
         self.groups.current(group)
     }
 
-    /// The term of such a group, which rises with each election. `None` unless this node is a voter or learner of the group.
+    /// The term of such a group, which rises with each election. `None` unless this node is a voter
+    /// or learner of the group.
     pub fn group_term(&self, group: GroupId) -> Option<u64> {
         self.groups.overview().term(self.groups.current(group))
     }
 
-    /// This node's copy of the data of a Raft group. `None` unless this node is a voter or learner of the group. If a
-    /// [worker](Machine::use_workers) has the data, this waits for the end of its task.
+    /// This node's copy of the data of a Raft group. `None` unless this node is a voter or learner
+    /// of the group. If a [worker](Machine::use_workers) has the data, this waits for the end of
+    /// its task.
     pub fn group_data<D: ReplicatedData>(&self, group: GroupId) -> Option<&D> {
         self.groups.contents().data(self.groups.current(group))
     }
@@ -624,7 +634,8 @@ impl Machine {
         )
     }
 
-    /// The settings in effect. The [times of the cluster](ClusterState::timing) override some of those from the start.
+    /// The settings in effect. The [times of the cluster](ClusterState::timing) override some of
+    /// those from the start.
     pub fn settings(&self) -> &Settings {
         &self.settings
     }
@@ -752,7 +763,8 @@ fn node_id(phase: Phase, identity: Option<&Identity>) -> NodeId {
     }
 }
 
-/// The part of the machine that configs may read. Not a method, so that the caller can borrow other fields.
+/// The part of the machine that configs may read. Not a method, so that the caller can borrow other
+/// fields.
 fn cluster_context<'a>(log: &'a EventLog, membership: &'a Membership) -> ClusterContext<'a> {
     ClusterContext {
         state: log.cluster_state(),

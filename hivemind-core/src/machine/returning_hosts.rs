@@ -1,7 +1,8 @@
 //! Keeps the services of a host in the view while it changes its id.
 //!
-//! A host that was down joins with a new id. Its new config arrives after that event, and the driver moves its entries of the registry
-//! after it too. Clients may have used its instances all the time, and must not lose them in between.
+//! A host that was down joins with a new id. Its new config arrives after that event, and the
+//! driver moves its entries of the registry after it too. Clients may have used its instances all
+//! the time, and must not lose them in between.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;

@@ -1,15 +1,17 @@
 //! The direct probe of one member: pings that this node sends itself, outside SWIM.
 //!
-//! A ping counts as unanswered only if it left this node. Pings do not count while a connection is being made, or while
-//! a busy member refuses connections. An attempt to connect without an answer counts as half of the pings that make a
-//! probe fail. So a dead host is found without a connection, and a single slow handshake is not a failure. While this
-//! node is late, nothing counts, because the answers may wait to be read.
+//! A ping counts as unanswered only if it left this node. Pings do not count while a connection is
+//! being made, or while a busy member refuses connections. An attempt to connect without an answer
+//! counts as half of the pings that make a probe fail. So a dead host is found without a
+//! connection, and a single slow handshake is not a failure. While this node is late, nothing
+//! counts, because the answers may wait to be read.
 
 use std::time::Duration;
 
 use crate::settings::MembershipSettings;
 
-/// If a member answers, but SWIM still considers it down after this many announcements, SWIM's entry is replaced.
+/// If a member answers, but SWIM still considers it down after this many announcements, SWIM's
+/// entry is replaced.
 const MAX_ANNOUNCEMENTS: u32 = 8;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -107,13 +109,15 @@ impl DirectProbe {
         self.timer_round = timer_round;
     }
 
-    /// Returns the next action, and the time until the one after it. With `is_excused`, a missing answer proves nothing.
+    /// Returns the next action, and the time until the one after it. With `is_excused`, a missing
+    /// answer proves nothing.
     pub(super) fn next_action(
         &mut self,
         is_excused: bool,
         settings: &MembershipSettings,
     ) -> (ProbeAction, Duration) {
-        // Failed attempts to connect shorten a probe, but not by the additional time that an operator has granted.
+        // Failed attempts to connect shorten a probe, but not by the additional time that an
+        // operator has granted.
         let has_waited = self.silent_intervals
             >= settings
                 .confirm_pings

@@ -1,12 +1,13 @@
 //! Sends failure reports: each voter gets a list of the members that this node cannot reach.
 //!
-//! A report replaces the one before, so an empty report withdraws it. The node sends one when the list changes, at most
-//! twice per `failure_report_interval`, and repeats a list that is not empty once per interval. So a voter gets at most
-//! four small frames a second from each member, even if no member reaches another. A node that is late sends nothing,
-//! and its last report expires.
+//! A report replaces the one before, so an empty report withdraws it. The node sends one when the
+//! list changes, at most twice per `failure_report_interval`, and repeats a list that is not empty
+//! once per interval. So a voter gets at most four small frames a second from each member, even if
+//! no member reaches another. A node that is late sends nothing, and its last report expires.
 //!
-//! After a mass failure, the repetitions would occupy all connections of the voters for as long as the removals take. So in a large cluster, the
-//! neighborhoods take turns with reports that name no new member.
+//! After a mass failure, the repetitions would occupy all connections of the voters for as long as
+//! the removals take. So in a large cluster, the neighborhoods take turns with reports that name no
+//! new member.
 
 use crate::cluster_state::ClusterState;
 use crate::context::Context;

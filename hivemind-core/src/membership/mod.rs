@@ -1,17 +1,20 @@
 //! Failure detection: finds members that this node cannot reach, and reports them to the voters.
 //!
-//! SWIM (the foca crate) finds suspects cheaply, but gossip multiplies the opinion of a single node. So each node
-//! pings a suspect itself (`direct_probe`). Only if these pings fail is the member *unreachable* for this node, and
-//! reported. The event log decides which nodes are members. foca never sees anything that contradicts it
-//! (`swim_instance`). In a site, `partners` limit the time until the first suspicion.
+//! SWIM (the foca crate) finds suspects cheaply, but gossip multiplies the opinion of a single
+//! node. So each node pings a suspect itself (`direct_probe`). Only if these pings fail is the
+//! member *unreachable* for this node, and reported. The event log decides which nodes are members.
+//! foca never sees anything that contradicts it (`swim_instance`). In a site, `partners` limit the
+//! time until the first suspicion.
 //!
-//! When the neighborhood changes, a new SWIM instance starts. The old one only answers probes, for the
-//! [`overlap_period`](crate::settings::MembershipSettings::overlap_period) (`retired_instance`), because members
-//! apply the change at different times. A member that is late seems down to the new instance. It still answers direct
-//! pings, so a crash during a split is found and reported without delay.
+//! When the neighborhood changes, a new SWIM instance starts. The old one only answers probes, for
+//! the [`overlap_period`](crate::settings::MembershipSettings::overlap_period)
+//! (`retired_instance`), because members apply the change at different times. A member that is late
+//! seems down to the new instance. It still answers direct pings, so a crash during a split is
+//! found and reported without delay.
 //!
-//! A node also keeps connections to a few members of other neighborhoods (`peer_sampling`), and voters watch for
-//! neighborhoods that fail as a whole (`neighborhood_monitor`). Members behind NAT without a site are not in SWIM: they send keepalives (`nat_keepalives`).
+//! A node also keeps connections to a few members of other neighborhoods (`peer_sampling`), and
+//! voters watch for neighborhoods that fail as a whole (`neighborhood_monitor`). Members behind NAT
+//! without a site are not in SWIM: they send keepalives (`nat_keepalives`).
 
 mod direct_probe;
 mod failure_reporter;
@@ -50,10 +53,11 @@ use crate::wire::member_info::PeerHint;
 
 /// The maximum number of former neighborhoods in which this node still answers probes.
 const MAX_RETIRED_INSTANCES: usize = 4;
-/// The maximum number of members of other neighborhoods that a voter probes at a time. The leader limits the rate of
-/// removals anyway.
+/// The maximum number of members of other neighborhoods that a voter probes at a time. The leader
+/// limits the rate of removals anyway.
 const MAX_REMOTE_PROBES: usize = 96;
-/// A voter probes at most this many members behind NAT at a time, so that it can probe other members too.
+/// A voter probes at most this many members behind NAT at a time, so that it can probe other
+/// members too.
 const MAX_NAT_PROBES: usize = MAX_REMOTE_PROBES / 2;
 
 /// With many failed neighbors, each gets a ping up to this many times less often.
@@ -86,9 +90,11 @@ pub struct Membership {
     peer_sampling: PeerSampling,
     neighborhood_monitor: NeighborhoodMonitor,
     nat_keepalives: NatKeepalives,
-    /// The members of the neighborhood that are behind NAT and have no addresses. This node may be one of them.
+    /// The members of the neighborhood that are behind NAT and have no addresses. This node may be
+    /// one of them.
     behind_nat: BTreeSet<NodeId>,
-    /// The current round of the timers of `peer_sampling` and `neighborhood_monitor`. Timers of earlier rounds do nothing.
+    /// The current round of the timers of `peer_sampling` and `neighborhood_monitor`. Timers of
+    /// earlier rounds do nothing.
     periodic_timer_round: u64,
     /// The members that this node pings itself, including unreachable ones.
     probes: BTreeMap<NodeId, DirectProbe>,
@@ -97,7 +103,8 @@ pub struct Membership {
     failure_reporter: FailureReporter,
     /// The members of `probes` that failed.
     unreachable: OrdSet<NodeId>,
-    /// The members that are out of reach according to other members, or because their whole site is.
+    /// The members that are out of reach according to other members, or because their whole site
+    /// is.
     hidden: OrdSet<NodeId>,
     /// Both sets together.
     out_of_reach: OrdSet<NodeId>,
@@ -106,14 +113,16 @@ pub struct Membership {
 }
 
 impl Membership {
-    /// Failure detection of a node that is not a member yet. It starts with [`Membership::enter_neighborhood`].
+    /// Failure detection of a node that is not a member yet. It starts with
+    /// [`Membership::enter_neighborhood`].
     pub fn new() -> Self {
         Membership::default()
     }
 
-    /// Starts SWIM among `peers`, the other members of `neighborhood`. The event `created` created it. If this node is
-    /// already in that neighborhood, only the list of peers changes. The node answers probes in the former neighborhood
-    /// for a while, and continues its direct probes of members that stay neighbors.
+    /// Starts SWIM among `peers`, the other members of `neighborhood`. The event `created` created
+    /// it. If this node is already in that neighborhood, only the list of peers changes. The node
+    /// answers probes in the former neighborhood for a while, and continues its direct probes of
+    /// members that stay neighbors.
     pub fn enter_neighborhood(
         &mut self,
         neighborhood: NeighborhoodId,
@@ -237,13 +246,14 @@ impl Membership {
     }
 
     /// Members of other neighborhoods that this node is connected to: at most
-    /// [`sampled_peers`](crate::settings::MembershipSettings::sampled_peers), and none if there is only one neighborhood.
-    /// Other members named their keys and addresses, which may be false.
+    /// [`sampled_peers`](crate::settings::MembershipSettings::sampled_peers), and none if there is
+    /// only one neighborhood. Other members named their keys and addresses, which may be false.
     pub fn sampled_peers(&self) -> impl Iterator<Item = &PeerHint> {
         self.peer_sampling.active()
     }
 
-    /// The key and addresses of a member of another neighborhood, if another member named them. They may be false.
+    /// The key and addresses of a member of another neighborhood, if another member named them.
+    /// They may be false.
     pub fn peer_hint(&self, node: NodeId) -> Option<&PeerHint> {
         self.peer_sampling.find(node)
     }
@@ -258,12 +268,14 @@ impl Membership {
         self.behind_nat = nodes;
     }
 
-    /// The members of the neighborhood that are behind NAT and have no addresses. This node may be one of them.
+    /// The members of the neighborhood that are behind NAT and have no addresses. This node may be
+    /// one of them.
     pub fn behind_nat(&self) -> &BTreeSet<NodeId> {
         &self.behind_nat
     }
 
-    /// If this node is behind NAT, connects to new voters, neighbors and subscribers. Call this when the cluster state has changed.
+    /// If this node is behind NAT, connects to new voters, neighbors and subscribers. Call this
+    /// when the cluster state has changed.
     pub fn connect_from_behind_nat(&mut self, cluster_state: &ClusterState, ctx: &mut Context<'_>) {
         if self.instance.is_some() {
             for node in self
@@ -282,7 +294,8 @@ impl Membership {
         }
     }
 
-    /// Pings a voter until it answers, and any other node once: a firewall may admit only the connections to voters.
+    /// Pings a voter until it answers, and any other node once: a firewall may admit only the
+    /// connections to voters.
     fn send_nat_keepalive(&mut self, node: NodeId, ctx: &mut Context<'_>) {
         if self.voters.contains(&node) {
             self.start_probe(node, Duration::ZERO, ctx);
@@ -295,8 +308,9 @@ impl Membership {
         }
     }
 
-    /// Handles a message from the member `sender`, which may be out of scope if it sends a SWIM packet or a sample.
-    /// Failure reports are ignored here: the machine gives them to the control plane.
+    /// Handles a message from the member `sender`, which may be out of scope if it sends a SWIM
+    /// packet or a sample. Failure reports are ignored here: the machine gives them to the control
+    /// plane.
     ///
     /// # Errors
     /// [`DropReason`] if the message is invalid, which is the sender's fault. Nothing changed.
@@ -347,7 +361,8 @@ impl Membership {
                     cluster_state,
                     ctx.now.time,
                 );
-                // A small site has too few remote peers to get the leader heartbeat from them in time.
+                // A small site has too few remote peers to get the leader heartbeat from them in
+                // time.
                 if cluster_state.site_of(sender) != cluster_state.site_of(ctx.node) {
                     ctx.transmit(
                         sender,
@@ -360,8 +375,8 @@ impl Membership {
         Ok(())
     }
 
-    /// Gives a SWIM packet to the instance of its neighborhood. A packet of an unknown neighborhood is ignored if
-    /// another event created it: sender and recipient may be at different events.
+    /// Gives a SWIM packet to the instance of its neighborhood. A packet of an unknown neighborhood
+    /// is ignored if another event created it: sender and recipient may be at different events.
     fn handle_packet(
         &mut self,
         sender: NodeId,
@@ -492,8 +507,8 @@ impl Membership {
         }
     }
 
-    /// Pings a member at once, because the leader asked for it. A voter does so for any member, another node only for
-    /// its neighbors.
+    /// Pings a member at once, because the leader asked for it. A voter does so for any member,
+    /// another node only for its neighbors.
     pub fn probe(&mut self, node: NodeId, cluster_state: &ClusterState, ctx: &mut Context<'_>) {
         if self.is_neighbor(node) {
             return self.start_probe(node, Duration::ZERO, ctx);
@@ -544,8 +559,8 @@ impl Membership {
         );
     }
 
-    /// Handles an authentic frame of any kind from a member. Only a response to a ping ends its direct probe: other frames do not show
-    /// that the member receives anything.
+    /// Handles an authentic frame of any kind from a member. Only a response to a ping ends its
+    /// direct probe: other frames do not show that the member receives anything.
     pub fn record_frame(&mut self, node: NodeId, is_ping_response: bool, ctx: &mut Context<'_>) {
         self.peer_sampling.mark_alive(node);
         self.nat_keepalives.record_frame(node, ctx.now.time);
@@ -633,7 +648,8 @@ impl Membership {
         )
     }
 
-    /// The next thing that the machine must do. Call this after every method that takes a context, until it returns `None`.
+    /// The next thing that the machine must do. Call this after every method that takes a context,
+    /// until it returns `None`.
     pub fn poll_output(&mut self) -> Option<Output> {
         self.outputs.pop_front()
     }

@@ -1,13 +1,17 @@
 //! Keeps the connections of members behind NAT open, and finds those members that have failed.
 //!
-//! No node can connect to a member [behind NAT](crate::wire::member_info::MemberInfo::is_behind_nat). So that member pings all nodes that send to it, once
-//! per `keepalive_interval`: the voters, its neighbors, and the subscribers of its config. This opens the connections, renews
-//! their NAT mappings, and brings the leader heartbeat and the position of the event log.
+//! No node can connect to a member
+//! [behind NAT](crate::wire::member_info::MemberInfo::is_behind_nat). So that member pings all
+//! nodes that send to it, once per `keepalive_interval`: the voters, its neighbors, and the
+//! subscribers of its config. This opens the connections, renews their NAT mappings, and brings the
+//! leader heartbeat and the position of the event log.
 //!
-//! It takes no part in SWIM, and sends no failure reports. Only the voters judge it: if one misses three keepalives, it probes the member.
-//! This leaves time to connect again after a change of the mapping, or after a restart of the voter.
+//! It takes no part in SWIM, and sends no failure reports. Only the voters judge it: if one misses
+//! three keepalives, it probes the member. This leaves time to connect again after a change of the
+//! mapping, or after a restart of the voter.
 //!
-//! All this applies to members without a site. A host of a ship has one connection instead (`sites/uplink.rs`).
+//! All this applies to members without a site. A host of a ship has one connection instead
+//! (`sites/uplink.rs`).
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -1,11 +1,14 @@
-//! Detects the failure of a whole neighborhood: members of it send keepalives, and voters watch for missing ones.
+//! Detects the failure of a whole neighborhood: members of it send keepalives, and voters watch for
+//! missing ones.
 //!
-//! If a neighborhood fails as a whole (a rack, a cut cable), no neighbor is left to report the others. So two *delegates*
-//! of each neighborhood, chosen by rendezvous hashing, send a keepalive to one voter each. If a voter misses three of them,
-//! it pings the members of that neighborhood itself, a limited number at a time. One answer ends this, because a live
-//! member reports its neighbors itself. Members behind NAT report nothing, so they do not count here.
+//! If a neighborhood fails as a whole (a rack, a cut cable), no neighbor is left to report the
+//! others. So two *delegates* of each neighborhood, chosen by rendezvous hashing, send a keepalive
+//! to one voter each. If a voter misses three of them, it pings the members of that neighborhood
+//! itself, a limited number at a time. One answer ends this, because a live member reports its
+//! neighbors itself. Members behind NAT report nothing, so they do not count here.
 //!
-//! A neighborhood with a site sends keepalives to all voters, and is never probed. If it is silent, it is cut off (`sites/contacts.rs`).
+//! A neighborhood with a site sends keepalives to all voters, and is never probed. If it is silent,
+//! it is cut off (`sites/contacts.rs`).
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -49,14 +52,16 @@ impl NeighborhoodMonitor {
     }
 
     fn schedule_next(&mut self, ctx: &mut Context<'_>) {
-        // Up to a quarter early, so that neighborhoods do not send at the same moment, and never seem silent.
+        // Up to a quarter early, so that neighborhoods do not send at the same moment, and never
+        // seem silent.
         let period = ctx.settings.membership.keepalive_interval;
         let wait = period - ctx.rng.duration_below(period / 4);
         self.next_due = ctx.now.time + wait;
         ctx.set_timer(wait, Timer::Keepalive { round: self.round });
     }
 
-    /// Sends keepalives if they are due. Returns the members that this voter must ping, at most `room`.
+    /// Sends keepalives if they are due. Returns the members that this voter must ping, at most
+    /// `room`.
     pub(super) fn handle_timer(
         &mut self,
         round: u64,
@@ -150,7 +155,8 @@ impl NeighborhoodMonitor {
         }
     }
 
-    /// A member answered. If it was pinged because its neighborhood was silent, that neighborhood is not silent any more.
+    /// A member answered. If it was pinged because its neighborhood was silent, that neighborhood
+    /// is not silent any more.
     pub(super) fn member_responded(&mut self, node: NodeId, now: Time) {
         if let Some(id) = self.probed_members.remove(&node) {
             self.probed_members.retain(|_, of| *of != id);

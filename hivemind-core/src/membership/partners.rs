@@ -1,8 +1,9 @@
 //! Limits the time until a neighbor notices a silent host.
 //!
-//! SWIM probes in a random order, so about one crash in twenty stays unnoticed for three periods or more. In a site, the members of a
-//! neighborhood therefore also form pairs. *Partners* exchange a ping if they have not heard each other for about two periods. If both fail
-//! together, SWIM finds them.
+//! SWIM probes in a random order, so about one crash in twenty stays unnoticed for three periods or
+//! more. In a site, the members of a neighborhood therefore also form pairs. *Partners* exchange a
+//! ping if they have not heard each other for about two periods. If both fail together, SWIM finds
+//! them.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -70,7 +71,8 @@ impl Partners {
             if ctx.is_late() || link.is_busy(now) || link.round_trip * 2 > period {
                 *contact = Contact::HeardAt(now);
             }
-            // One exchange serves both, so the partner with the higher id waits for the ping of the other one.
+            // One exchange serves both, so the partner with the higher id waits for the ping of the
+            // other one.
             let patience = if ctx.node > node {
                 quiet_time + ping_interval / 2
             } else {
@@ -105,8 +107,8 @@ impl Partners {
     }
 }
 
-/// Pairs the first member with the last one, and so on, because hosts that join together often fail together. If the number is odd, the
-/// middle one is a second partner of the first.
+/// Pairs the first member with the last one, and so on, because hosts that join together often fail
+/// together. If the number is odd, the middle one is a second partner of the first.
 fn partners_of(own: NodeId, peers: &BTreeSet<NodeId>) -> impl Iterator<Item = NodeId> {
     let count = peers.len() + 1;
     let own_place = peers.range(..own).count();

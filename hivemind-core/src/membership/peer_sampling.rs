@@ -1,13 +1,16 @@
-//! Connections to a few members of other neighborhoods, so that all neighborhoods form one connected graph.
+//! Connections to a few members of other neighborhoods, so that all neighborhoods form one
+//! connected graph.
 //!
-//! A node knows the members of its own neighborhood from the event log. It learns of others by peer sampling (Jelasity et
-//! al., 2007): it asks each remote peer in turn for a *sample*, a few random members, and sends one itself. Connections
-//! are expensive, so a remote peer stays. Only one answer in 32 replaces it with a candidate, and so do two requests
-//! without an answer. A node without remote peers asks a voter, because voters know all members.
+//! A node knows the members of its own neighborhood from the event log. It learns of others by peer
+//! sampling (Jelasity et al., 2007): it asks each remote peer in turn for a *sample*, a few random
+//! members, and sends one itself. Connections are expensive, so a remote peer stays. Only one
+//! answer in 32 replaces it with a candidate, and so do two requests without an answer. A node
+//! without remote peers asks a voter, because voters know all members.
 //!
-//! A sample is not signed. Ids of nodes that are not members are ignored. If this node has the [`MemberInfo`] of a
-//! member, it takes precedence. A false key only costs a connection attempt. Only a member that was asked can name
-//! others. Any other can only introduce itself. Members behind NAT take no part: they stay connected to the voters.
+//! A sample is not signed. Ids of nodes that are not members are ignored. If this node has the
+//! [`MemberInfo`] of a member, it takes precedence. A false key only costs a connection attempt.
+//! Only a member that was asked can name others. Any other can only introduce itself. Members
+//! behind NAT take no part: they stay connected to the voters.
 //!
 //! [`MemberInfo`]: crate::wire::member_info::MemberInfo
 
@@ -23,13 +26,15 @@ use crate::wire::member_info::{MAX_ADDRESSES, PeerHint};
 
 /// The maximum number of members in a received sample.
 const MAX_SAMPLE_SIZE: usize = 8;
-/// The number of members in a sample that this node sends: itself, a neighbor, and members of other neighborhoods.
+/// The number of members in a sample that this node sends: itself, a neighbor, and members of other
+/// neighborhoods.
 const SAMPLE_SIZE: usize = 4;
 /// The maximum number of addresses of each member in a sample that this node sends.
 const ADDRESSES_PER_PEER: usize = 4;
 /// The maximum number of members that are kept to replace a remote peer.
 const MAX_CANDIDATES: usize = 5;
-/// One answer in this many replaces the remote peer that sent it with a candidate. The handshake costs as much as 15 exchanges of samples.
+/// One answer in this many replaces the remote peer that sent it with a candidate. The handshake
+/// costs as much as 15 exchanges of samples.
 const REPLACE_ONE_IN: u64 = 32;
 
 /// The state of the current request for a sample.
@@ -98,7 +103,8 @@ impl PeerSampling {
         }
     }
 
-    /// Adds those of `hints` that are members of other neighborhoods. They become remote peers until there are `wanted`.
+    /// Adds those of `hints` that are members of other neighborhoods. They become remote peers
+    /// until there are `wanted`.
     pub(super) fn add_candidates(
         &mut self,
         hints: impl IntoIterator<Item = PeerHint>,
@@ -128,7 +134,8 @@ impl PeerSampling {
         }
     }
 
-    /// Makes remote peers of candidates until there are `wanted`. Neighborhoods without a remote peer come first.
+    /// Makes remote peers of candidates until there are `wanted`. Neighborhoods without a remote
+    /// peer come first.
     fn promote_candidates(&mut self, wanted: usize, rng: &mut Rng) {
         while self.active.len() < wanted && !self.candidates.is_empty() {
             let fresh: Vec<usize> = (0..self.candidates.len())
@@ -162,7 +169,8 @@ impl PeerSampling {
         })
     }
 
-    /// Replaces the remote peer `node` with a candidate from a neighborhood without a remote peer, if there is one.
+    /// Replaces the remote peer `node` with a candidate from a neighborhood without a remote peer,
+    /// if there is one.
     fn replace_with_candidate(&mut self, node: NodeId, rng: &mut Rng) {
         let Some(position) = self.active.iter().position(|peer| peer.node == node) else {
             return;
@@ -407,7 +415,8 @@ fn hint_for(
     })
 }
 
-/// One random member of each of `count` random neighborhoods other than this node's own. Needs the full cluster state.
+/// One random member of each of `count` random neighborhoods other than this node's own. Needs the
+/// full cluster state.
 fn random_remote_members(
     cluster_state: &ClusterState,
     count: usize,

@@ -1,7 +1,8 @@
 //! SWIM in a former neighborhood: it only answers probes, for a while.
 //!
-//! Members apply a change of neighborhoods at different times. Late members still probe in the former neighborhood, and
-//! must get answers there. This instance sends no probes, and neither spreads nor believes gossip.
+//! Members apply a change of neighborhoods at different times. Late members still probe in the
+//! former neighborhood, and must get answers there. This instance sends no probes, and neither
+//! spreads nor believes gossip.
 
 use std::collections::BTreeSet;
 
@@ -56,7 +57,8 @@ impl RetiredInstance {
     /// The answer to a SWIM packet, if it needs one.
     ///
     /// # Errors
-    /// [`DropReason`] if the packet is invalid, or its sender was not a member of that neighborhood.
+    /// [`DropReason`] if the packet is invalid, or its sender was not a member of that
+    /// neighborhood.
     pub(super) fn answer(
         &mut self,
         sender: NodeId,

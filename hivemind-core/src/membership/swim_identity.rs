@@ -4,8 +4,8 @@ use foca::Identity;
 
 use crate::ids::{BootNonce, Index, NeighborhoodId, NodeId};
 
-/// The identity of a node in one neighborhood. A node takes a new one with each start, and whenever it was wrongly
-/// declared down. foca keeps only the latest one of each node.
+/// The identity of a node in one neighborhood. A node takes a new one with each start, and whenever
+/// it was wrongly declared down. foca keeps only the latest one of each node.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) struct SwimIdentity {
     pub(super) node: NodeId,
@@ -15,8 +15,8 @@ pub(super) struct SwimIdentity {
     pub(super) created: Index,
     /// The start of the node's process.
     pub(super) boot: BootNonce,
-    /// How many identities the node took since its start. It needs a new one after it was declared down, because foca
-    /// never revives an identity.
+    /// How many identities the node took since its start. It needs a new one after it was declared
+    /// down, because foca never revives an identity.
     pub(super) renewal: u32,
 }
 

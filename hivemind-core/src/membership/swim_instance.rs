@@ -1,4 +1,5 @@
-//! SWIM in one neighborhood: a foca instance that never sees anything that contradicts the event log.
+//! SWIM in one neighborhood: a foca instance that never sees anything that contradicts the event
+//! log.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::num::{NonZeroU8, NonZeroUsize};
@@ -25,7 +26,8 @@ use crate::settings::MembershipSettings;
 use crate::time::Time;
 use crate::timers::Timer;
 
-/// The maximum number of peers: a full neighborhood without the node itself. foca's costs are linear in it.
+/// The maximum number of peers: a full neighborhood without the node itself. foca's costs are
+/// linear in it.
 const MAX_PEERS: usize = NeighborhoodLimits::MAX as usize - 1;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -47,7 +49,8 @@ pub(super) enum SwimChange {
     Down(NodeId),
     /// This member did not answer a ping of this node in time. It may still answer others.
     PingUnanswered(NodeId),
-    /// It is the turn of this member, but its link is too slow for the period of SWIM. It needs a direct probe.
+    /// It is the turn of this member, but its link is too slow for the period of SWIM. It needs a
+    /// direct probe.
     TooSlow(NodeId),
 }
 
@@ -74,7 +77,8 @@ pub(super) struct SwimInstance {
 struct PendingTimers {
     next: u64,
     waiting: BTreeMap<u64, foca::Timer<SwimIdentity>>,
-    /// The timer for gossip, while there is nothing to tell. It would cause half of the work of an idle node.
+    /// The timer for gossip, while there is nothing to tell. It would cause half of the work of an
+    /// idle node.
     paused_gossip: Option<foca::Timer<SwimIdentity>>,
     /// The slot of the timer for the partners. `None` if this node has none.
     partners: Option<u64>,
@@ -213,7 +217,8 @@ impl SwimInstance {
         }
     }
 
-    /// Makes foca forget the identity of a peer and learn it again. The peer answers, so the identity was wrong.
+    /// Makes foca forget the identity of a peer and learn it again. The peer answers, so the
+    /// identity was wrong.
     pub(super) fn reset_peer(&mut self, node: NodeId, ctx: &mut Context<'_>) {
         if self.peers.contains(&node) {
             self.remove_from_foca(node, ctx);
@@ -222,8 +227,9 @@ impl SwimInstance {
         }
     }
 
-    /// Remembers the identity that a peer itself sent. The connection proves it, so it replaces a later, made-up
-    /// identity from gossip. foca would keep the later one, and declare down each identity that the peer takes.
+    /// Remembers the identity that a peer itself sent. The connection proves it, so it replaces a
+    /// later, made-up identity from gossip. foca would keep the later one, and declare down each
+    /// identity that the peer takes.
     fn update_identity(&mut self, src: SwimIdentity, ctx: &mut Context<'_>) {
         if self.identities.insert(src.node, src) == Some(src) {
             return;
@@ -236,7 +242,8 @@ impl SwimInstance {
         }
     }
 
-    /// Whether a peer can have this identity. It must not be later than the last identity that the peer itself sent.
+    /// Whether a peer can have this identity. It must not be later than the last identity that the
+    /// peer itself sent.
     fn is_plausible(&self, identity: &SwimIdentity) -> bool {
         self.peers.contains(&identity.node)
             && self
@@ -260,8 +267,8 @@ impl SwimInstance {
         });
     }
 
-    /// Sends an announcement to a member that foca considers down. When the member answers, foca tells it that it is
-    /// down, and the member takes a new identity.
+    /// Sends an announcement to a member that foca considers down. When the member answers, foca
+    /// tells it that it is down, and the member takes a new identity.
     pub(super) fn announce_to(&mut self, node: NodeId, ctx: &mut Context<'_>) {
         let to = self.identity_of(node);
         self.call_foca(ctx, |foca, runtime| foca.announce(to, runtime));
@@ -330,7 +337,8 @@ impl SwimInstance {
                 }
                 _ => None,
             };
-            // A longer period would delay the probes of all other members. Without this timer, foca ends the probe and suspects no member.
+            // A longer period would delay the probes of all other members. Without this timer, foca
+            // ends the probe and suspects no member.
             if let Some(node) = pinged.filter(|node| {
                 ctx.link(*node).round_trip * 2 > ctx.settings.membership.probe_period
             }) {
@@ -378,15 +386,16 @@ impl SwimInstance {
             ));
         }
         self.update_identity(packet.header.src, ctx);
-        // Sender and recipient may be at different events, so the sender may know a member that this node does not.
+        // Sender and recipient may be at different events, so the sender may know a member that
+        // this node does not.
         let known = |peer: &SwimIdentity| peer.node == own.node || self.peers.contains(&peer.node);
         if packet.third_party().is_some_and(|peer| !known(&peer)) {
             return Ok(());
         }
         let is_readdressed = own.win_addr_conflict(&packet.header.dst);
         if is_readdressed {
-            // The sender knows an earlier identity of this node, which really is down. Anything else in the packet is
-            // for this node, and the answer carries the current identity.
+            // The sender knows an earlier identity of this node, which really is down. Anything
+            // else in the packet is for this node, and the answer carries the current identity.
             if packet.header.message == Message::TurnUndead {
                 return Ok(());
             }
@@ -469,7 +478,8 @@ fn config(settings: &MembershipSettings) -> Config {
         notify_down_members: true,
         // The list of members comes from the event log.
         periodic_announce: None,
-        // Direct probes send announcements to members that are down, even if no other member is left, where foca would stop.
+        // Direct probes send announcements to members that are down, even if no other member is
+        // left, where foca would stop.
         periodic_announce_to_down_members: None,
         periodic_gossip: Some(PeriodicParams {
             frequency: settings.gossip_period,
@@ -493,7 +503,8 @@ impl Runtime<SwimIdentity> for FocaRuntime<'_, '_> {
         match notification {
             Notification::MemberUp(peer) => self.changes.push(SwimChange::Up(peer.node)),
             Notification::MemberDown(peer) => self.changes.push(SwimChange::Down(peer.node)),
-            // Other subsystems do not use SWIM identities. Direct probes find out whether this node is connected.
+            // Other subsystems do not use SWIM identities. Direct probes find out whether this node
+            // is connected.
             Notification::Rename(..)
             | Notification::Active
             | Notification::Idle

@@ -1,7 +1,8 @@
 //! Encodes and decodes SWIM packets.
 //!
-//! A packet is a header and a list of updates. All its identities belong to the neighborhood that the surrounding frame
-//! names, so each takes only about nine bytes. foca's broadcasts are not used.
+//! A packet is a header and a list of updates. All its identities belong to the neighborhood that
+//! the surrounding frame names, so each takes only about nine bytes. foca's broadcasts are not
+//! used.
 
 use bytes::{Buf, BufMut, Bytes};
 use foca::{Codec, Header, Member, Message, State};
@@ -10,13 +11,15 @@ use thiserror::Error;
 use super::swim_identity::SwimIdentity;
 use crate::ids::{BootNonce, Index, NeighborhoodId, NodeId};
 
-/// The size of the largest SWIM packet, in bytes. The frame around it needs at most 105 more, and must not exceed
-/// [`DATAGRAM_LIMIT`](crate::frame::DATAGRAM_LIMIT).
+/// The size of the largest SWIM packet, in bytes. The frame around it needs at most 105 more, and
+/// must not exceed [`DATAGRAM_LIMIT`](crate::frame::DATAGRAM_LIMIT).
 pub(super) const MAX_PACKET_BYTES: usize = 1_045;
-/// The size of the longest encoded header, in bytes: three identities of at most 24 bytes, and some numbers.
+/// The size of the longest encoded header, in bytes: three identities of at most 24 bytes, and some
+/// numbers.
 const MAX_HEADER_BYTES: usize = 96;
 
-/// Why a packet cannot be decoded, or an update does not fit. All but [`SwimPacketError::Full`] are the sender's fault.
+/// Why a packet cannot be decoded, or an update does not fit. All but [`SwimPacketError::Full`] are
+/// the sender's fault.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Error)]
 pub(super) enum SwimPacketError {
     /// The packet ends too early.

@@ -1,4 +1,5 @@
-//! How a voter of the cluster fetches the backup of one region from a host, in pieces. It needs the feature `v0-1-3`.
+//! How a voter of the cluster fetches the backup of one region from a host, in pieces. It needs the
+//! feature `v0-1-3`.
 
 use hivemind_records::internal::Piece;
 use serde::{Deserialize, Serialize};
@@ -16,7 +17,8 @@ pub struct BackupTransfer {
     pub number: u64,
 }
 
-/// A request of the voter, or an answer of the host. The voter repeats a request that gets no answer.
+/// A request of the voter, or an answer of the host. The voter repeats a request that gets no
+/// answer.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum BackupStep {
     /// Asks the host to prepare a backup.

@@ -1,4 +1,5 @@
-//! Commands of one node that travel together, and their outcomes. A batch is one proposal, and one entry of the log.
+//! Commands of one node that travel together, and their outcomes. A batch is one proposal, and one
+//! entry of the log.
 
 use bytes::Bytes;
 use serde::{Deserialize, Serialize};
@@ -15,7 +16,8 @@ pub(crate) const MAX_COMMANDS: usize = 256;
 /// The maximum number of batches for whose outcomes a sender waits.
 pub(crate) const MAX_OPEN_BATCHES: usize = 16;
 
-/// Identifies the channel of one process to one group. It outlives a node id. Only the voters learn it, so no other member can use it.
+/// Identifies the channel of one process to one group. It outlives a node id. Only the voters learn
+/// it, so no other member can use it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub(crate) struct SenderId(pub(crate) u128);
 
@@ -26,7 +28,8 @@ pub(crate) struct Batch {
     pub(crate) form: Form,
 }
 
-/// With the first two variants, a batch has the bytes of a [`GroupRequest`], which released versions have in their logs.
+/// With the first two variants, a batch has the bytes of a [`GroupRequest`], which released
+/// versions have in their logs.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) enum Form {
     Single,
@@ -40,7 +43,8 @@ pub(crate) struct Head {
     pub(crate) sender: SenderId,
     /// The numbers of the earlier batches that the sender may still repeat.
     pub(crate) open: Vec<u64>,
-    /// From the command in each of these places on, this credential counts. The first commands have the rights of the node. Empty in the log.
+    /// From the command in each of these places on, this credential counts. The first commands have
+    /// the rights of the node. Empty in the log.
     pub(crate) credentials: Vec<(usize, Option<PresentedSecret>)>,
 }
 
@@ -88,7 +92,8 @@ impl Batch {
         }
     }
 
-    /// The same batch with other commands in their places. A single command cannot become a refusal.
+    /// The same batch with other commands in their places. A single command cannot become a
+    /// refusal.
     pub(crate) fn map_commands(self, mut convert: impl FnMut(usize, Bytes) -> Item) -> Batch {
         let mut writer = ItemWriter::default();
         for (place, item) in self.items().enumerate() {
@@ -149,7 +154,8 @@ pub(crate) enum BatchOutcome {
     Each(Outcomes),
 }
 
-/// The outcomes of consecutive commands of a batch. If results are large, the sender fetches them in several parts.
+/// The outcomes of consecutive commands of a batch. If results are large, the sender fetches them
+/// in several parts.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Outcomes {
     /// The place of the first of these commands in the batch.

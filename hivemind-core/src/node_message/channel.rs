@@ -31,7 +31,8 @@ pub(crate) enum Request {
         batch: Batch,
         bytes: usize,
     },
-    /// A query that the voter repeats until it has news. The voter confirms it with a status. Needs the feature `sites`, like the next variant.
+    /// A query that the voter repeats until it has news. The voter confirms it with a status. Needs
+    /// the feature `sites`, like the next variant.
     Watch {
         number: u64,
         query: GroupRequest,
@@ -52,7 +53,8 @@ pub(crate) enum Response {
         status: Status,
         lane: Lane,
     },
-    /// An answer is `None` if the voter cannot answer now. It may want a receipt for these answers and earlier ones.
+    /// An answer is `None` if the voter cannot answer now. It may want a receipt for these answers
+    /// and earlier ones.
     Answers {
         answers: Vec<(u64, Option<Bytes>)>,
         receipt: Option<usize>,
@@ -61,7 +63,8 @@ pub(crate) enum Response {
         statuses: Vec<(u64, Status)>,
         lane: Lane,
     },
-    /// The voter does not lead, so waiters belong in the lines of this one. `None`: it knows no leader. Needs the feature `v0-1-3`.
+    /// The voter does not lead, so waiters belong in the lines of this one. `None`: it knows no
+    /// leader. Needs the feature `v0-1-3`.
     Leader(Option<NodeId>),
 }
 
@@ -76,7 +79,8 @@ pub(crate) struct BatchInquiry {
     pub(crate) number: u64,
     pub(crate) sender: SenderId,
     pub(crate) lane: Lane,
-    /// If the batch is applied, the sender wants its outcomes from this place on, instead of the status.
+    /// If the batch is applied, the sender wants its outcomes from this place on, instead of the
+    /// status.
     pub(crate) outcomes_from: Option<usize>,
 }
 

@@ -1,4 +1,5 @@
-//! How a node learns that the clock of another member has not jumped. It needs the feature `v0-1-3`.
+//! How a node learns that the clock of another member has not jumped. It needs the feature
+//! `v0-1-3`.
 
 use hivemind_records::internal::KnownDate;
 use serde::{Deserialize, Serialize};

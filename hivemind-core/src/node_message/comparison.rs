@@ -1,4 +1,5 @@
-//! What the voters of a Raft group exchange to compare their copies. All of it needs the feature `v0-1-3`.
+//! What the voters of a Raft group exchange to compare their copies. All of it needs the feature
+//! `v0-1-3`.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -27,12 +28,14 @@ pub(crate) enum ComparisonMessage {
         index: u64,
         digest: Option<Arc<CopyDigest>>,
     },
-    /// From the leader, to each voter that has taken part. `difference` is set if the receiver must replace its copy.
+    /// From the leader, to each voter that has taken part. `difference` is set if the receiver must
+    /// replace its copy.
     Verdict {
         verdict: Arc<Verdict>,
         difference: Option<Box<Difference>>,
     },
-    /// From a voter of the group or of the cluster: an operator wants a round now. Without a majority, the copy of `trusted` counts.
+    /// From a voter of the group or of the cluster: an operator wants a round now. Without a
+    /// majority, the copy of `trusted` counts.
     Request { trusted: Option<CopyChoice> },
     /// From any member: the question of its survey with this number.
     StatusWanted { survey: u64 },
@@ -40,11 +43,13 @@ pub(crate) enum ComparisonMessage {
         survey: u64,
         status: Box<ComparisonStatus>,
     },
-    /// To all voters and learners of a state machine: the program of the sender supports a later version than the log has.
+    /// To all voters and learners of a state machine: the program of the sender supports a later
+    /// version than the log has.
     Supports { version: u32 },
 }
 
-/// The copy that an operator has chosen. The choice is void if a later round has found something else than the operator has seen.
+/// The copy that an operator has chosen. The choice is void if a later round has found something
+/// else than the operator has seen.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct CopyChoice {
     /// The voter that has the copy.
@@ -81,7 +86,8 @@ pub enum ComparisonFinding {
     Alone,
     /// No copies differ, but some could not be compared.
     Incomplete,
-    /// Some copies differ from a majority that agrees, or from the copy that an operator has chosen.
+    /// Some copies differ from a majority that agrees, or from the copy that an operator has
+    /// chosen.
     Outvoted,
     /// Copies differ, and no majority agrees.
     Undecided,
@@ -131,7 +137,8 @@ pub struct VersionStatus {
     pub current: u32,
     /// The highest version that a voter or learner supports.
     pub newest: u32,
-    /// If that is a later one: the voters and learners that support no later version, or do not answer.
+    /// If that is a later one: the voters and learners that support no later version, or do not
+    /// answer.
     pub held_back_by: BTreeSet<NodeId>,
 }
 
@@ -154,15 +161,18 @@ pub struct ComparisonStatus {
     pub drifting: BTreeSet<NodeId>,
     /// Whether the node waits for a replacement of its copy.
     pub has_diverged: bool,
-    /// Whether the node has repeatedly failed to read all of its copy, although no repair is going on.
+    /// Whether the node has repeatedly failed to read all of its copy, although no repair is going
+    /// on.
     pub is_unreadable: bool,
     /// Whether the node is checking its files for damage. In a survey, that includes its logs.
     pub is_checking: bool,
-    /// Whether the node knows of damage that it has not repaired yet. In a survey, that includes its logs.
+    /// Whether the node knows of damage that it has not repaired yet. In a survey, that includes
+    /// its logs.
     pub is_damaged: bool,
     /// Only the state machine of a program has one.
     pub version: Option<VersionStatus>,
-    /// Whether the copy of such a state machine has other results than this node has given as the leader.
+    /// Whether the copy of such a state machine has other results than this node has given as the
+    /// leader.
     pub has_rewritten: bool,
     /// The text of a panic that has ended the comparisons on this node.
     #[serde(skip)]

@@ -4,7 +4,8 @@ use std::collections::BTreeSet;
 
 use serde::{Deserialize, Serialize};
 
-/// The changes for which queries wait at a follower. It replaces the last one, and needs the feature `v0-1-3`.
+/// The changes for which queries wait at a follower. It replaces the last one, and needs the
+/// feature `v0-1-3`.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) enum Interest {
     /// The keys of their topics, at most [`Interest::MAX_KEYS`].

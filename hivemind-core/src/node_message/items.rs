@@ -1,4 +1,5 @@
-//! The commands of a batch, or their results, in one buffer. Neither writing nor reading allocates for an item.
+//! The commands of a batch, or their results, in one buffer. Neither writing nor reading allocates
+//! for an item.
 //!
 //! Each item follows its length: 4 bytes, little-endian. The highest bit marks a refusal.
 

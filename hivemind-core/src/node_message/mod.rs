@@ -42,7 +42,8 @@ pub(crate) type ControlGroupMessage = GroupMessage<ControlOperation, ControlOutc
 
 /// The content of a frame. The place of a variant is its number in the encoding.
 ///
-/// With `remote`, serde derives plain functions. The module `released` adds its disguises to them, and implements the traits.
+/// With `remote`, serde derives plain functions. The module `released` adds its disguises to them,
+/// and implements the traits.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(remote = "Self", rename = "Message")]
 pub(crate) enum NodeMessage {

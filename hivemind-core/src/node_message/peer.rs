@@ -13,7 +13,8 @@ const MAX_SHORT_BYTES: usize = 128;
 /// All but the first variant need the feature `records-3`.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) enum PeerMessage {
-    /// To the leader, or from one that is short of room: the [room](hivemind_records::store::Files::room) on the disk of the sender.
+    /// To the leader, or from one that is short of room: the
+    /// [room](hivemind_records::store::Files::room) on the disk of the sender.
     Room(i64),
     /// A question about the present state of the receiver.
     Question {
@@ -26,7 +27,8 @@ pub(crate) enum PeerMessage {
         position: u64,
         answer: Answer,
     },
-    /// A question about the snapshot that the receiver is sending. Without one, the sender only says that it still needs the snapshot.
+    /// A question about the snapshot that the receiver is sending. Without one, the sender only
+    /// says that it still needs the snapshot.
     SnapshotQuestion {
         snapshot: Digest256,
         number: u64,
@@ -40,7 +42,8 @@ pub(crate) enum PeerMessage {
     SnapshotWanted {
         after: u64,
     },
-    /// To the leader: the sender must replace its snapshot, which has this index. It needs a later entry for that.
+    /// To the leader: the sender must replace its snapshot, which has this index. It needs a later
+    /// entry for that.
     EntryWanted {
         after: u64,
     },
@@ -52,17 +55,20 @@ pub(crate) enum PeerMessage {
         survey: u64,
         report: CopyReport,
     },
-    /// Before a report: the sender is the leader. This variant and the next one also need the feature `sites`.
+    /// Before a report: the sender is the leader. This variant and the next one also need the
+    /// feature `sites`.
     Leading {
         survey: u64,
     },
-    /// To the leader, from a voter of the region or of the cluster: transfer leadership to this voter.
+    /// To the leader, from a voter of the region or of the cluster: transfer leadership to this
+    /// voter.
     LeaderWanted {
         target: NodeId,
     },
 }
 
-/// An answer can have megabytes of records. So it passes the machine as bytes, and the workers of the replicas convert it.
+/// An answer can have megabytes of records. So it passes the machine as bytes, and the workers of
+/// the replicas convert it.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct EncodedPeerMessage(pub(crate) Bytes);
 

@@ -16,7 +16,8 @@ pub(crate) enum ShipMessage {
         /// `None`: all.
         members: Option<NodeIdSet>,
     },
-    /// From a subscriber aboard to its peer ashore: compares their configs, and asks for the next changes.
+    /// From a subscriber aboard to its peer ashore: compares their configs, and asks for the next
+    /// changes.
     Follow(Follow),
     /// The answer of that peer to a `Follow`.
     Differences(Differences),

@@ -14,7 +14,8 @@ pub(crate) enum SiteMessage {
     },
     /// The answer. Its header has the leader heartbeat and the position of the event log.
     KeepaliveAck {
-        /// Whether the voter lacks a leader. The ship cannot tell that itself, because heartbeats also reach it from subscribers ashore.
+        /// Whether the voter lacks a leader. The ship cannot tell that itself, because heartbeats
+        /// also reach it from subscribers ashore.
         is_degraded: bool,
     },
     /// From a voter to the others: what it has received since its last such message.

@@ -1,15 +1,18 @@
 //! Applies committed entries, and waits if one needs data that this node cannot read.
 //!
-//! Such a replica is *stalled*. It still stores entries and votes. The failed command may have changed a part of the state, so the replica goes
-//! back to a clone, and applies the entries since then again. The stall ends in one of three ways:
+//! Such a replica is *stalled*. It still stores entries and votes. The failed command may have
+//! changed a part of the state, so the replica goes back to a clone, and applies the entries since
+//! then again. The stall ends in one of three ways:
 //!
 //! 1. The data is repaired. The replica tries the entry again at each tick.
 //! 2. The replica gets a later state from the leader, and skips the commands up to there.
-//! 3. No voter can read the data, so all stall at the same entry. The leader appends an *early* entry that says so. Each voter applies it before
-//!    the entry that has failed, also after a restart.
+//! 3. No voter can read the data, so all stall at the same entry. The leader appends an *early*
+//!    entry that says so. Each voter applies it before the entry that has failed, also after a
+//!    restart.
 //!
-//! In each case, all voters reach the same state at the same index. The one exception is a replica that applies the entry before it sees the
-//! early one. It has *diverged*: it applies nothing more and creates no snapshot, until it has the state of the leader.
+//! In each case, all voters reach the same state at the same index. The one exception is a replica
+//! that applies the entry before it sees the early one. It has *diverged*: it applies nothing more
+//! and creates no snapshot, until it has the state of the leader.
 
 use std::collections::{BTreeSet, VecDeque};
 
@@ -27,17 +30,20 @@ use crate::time::Time;
 use crate::wire::codec;
 use crate::wire::command::Proposal;
 
-/// A stalled replica has its log in memory. It takes no further entries while that has this size, in bytes.
+/// A stalled replica has its log in memory. It takes no further entries while that has this size,
+/// in bytes.
 const MAX_STALLED_BYTES: usize = 256 << 20;
 
-/// A checkpoint lasts for at most this many ticks. After each new one, the state copies every part that it changes.
+/// A checkpoint lasts for at most this many ticks. After each new one, the state copies every part
+/// that it changes.
 const CHECKPOINT_TICKS: u32 = 20;
 /// With fewer entries, freeing a checkpoint takes less time than starting a job for that.
 const MANY_ENTRIES: usize = 128;
 
 type Entry = (u64, EntryContent);
 
-/// An earlier state. Going back to it also undoes the upkeep of files, as a restart does. A repair must drop it.
+/// An earlier state. Going back to it also undoes the upkeep of files, as a restart does. A repair
+/// must drop it.
 pub(super) struct Checkpoint<S> {
     state: S,
     /// The entries that were applied since.
@@ -52,9 +58,11 @@ pub(super) struct Backlog<S> {
     /// The entry that has failed since the last tick.
     failed: Option<u64>,
     stalled_since: Option<Time>,
-    /// The replica applies nothing, because the state that it has asked for must be later than its own.
+    /// The replica applies nothing, because the state that it has asked for must be later than its
+    /// own.
     awaits_state: bool,
-    /// The replica has applied an entry without the early one that belongs before it, or [differs](super::difference) in more than records.
+    /// The replica has applied an entry without the early one that belongs before it, or
+    /// [differs](super::difference) in more than records.
     pub(super) has_diverged: bool,
     /// See [`RaftGroup::agreeing_voters`].
     pub(super) majority: Option<BTreeSet<NodeId>>,
@@ -168,7 +176,8 @@ impl<S: StateMachine> RaftGroup<S> {
             || self.backlog.is_hung
     }
 
-    /// The state of a program gets commands only when the owner allows it, up to about this size. Raft goes on without them.
+    /// The state of a program gets commands only when the owner allows it, up to about this size.
+    /// Raft goes on without them.
     pub(crate) fn allow_commands(&mut self, bytes: usize) {
         self.backlog.allowed_bytes = bytes;
     }
@@ -183,7 +192,8 @@ impl<S: StateMachine> RaftGroup<S> {
         self.backlog.is_hung = is_hung;
     }
 
-    /// Whether the replica is stalled, or its disk cannot take the state of the leader. Other voters must answer its requests.
+    /// Whether the replica is stalled, or its disk cannot take the state of the leader. Other
+    /// voters must answer its requests.
     pub(crate) fn stays_behind(&self) -> bool {
         self.is_stalled() || (!self.is_leader() && self.transfer_failure().is_some())
     }
@@ -209,7 +219,8 @@ impl<S: StateMachine> RaftGroup<S> {
         self.drop_checkpoint_if_damaged();
     }
 
-    /// Ends the checkpoint. It is the last owner of all that the state has changed since, so no command should wait until that is freed.
+    /// Ends the checkpoint. It is the last owner of all that the state has changed since, so no
+    /// command should wait until that is freed.
     pub(super) fn retire_checkpoint(&mut self) {
         if let Some(checkpoint) = self.backlog.checkpoint.take()
             && let Some(files) = &self.files
@@ -253,7 +264,8 @@ impl<S: StateMachine> RaftGroup<S> {
         self.is_stalled() && self.raft.entry_bytes() >= MAX_STALLED_BYTES
     }
 
-    /// As a stalled leader, appends a command that all voters apply before the entry that has failed. Does nothing while another one waits.
+    /// As a stalled leader, appends a command that all voters apply before the entry that has
+    /// failed. Does nothing while another one waits.
     pub(crate) fn append_early(&mut self, command: S::Command, ctx: &Context<'_>) {
         let before = self.raft.applied_index() + 1;
         if self
@@ -274,11 +286,13 @@ impl<S: StateMachine> RaftGroup<S> {
             command,
         };
         self.raft.propose_early(before, codec::encode(&proposal));
-        // The log lists the early entry only after the next poll. Until then, a new attempt must not succeed without it.
+        // The log lists the early entry only after the next poll. Until then, a new attempt must
+        // not succeed without it.
         self.backlog.failed = Some(before);
     }
 
-    /// Applies as many entries as possible. Returns the data of a newer version at which it has stopped.
+    /// Applies as many entries as possible. Returns the data of a newer version at which it has
+    /// stopped.
     pub(super) fn apply_backlog(
         &mut self,
         result: &mut ApplyResult<S>,
@@ -408,7 +422,8 @@ impl<S: StateMachine> RaftGroup<S> {
         result: &mut ApplyResult<S>,
         ctx: &Context<'_>,
     ) -> Result<(), Halt> {
-        // The decoder counts each integer with its full width, so the limit is far above that of a proposal.
+        // The decoder counts each integer with its full width, so the limit is far above that of a
+        // proposal.
         let proposal = codec::decode::<Proposal<S::Command>, STREAM_LIMIT>(bytes)
             .map_err(|_| Halt::Unknown)?;
         if !S::is_supported(&proposal) {

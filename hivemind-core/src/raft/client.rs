@@ -1,5 +1,6 @@
-//! The client of a Raft group: sends this node's proposals and reads to a voter, and repeats them until they are answered or
-//! their timeout is over. That suits small requests. The commands and queries of regions have a channel instead.
+//! The client of a Raft group: sends this node's proposals and reads to a voter, and repeats them
+//! until they are answered or their timeout is over. That suits small requests. The commands and
+//! queries of regions have a channel instead.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -30,7 +31,8 @@ pub(crate) struct Attempts {
     asked_voters: Vec<NodeId>,
     is_started: bool,
     awaits_response: bool,
-    /// At least one attempt went through this node's own voter, which may propose what only voters may.
+    /// At least one attempt went through this node's own voter, which may propose what only voters
+    /// may.
     pub(crate) sent_as_voter: bool,
     /// An earlier attempt was not answered in time. It may have been appended to the log.
     pub(crate) may_be_appended: bool,
@@ -58,8 +60,8 @@ impl Attempts {
                 .is_some_and(|retry_at| retry_at <= ctx.now.time)
     }
 
-    /// Starts another attempt, and schedules the next one: after 0.25 s, and later after longer and longer times to relieve a
-    /// busy leader.
+    /// Starts another attempt, and schedules the next one: after 0.25 s, and later after longer and
+    /// longer times to relieve a busy leader.
     fn start(&mut self, timer: &mut NextCheck, ctx: &mut Context<'_>) {
         self.unanswered += u32::from(self.awaits_response);
         self.may_be_appended |= self.awaits_response;
@@ -114,7 +116,8 @@ pub(crate) struct PendingProposal<C, T> {
     pub(crate) tag: T,
     deadline: Time,
     attempts: Attempts,
-    /// Whether to repeat it. Once it may be in the log, all attempts have the same id, so it is applied only once.
+    /// Whether to repeat it. Once it may be in the log, all attempts have the same id, so it is
+    /// applied only once.
     is_repeatable: bool,
 }
 
@@ -130,7 +133,8 @@ struct PendingRead<R> {
     tag: R,
     deadline: Time,
     attempts: Attempts,
-    /// The position that the reader's copy of the state must reach. `None` until the group names it.
+    /// The position that the reader's copy of the state must reach. `None` until the group names
+    /// it.
     index: Option<Index>,
 }
 
@@ -160,7 +164,8 @@ pub(crate) enum RequestTarget {
     Voter(NodeId),
 }
 
-/// The client of one group. `C` is the type of commands. `T` and `R` are what the owner attaches to proposals and reads.
+/// The client of one group. `C` is the type of commands. `T` and `R` are what the owner attaches to
+/// proposals and reads.
 #[derive(Debug)]
 pub(crate) struct GroupClient<C, T, R = RequestId> {
     last_number: u64,
@@ -180,7 +185,8 @@ impl<C, T, R> Default for GroupClient<C, T, R> {
 }
 
 impl<C, T, R> GroupClient<C, T, R> {
-    /// A client whose requests have higher numbers than `last_number`. A later client of the same group must not reuse ids.
+    /// A client whose requests have higher numbers than `last_number`. A later client of the same
+    /// group must not reuse ids.
     pub(crate) fn after(last_number: u64) -> Self {
         GroupClient {
             last_number,
@@ -199,7 +205,8 @@ impl<C, T, R> GroupClient<C, T, R> {
 }
 
 impl<C: Clone, T, R> GroupClient<C, T, R> {
-    /// Starts to propose a command. [`GroupClient::next_request`] returns it until there is an outcome.
+    /// Starts to propose a command. [`GroupClient::next_request`] returns it until there is an
+    /// outcome.
     ///
     /// # Errors
     /// The tag, if too many proposals are pending.
@@ -265,7 +272,8 @@ impl<C: Clone, T, R> GroupClient<C, T, R> {
         deadline
     }
 
-    /// Moves `first_due` to the first request that is due. If the time of the check has come, it sets the next one.
+    /// Moves `first_due` to the first request that is due. If the time of the check has come, it
+    /// sets the next one.
     fn find_first_due(&mut self, ctx: &mut Context<'_>) {
         if self.next_check.take_due(ctx.now.time) {
             self.first_due = 0;
@@ -299,8 +307,9 @@ impl<C: Clone, T, R> GroupClient<C, T, R> {
         self.first_due = read.map_or(end, |(&number, _)| number);
     }
 
-    /// The next request that must be sent, possibly again. `voters` returns the voters that are probably reachable, or `None` if this node is a
-    /// voter or learner itself. Its argument says that the last attempt was not answered: then a voter asks others too, because it may not
+    /// The next request that must be sent, possibly again. `voters` returns the voters that are
+    /// probably reachable, or `None` if this node is a voter or learner itself. Its argument says
+    /// that the last attempt was not answered: then a voter asks others too, because it may not
     /// reach the leader.
     pub(crate) fn next_request(
         &mut self,
@@ -349,7 +358,8 @@ impl<C: Clone, T, R> GroupClient<C, T, R> {
             attempts.sent_as_voter = true;
             return Some((RequestTarget::OwnVoter, request));
         };
-        // Ask each voter once, the probable leader first. A ship has a connection only to its home voter.
+        // Ask each voter once, the probable leader first. A ship has a connection only to its home
+        // voter.
         if voters
             .iter()
             .all(|voter| attempts.asked_voters.contains(voter))
@@ -375,7 +385,8 @@ impl<C: Clone, T, R> GroupClient<C, T, R> {
         Some((RequestTarget::Voter(voter), request))
     }
 
-    /// Makes all requests without an answer due again. A new leader was elected, and the former one may have lost them.
+    /// Makes all requests without an answer due again. A new leader was elected, and the former one
+    /// may have lost them.
     pub(crate) fn on_leader_elected(&mut self, now: Time) {
         let proposals = self
             .proposals
@@ -394,7 +405,8 @@ impl<C: Clone, T, R> GroupClient<C, T, R> {
         self.first_due = 0;
     }
 
-    /// Whether a request without an answer was sent to another voter. Then the client handles the answer, even if this node is a voter too.
+    /// Whether a request without an answer was sent to another voter. Then the client handles the
+    /// answer, even if this node is a voter too.
     pub(crate) fn has_asked_others(&self, id: ProposalId) -> bool {
         let proposal = self
             .proposals
@@ -404,8 +416,9 @@ impl<C: Clone, T, R> GroupClient<C, T, R> {
         attempts.is_some_and(|attempts| !attempts.asked_voters.is_empty())
     }
 
-    /// Remembers the voter that decided a request, which is probably the leader. Forgets it if it could not decide one. An answer may
-    /// arrive again through another voter, which does not count.
+    /// Remembers the voter that decided a request, which is probably the leader. Forgets it if it
+    /// could not decide one. An answer may arrive again through another voter, which does not
+    /// count.
     pub(crate) fn note_response(&mut self, from: NodeId, id: ProposalId, is_decided: bool) {
         if !self.proposals.contains_key(&id.counter) && !self.reads.contains_key(&id.counter) {
             return;
@@ -417,7 +430,8 @@ impl<C: Clone, T, R> GroupClient<C, T, R> {
         }
     }
 
-    /// Handles the outcome of a proposal. Returns the proposal if the outcome is final. `status` judges the outcome.
+    /// Handles the outcome of a proposal. Returns the proposal if the outcome is final. `status`
+    /// judges the outcome.
     pub(crate) fn on_outcome(
         &mut self,
         id: ProposalId,
@@ -434,7 +448,8 @@ impl<C: Clone, T, R> GroupClient<C, T, R> {
         }
         pending.attempts.may_be_appended |= status == ProposalStatus::Unknown;
         pending.attempts.postpone(&mut self.next_check, ctx);
-        // A refusal may arrive twice, on two ways. The late copy must not count as the answer to the next attempt, which may be in the log.
+        // A refusal may arrive twice, on two ways. The late copy must not count as the answer to
+        // the next attempt, which may be in the log.
         if !pending.may_be_appended() {
             pending.proposal.id = self.next_id(ctx);
         }
@@ -442,8 +457,8 @@ impl<C: Clone, T, R> GroupClient<C, T, R> {
         None
     }
 
-    /// Handles the answer to a read. Without an index, the read is repeated, or given up if `must_give_up` is set. Returns a
-    /// read that is given up.
+    /// Handles the answer to a read. Without an index, the read is repeated, or given up if
+    /// `must_give_up` is set. Returns a read that is given up.
     pub(crate) fn on_read_index(
         &mut self,
         id: ProposalId,
@@ -469,7 +484,8 @@ impl<C: Clone, T, R> GroupClient<C, T, R> {
         None
     }
 
-    /// Removes and returns the reads for which a copy of the state with this position is up to date.
+    /// Removes and returns the reads for which a copy of the state with this position is up to
+    /// date.
     pub(crate) fn take_readable(&mut self, position: Index) -> Vec<R> {
         let is_ready = |read: &PendingRead<R>| read.index.is_some_and(|index| index <= position);
         self.reads

@@ -1,7 +1,7 @@
 //! The voters and learners of a group.
 //!
-//! During a joint change (Ongaro's thesis, section 4.3) there are two sets of voters, and each decision needs a
-//! majority of both.
+//! During a joint change (Ongaro's thesis, section 4.3) there are two sets of voters, and each
+//! decision needs a majority of both.
 
 use std::collections::BTreeSet;
 
@@ -46,8 +46,9 @@ impl Configuration {
             || self.learners.contains(&node)
     }
 
-    /// Applies the changes of one entry. Several changes start a joint configuration. Returns false, and changes nothing, if
-    /// the changes are not possible: a node becomes a learner first, and a voter leaves the group without becoming a learner.
+    /// Applies the changes of one entry. Several changes start a joint configuration. Returns
+    /// false, and changes nothing, if the changes are not possible: a node becomes a learner first,
+    /// and a voter leaves the group without becoming a learner.
     pub(crate) fn apply(&mut self, changes: &[VotingChange]) -> bool {
         let mut next = self.clone();
         let is_possible = changes.iter().all(|change| match change.status {
@@ -87,7 +88,8 @@ impl Configuration {
             && (self.outgoing.is_empty() || has_majority(&self.outgoing, reachable))
     }
 
-    /// The configuration in the form of raft-rs. raft-rs leaves a joint configuration automatically.
+    /// The configuration in the form of raft-rs. raft-rs leaves a joint configuration
+    /// automatically.
     pub(crate) fn conf_state(&self) -> ConfState {
         let mut state = ConfState::from((ids(&self.incoming), ids(&self.learners)));
         state.voters_outgoing = ids(&self.outgoing);

@@ -5,10 +5,12 @@
 //! | only records | treats their ranges as damaged: a query that reads one goes to other voters, and such a command stalls |
 //! | anything else | stalls at once, because the next revision may depend on it |
 //!
-//! In both cases it keeps its log and its vote, and sets a clone of its state aside. It creates no snapshot, and gives its data to no
-//! voter or backup. That ends when it has [caught up](super::state_transfer) to a later snapshot of the leader.
+//! In both cases it keeps its log and its vote, and sets a clone of its state aside. It creates no
+//! snapshot, and gives its data to no voter or backup. That ends when it has
+//! [caught up](super::state_transfer) to a later snapshot of the leader.
 //!
-//! The clone has the index of the state. So after a restart, a snapshot up to that index still differs, and a later one is mended.
+//! The clone has the index of the state. So after a restart, a snapshot up to that index still
+//! differs, and a later one is mended.
 
 use std::collections::BTreeSet;
 
@@ -19,7 +21,8 @@ use crate::ids::NodeId;
 use crate::storage::RaftSnapshot;
 use crate::wire::command::Proposal;
 
-/// A state that must be set aside before the next write of its group. It may be the only copy of acknowledged writes.
+/// A state that must be set aside before the next write of its group. It may be the only copy of
+/// acknowledged writes.
 pub(crate) struct DifferingState<S: StateMachine> {
     /// Its index is that of the last applied entry.
     pub(crate) end: LogEnd,
@@ -45,7 +48,8 @@ impl<S: StateMachine> RaftGroup<S> {
         self.refuse(difference);
     }
 
-    /// Call this after a restart, if a state with this end was set aside. The ranges and the majority are forgotten.
+    /// Call this after a restart, if a state with this end was set aside. The ranges and the
+    /// majority are forgotten.
     pub(crate) fn resume_distrust(&mut self, end: LogEnd, snapshot: &RaftSnapshot) {
         // If the majority has gone back, a later term can have a lower index.
         if snapshot.index <= end.index && snapshot.term <= end.term && self.has_other_voters() {
@@ -87,7 +91,8 @@ impl<S: StateMachine> RaftGroup<S> {
         }
     }
 
-    /// The voters from which this replica differs. Empty after a restart. `None`: no comparison has found a difference.
+    /// The voters from which this replica differs. Empty after a restart. `None`: no comparison has
+    /// found a difference.
     pub(crate) fn agreeing_voters(&self) -> Option<&BTreeSet<NodeId>> {
         self.backlog.majority.as_ref()
     }

@@ -1,4 +1,5 @@
-//! A panic while an entry is applied. It repeats on each voter and after each restart, so the operator needs the index of that entry.
+//! A panic while an entry is applied. It repeats on each voter and after each restart, so the
+//! operator needs the index of that entry.
 
 use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};
 
@@ -31,7 +32,8 @@ impl GroupPanic {
         }
     }
 
-    /// Applies the entry `index` with a function. If that panics, the panic continues with the index.
+    /// Applies the entry `index` with a function. If that panics, the panic continues with the
+    /// index.
     pub(super) fn name_entry<T>(group: GroupId, index: u64, apply: impl FnOnce() -> T) -> T {
         catch_panic(apply).unwrap_or_else(|message| {
             let panic = GroupPanic {

@@ -1,7 +1,8 @@
 //! Fetches the files that a snapshot names, before raft-rs gets the snapshot.
 //!
-//! The messages are those of the snapshot itself, with the hash of a file. What has arrived stays until a snapshot is installed. So after an
-//! interruption, or with a newer snapshot, only the rest is fetched.
+//! The messages are those of the snapshot itself, with the hash of a file. What has arrived stays
+//! until a snapshot is installed. So after an interruption, or with a newer snapshot, only the rest
+//! is fetched.
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, OnceLock};
@@ -166,7 +167,8 @@ impl<T> FileReceiver<T> {
         let Some(waiting) = self.waiting.as_ref().filter(|_| self.current.is_none()) else {
             return Ok(());
         };
-        // A file with another hash is fetched again. Then its sender reads all of it, and finds out whether it is at fault.
+        // A file with another hash is fetched again. Then its sender reads all of it, and finds out
+        // whether it is at fault.
         for (_, failed) in self
             .arrived
             .extract_if(.., |_, arrival| arrival.get().is_some_and(Result::is_err))

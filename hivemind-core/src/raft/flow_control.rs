@@ -1,7 +1,9 @@
-//! Limits what a leader sends to each follower: about 1 MiB in one message, and about 4 MiB that are not acknowledged.
+//! Limits what a leader sends to each follower: about 1 MiB in one message, and about 4 MiB that
+//! are not acknowledged.
 //!
-//! The transport drops frames above these sizes. raft-rs only counts messages, and exceeds its own limits in several ways.
-//! `docs/internals/raft-rs.md` lists the upstream fixes that this file replaces.
+//! The transport drops frames above these sizes. raft-rs only counts messages, and exceeds its own
+//! limits in several ways. `docs/internals/raft-rs.md` lists the upstream fixes that this file
+//! replaces.
 
 use std::collections::BTreeMap;
 
@@ -12,7 +14,8 @@ use raft::{ProgressState, Raft, StateRole};
 use super::raft_log::RaftLog;
 use crate::frame::BULK_BYTES;
 
-/// The maximum size of the entries in one append message. A single entry may be larger by its header.
+/// The maximum size of the entries in one append message. A single entry may be larger by its
+/// header.
 pub(super) const MAX_MESSAGE_BYTES: u64 = 1 << 20;
 /// The maximum number of unacknowledged append messages to one follower.
 pub(super) const MAX_INFLIGHT: usize = 64;
@@ -22,8 +25,8 @@ const MAX_INFLIGHT_IF_LAGGING: usize = 4;
 const LAG_ENTRIES: u64 = 1024;
 const LAG_BYTES: usize = 3 << 20;
 
-/// Chooses the append messages that take the channel for large frames. On a slow link, heartbeats would wait behind them, and the follower would
-/// start an election.
+/// Chooses the append messages that take the channel for large frames. On a slow link, heartbeats
+/// would wait behind them, and the follower would start an election.
 #[derive(Default)]
 pub(super) struct BulkAppends {
     /// The last entry that each follower was sent in this way, until it has acknowledged that.
@@ -59,7 +62,8 @@ impl BulkAppends {
     }
 }
 
-/// Sets the number of messages that may be on their way to each follower. Call it after the log of the leader has grown.
+/// Sets the number of messages that may be on their way to each follower. Call it after the log of
+/// the leader has grown.
 pub(super) fn limit_all_followers(raft: &mut Raft<RaftLog>) {
     let followers: Vec<u64> = raft
         .prs()
@@ -95,7 +99,8 @@ fn limit_follower(raft: &mut Raft<RaftLog>, follower: u64) {
     );
 }
 
-/// Corrects how a leader reacts to the responses of its followers. Returns the message if raft-rs must still get it.
+/// Corrects how a leader reacts to the responses of its followers. Returns the message if raft-rs
+/// must still get it.
 ///
 /// # Errors
 /// raft-rs ignored the message.
@@ -132,7 +137,8 @@ pub(super) fn intercept(
     let is_old_news =
         kind == MessageType::MsgAppendResponse && matched > 0 && message.index <= matched;
     if is_old_news && message.reject {
-        // The follower has acknowledged this entry since. raft-rs would continue before it, perhaps with a snapshot.
+        // The follower has acknowledged this entry since. raft-rs would continue before it, perhaps
+        // with a snapshot.
         return Ok(None);
     }
     if is_old_news && message.index == matched && state == ProgressState::Probe {
@@ -150,8 +156,9 @@ pub(super) fn intercept(
     Ok(Some(message))
 }
 
-/// An append message without entries, for a follower that may not get further entries now. Its answer shows whether the former ones were lost.
-/// `None` if the follower may get entries, or needs a snapshot.
+/// An append message without entries, for a follower that may not get further entries now. Its
+/// answer shows whether the former ones were lost. `None` if the follower may get entries, or needs
+/// a snapshot.
 fn empty_probe(raft: &Raft<RaftLog>, follower: u64) -> Option<Message> {
     let progress = raft
         .prs()
@@ -174,7 +181,8 @@ fn empty_probe(raft: &Raft<RaftLog>, follower: u64) -> Option<Message> {
     Some(probe)
 }
 
-/// raft-rs answers each heartbeat response with further entries, whatever is on its way. It does not while it sends a snapshot.
+/// raft-rs answers each heartbeat response with further entries, whatever is on its way. It does
+/// not while it sends a snapshot.
 fn step_without_sending_entries(raft: &mut Raft<RaftLog>, response: Message) -> raft::Result<()> {
     let follower = response.from;
     let progress = raft
@@ -194,7 +202,8 @@ fn step_without_sending_entries(raft: &mut Raft<RaftLog>, response: Message) -> 
     stepped
 }
 
-/// Joins consecutive append messages to the same follower, up to the size limit. The option `batch_append` of raft-rs has no limit.
+/// Joins consecutive append messages to the same follower, up to the size limit. The option
+/// `batch_append` of raft-rs has no limit.
 pub(super) fn join_appends(messages: Vec<Message>) -> Vec<Message> {
     let is_append = |message: &Message| message.get_msg_type() == MessageType::MsgAppend;
     let mut joined: Vec<Message> = Vec::with_capacity(messages.len());
@@ -210,7 +219,8 @@ pub(super) fn join_appends(messages: Vec<Message>) -> Vec<Message> {
     joined
 }
 
-/// Moves the content of an append message into an earlier one, if it continues that and fits. Returns whether it did.
+/// Moves the content of an append message into an earlier one, if it continues that and fits.
+/// Returns whether it did.
 pub(super) fn join(earlier: &mut Message, later: &mut Message) -> bool {
     let entry_bytes = |message: &Message| {
         message

@@ -1,4 +1,5 @@
-//! Brings deferred entries to the followers before a node stops. A backup or a recovery may then have only the disk of one follower.
+//! Brings deferred entries to the followers before a node stops. A backup or a recovery may then
+//! have only the disk of one follower.
 
 use super::{RaftGroup, StateMachine};
 use crate::context::Context;
@@ -9,7 +10,8 @@ use crate::ids::{NodeId, ProposalId};
 pub(crate) enum Flush {
     /// The followers of this leader store its log up to this entry.
     Sending { through: u64 },
-    /// This follower completes a linearizable read. Then it has stored all writes that were confirmed before.
+    /// This follower completes a linearizable read. Then it has stored all writes that were
+    /// confirmed before.
     Fetching { read: ProposalId },
 }
 

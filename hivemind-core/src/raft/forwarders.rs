@@ -6,7 +6,8 @@ use std::collections::BTreeMap;
 
 use crate::ids::NodeId;
 
-/// The maximum number of nodes whose requests arrive through another voter. More nodes only get direct answers.
+/// The maximum number of nodes whose requests arrive through another voter. More nodes only get
+/// direct answers.
 const MAX_FORWARDERS: usize = 1024;
 
 #[derive(Default)]

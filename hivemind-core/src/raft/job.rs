@@ -6,7 +6,8 @@ use crate::caught_panic::catch_panic;
 use crate::storage::RaftSnapshot;
 use crate::time::Time;
 
-/// Gets a snapshot that the group is about to store, so that the driver can write its file in advance.
+/// Gets a snapshot that the group is about to store, so that the driver can write its file in
+/// advance.
 pub(crate) type WriteAhead<'a> = &'a dyn Fn(&RaftSnapshot);
 
 /// The owner of the group must run it, and then process the group. It does not panic.

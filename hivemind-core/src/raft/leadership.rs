@@ -6,7 +6,8 @@
 //! | leader | appends proposals, but may not know yet which entries are committed |
 //! | established leader | has committed an entry in its term, so it may confirm reads |
 //!
-//! The next leader may commit or drop what this one has appended. So those proposals get an unknown outcome, and never a refusal.
+//! The next leader may commit or drop what this one has appended. So those proposals get an unknown
+//! outcome, and never a refusal.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -52,7 +53,8 @@ impl<S: StateMachine> RaftGroup<S> {
         (!self.is_leader()).then_some(self.contacts.leader_heard_at)
     }
 
-    /// Whether this node has had recent contact with a majority of the voters. It counts itself only with a whole log.
+    /// Whether this node has had recent contact with a majority of the voters. It counts itself
+    /// only with a whole log.
     pub(crate) fn has_quorum(&self, ctx: &Context<'_>) -> bool {
         let mut reachable = self.reachable_nodes(ctx);
         if self.loss().is_some() {
@@ -63,7 +65,8 @@ impl<S: StateMachine> RaftGroup<S> {
             .is_some_and(|state| state.configuration().has_quorum(&reachable))
     }
 
-    /// The voters and learners that sent a Raft message within two election timeouts, and this node.
+    /// The voters and learners that sent a Raft message within two election timeouts, and this
+    /// node.
     pub(crate) fn reachable_nodes(&self, ctx: &Context<'_>) -> BTreeSet<NodeId> {
         let limit = two_election_timeouts(&ctx.settings.raft) * self.slowdown(ctx);
         self.contacts
@@ -72,8 +75,9 @@ impl<S: StateMachine> RaftGroup<S> {
             .collect()
     }
 
-    /// On the leader: the reachable nodes on which a change of the voters may rely. An election takes less than two timeouts, so a
-    /// predecessor that has failed would still count as reachable.
+    /// On the leader: the reachable nodes on which a change of the voters may rely. An election
+    /// takes less than two timeouts, so a predecessor that has failed would still count as
+    /// reachable.
     pub(crate) fn dependable_nodes(&self, ctx: &Context<'_>) -> BTreeSet<NodeId> {
         let mut nodes = self.reachable_nodes(ctx);
         nodes.retain(|node| *node == self.node || self.contacts.is_heard_since_last_leader(*node));
@@ -97,8 +101,8 @@ impl<S: StateMachine> RaftGroup<S> {
         }
     }
 
-    /// Makes the leader step down if its disk hangs and the other voters can elect a new leader. A leader cannot apply
-    /// entries that are not on its own disk.
+    /// Makes the leader step down if its disk hangs and the other voters can elect a new leader. A
+    /// leader cannot apply entries that are not on its own disk.
     pub(super) fn step_down_if_disk_hangs(&mut self, ctx: &Context<'_>) {
         let limit = two_election_timeouts(&ctx.settings.raft);
         let is_stuck = self

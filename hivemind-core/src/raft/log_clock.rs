@@ -1,8 +1,10 @@
-//! The log clock: the time at which commands are applied. It never stops, and goes back only if a command says so.
+//! The log clock: the time at which commands are applied. It never stops, and goes back only if a
+//! command says so.
 //!
-//! The wall clocks of leaders differ. If a command had a time far in the future, a clock that only takes the maximum
-//! would stop until the wall clocks catch up, and no timeout would end. Therefore the leader advances the log clock
-//! with its own monotonic clock. It uses its wall clock if that is ahead.
+//! The wall clocks of leaders differ. If a command had a time far in the future, a clock that only
+//! takes the maximum would stop until the wall clocks catch up, and no timeout would end. Therefore
+//! the leader advances the log clock with its own monotonic clock. It uses its wall clock if that
+//! is ahead.
 
 use crate::time::{Now, Time, Timestamp};
 
@@ -21,7 +23,8 @@ impl LogClock {
             .max(Timestamp(self.value.0.saturating_add(elapsed)))
     }
 
-    /// How far the clock jumps when it is read now, because the wall clock is ahead. In milliseconds.
+    /// How far the clock jumps when it is read now, because the wall clock is ahead. In
+    /// milliseconds.
     pub(super) fn jump(&self, now: Now) -> u64 {
         self.read(now).0
             - self

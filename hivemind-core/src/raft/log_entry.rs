@@ -1,4 +1,5 @@
-//! Conversion between raft-rs log entries and the commands and configuration changes that they contain.
+//! Conversion between raft-rs log entries and the commands and configuration changes that they
+//! contain.
 
 use bytes::Bytes;
 use protobuf::Message as _;
@@ -12,12 +13,14 @@ use crate::ids::NodeId;
 use crate::time::Timestamp;
 use crate::wire::event::VotingStatus;
 
-/// The context of an early entry begins with this. Others have the id of their proposal there, which cannot begin with the first byte.
+/// The context of an early entry begins with this. Others have the id of their proposal there,
+/// which cannot begin with the first byte.
 const EARLY: &[u8] = b"\xffearly";
 /// The context of an empty entry at which the voters compare their copies.
 pub(super) const COMPARISON_CONTEXT: &[u8] = b"\xffcomparison";
 
-/// The context of an entry whose command is applied before the entry with this index, instead of in its own place.
+/// The context of an entry whose command is applied before the entry with this index, instead of in
+/// its own place.
 pub(super) fn early_context(before: u64) -> Vec<u8> {
     [EARLY, &before.to_be_bytes()].concat()
 }
@@ -32,7 +35,8 @@ pub(super) fn applies_before(entry: &Entry) -> Option<u64> {
 #[derive(Clone)]
 pub(crate) enum EntryContent {
     Command(Bytes),
-    /// A configuration change. Several changes at once enter a joint configuration. The time comes from the leader's log clock.
+    /// A configuration change. Several changes at once enter a joint configuration. The time comes
+    /// from the leader's log clock.
     ConfigurationChange(Vec<VotingChange>, Timestamp),
     LeaveJoint,
     /// An entry without an effect in its place, such as the first one of a new leader.
@@ -95,7 +99,8 @@ fn from_conf_change(kind: ConfChangeType, node: u64) -> VotingChange {
     }
 }
 
-/// Encodes a configuration change. For several changes, raft-rs leaves the joint configuration automatically.
+/// Encodes a configuration change. For several changes, raft-rs leaves the joint configuration
+/// automatically.
 pub(super) fn to_conf_change(changes: &[VotingChange]) -> ConfChangeV2 {
     let mut conf_change = ConfChangeV2::default();
     if changes.len() > 1 {

@@ -5,16 +5,20 @@
 //! | where its log ended | only for a log that reaches this end | when a leader has filled its log that far |
 //! | only that something is missing | never, and it stores no entries | with its id |
 //!
-//! In both states, it starts no election. A sole voter has no leader to wait for, so it continues from a new snapshot.
+//! In both states, it starts no election. A sole voter has no leader to wait for, so it continues
+//! from a new snapshot.
 //!
 //! # Why it is safe
 //!
-//! The node votes as it would with its whole log (Alagappan et al., "Protocol-Aware Recovery for Consensus-Based Storage", 2018). It also
-//! begins a new term. That deposes the leader, which still counts the lost entries as stored, and would never send them again.
+//! The node votes as it would with its whole log (Alagappan et al., "Protocol-Aware Recovery for
+//! Consensus-Based Storage", 2018). It also begins a new term. That deposes the leader, which still
+//! counts the lost entries as stored, and would never send them again.
 //!
-//! The first entry of the next leader has a later term than any lost one. So the evidence ends even if they were never committed.
+//! The first entry of the next leader has a later term than any lost one. So the evidence ends even
+//! if they were never committed.
 //!
-//! The evidence is a field of the hard state, like the vote. So it is durable with the log. Earlier versions ignore that field.
+//! The evidence is a field of the hard state, like the vote. So it is durable with the log. Earlier
+//! versions ignore that field.
 
 use bytes::Bytes;
 use protobuf::Message as _;
@@ -75,7 +79,8 @@ impl LogLoss {
         }))
     }
 
-    /// The encoded hard state with which a node continues after this loss. The remaining entries up to `commit` are committed.
+    /// The encoded hard state with which a node continues after this loss. The remaining entries up
+    /// to `commit` are committed.
     pub fn hard_state_after(mut self, former: &HardState, commit: u64) -> Bytes {
         if let Some(earlier) = LogLoss::of(former) {
             self.end = self.end.zip(earlier.end).map(|(one, other)| one.max(other));
@@ -106,12 +111,14 @@ impl LogLoss {
         self.end.is_none()
     }
 
-    /// Whether a lost entry is known to change the voters or learners. Doubt alone must not stop a sole voter.
+    /// Whether a lost entry is known to change the voters or learners. Doubt alone must not stop a
+    /// sole voter.
     pub(crate) fn has_voter_change(self) -> bool {
         self.voter_change == VoterChange::Lost
     }
 
-    /// The problem of a voter that waits for the entries. `group` is the title of the group, and `command` recovers it.
+    /// The problem of a voter that waits for the entries. `group` is the title of the group, and
+    /// `command` recovers it.
     pub(crate) fn problem(group: &str, command: &str) -> String {
         format!(
             "the disk of this host has lost the last changes of {group}, so it votes only for a leader that has them. Start the other voters, \
@@ -127,7 +134,8 @@ pub fn changes_voters(entry: &[u8]) -> bool {
     entry.first() == Some(&TYPE_TAG)
 }
 
-/// Lets a simulated disk lose the entries above an index and above the snapshot. It leaves the same evidence as a real one.
+/// Lets a simulated disk lose the entries above an index and above the snapshot. It leaves the same
+/// evidence as a real one.
 pub fn lose_entries_above(log: &mut RecoveredRaftLog, index: u64) {
     let kept = log
         .snapshot

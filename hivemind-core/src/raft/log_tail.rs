@@ -22,8 +22,9 @@ pub(crate) struct LogTail<'a, S> {
 }
 
 impl<S: StateMachine> LogTail<'_, S> {
-    /// The state after all entries in the log of this node, committed or not. The lost voters may have committed them. `None` for a
-    /// learner that waits for its first snapshot. If the entries need a damaged file, or panic in a region, it is the state without them.
+    /// The state after all entries in the log of this node, committed or not. The lost voters may
+    /// have committed them. `None` for a learner that waits for its first snapshot. If the entries
+    /// need a damaged file, or panic in a region, it is the state without them.
     pub(crate) fn final_state(&self, keys: &dyn Keys) -> Option<S> {
         let state = self.state?;
         let apply = || {
@@ -75,7 +76,8 @@ impl<S: StateMachine> LogTail<'_, S> {
         })
     }
 
-    /// Applies the entries that are not applied yet to another state. `convert` can change each proposal before.
+    /// Applies the entries that are not applied yet to another state. `convert` can change each
+    /// proposal before.
     pub(crate) fn apply_to(
         &self,
         mut state: S,

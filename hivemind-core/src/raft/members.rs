@@ -1,9 +1,11 @@
 //! What a node knows about the voters and learners, besides the configuration in its state.
 //!
-//! That configuration can be old: the leader sends no entries to a removed node. So a node also learns of its removal from the event log,
-//! or from the answer to its request for a vote. Such news counts only while it is newer than the state.
+//! That configuration can be old: the leader sends no entries to a removed node. So a node also
+//! learns of its removal from the event log, or from the answer to its request for a vote. Such
+//! news counts only while it is newer than the state.
 //!
-//! A removed node starts no elections, but keeps its log and still votes. So wrong news can delay an election, but cannot undo a commit.
+//! A removed node starts no elections, but keeps its log and still votes. So wrong news can delay
+//! an election, but cannot undo a commit.
 
 use std::collections::BTreeSet;
 
@@ -27,10 +29,12 @@ pub(super) struct Members {
     observed: Option<Observation>,
     /// Nodes that were voters or learners before.
     former: BTreeSet<NodeId>,
-    /// The voters that the last configuration changes removed, until a later entry is applied. Only then do the other voters have
-    /// on disk that the change is committed. If they restart before, they may need the votes of the removed ones.
+    /// The voters that the last configuration changes removed, until a later entry is applied. Only
+    /// then do the other voters have on disk that the change is committed. If they restart before,
+    /// they may need the votes of the removed ones.
     pub(super) departed_voters: BTreeSet<NodeId>,
-    /// Whether this node was removed from the group. It does not start elections until it is added again.
+    /// Whether this node was removed from the group. It does not start elections until it is added
+    /// again.
     pub(super) is_removed: bool,
 }
 
@@ -48,7 +52,8 @@ impl Members {
         }
     }
 
-    /// Whether the event log lists a node. `None` unless the event log is ahead of the `applied` state, or there is no state.
+    /// Whether the event log lists a node. `None` unless the event log is ahead of the `applied`
+    /// state, or there is no state.
     pub(super) fn is_listed(&self, node: NodeId, applied: Option<Index>) -> Option<bool> {
         let observed = self.observed.as_ref()?;
         if applied.is_some_and(|applied| applied >= observed.index) {

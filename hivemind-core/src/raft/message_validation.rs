@@ -1,5 +1,5 @@
-//! Validates Raft messages from the network. raft-rs panics on messages that no correct node sends; each check prevents
-//! some of these panics.
+//! Validates Raft messages from the network. raft-rs panics on messages that no correct node sends;
+//! each check prevents some of these panics.
 
 use bytes::Bytes;
 use protobuf::Message as _;
@@ -11,7 +11,8 @@ use crate::ids::NodeId;
 
 /// The maximum term and index. It prevents overflows.
 const MAX_NUMBER: u64 = 1 << 60;
-/// The maximum size of a message context. The largest one is from a leader of version 0.1.2: two ids for a read, at most 54 bytes.
+/// The maximum size of a message context. The largest one is from a leader of version 0.1.2: two
+/// ids for a read, at most 54 bytes.
 const MAX_CONTEXT: usize = 64;
 
 /// The state of the receiving node that the checks need.
@@ -42,10 +43,11 @@ pub(crate) fn read(
     Ok(message)
 }
 
-/// Whether a message proves that this node has forgotten entries that it acknowledged, because its disk was replaced by an old copy.
+/// Whether a message proves that this node has forgotten entries that it acknowledged, because its
+/// disk was replaced by an old copy.
 ///
-/// The commit index in a heartbeat is never above the last entry that the recipient acknowledged to this leader. `term` and `last_index`
-/// are those of the recipient.
+/// The commit index in a heartbeat is never above the last entry that the recipient acknowledged to
+/// this leader. `term` and `last_index` are those of the recipient.
 pub(super) fn proves_forgotten_entries(message: &Message, term: u64, last_index: u64) -> bool {
     message.get_msg_type() == MessageType::MsgHeartbeat
         && message.term >= term
@@ -88,7 +90,8 @@ pub(super) fn is_answer(bytes: &[u8]) -> bool {
             .is_ok_and(|message| answers.contains(&message.get_msg_type()))
 }
 
-/// Decodes and validates the head of a chunked snapshot: the raft-rs message without the snapshot's data.
+/// Decodes and validates the head of a chunked snapshot: the raft-rs message without the snapshot's
+/// data.
 ///
 /// # Errors
 /// The violated rule. The sender is at fault.
@@ -154,8 +157,9 @@ fn check(from: NodeId, message: &Message, receiver: &Receiver) -> Result<(), &'s
         }
         MessageType::MsgAppendResponse | MessageType::MsgHeartbeatResponse => Ok(()),
         MessageType::MsgHeartbeat | MessageType::MsgReadIndex => Ok(()),
-        // A node with an empty log may have lost entries that it acknowledged, so it does not vote before it has a
-        // snapshot. Besides, raft-rs would answer with term zero, on which it panics.
+        // A node with an empty log may have lost entries that it acknowledged, so it does not vote
+        // before it has a snapshot. Besides, raft-rs would answer with term zero, on which it
+        // panics.
         MessageType::MsgRequestVote | MessageType::MsgRequestPreVote
             if receiver.last_index == 0 =>
         {
@@ -229,7 +233,8 @@ fn check_append(message: &Message) -> Result<(), &'static str> {
     Ok(())
 }
 
-/// Decodes the state in a snapshot, and checks that its configuration equals the one in the metadata.
+/// Decodes the state in a snapshot, and checks that its configuration equals the one in the
+/// metadata.
 ///
 /// # Errors
 /// [`SnapshotError`] if one of them is invalid.

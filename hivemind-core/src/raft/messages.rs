@@ -1,6 +1,7 @@
 //! Sends the messages of a group, and decides which received ones reach raft-rs.
 //!
-//! Raft tolerates the loss of any message, so dropping one is always safe. Accepting one is not: its term can depose the leader.
+//! Raft tolerates the loss of any message, so dropping one is always safe. Accepting one is not:
+//! its term can depose the leader.
 
 use bytes::Bytes;
 
@@ -36,12 +37,14 @@ impl<S: StateMachine> RaftGroup<S> {
         self.send_raft_messages(messages, ctx);
     }
 
-    /// Lets the leader defer messages for a follower. For the rest of the term, the owner must call [`RaftGroup::note_reader`] for it.
+    /// Lets the leader defer messages for a follower. For the rest of the term, the owner must call
+    /// [`RaftGroup::note_reader`] for it.
     pub(crate) fn track_readers(&mut self, node: NodeId) {
         self.raft.rounds.track_readers(node);
     }
 
-    /// The next entries concern a reader of this follower. It gets them at once, together with what was deferred.
+    /// The next entries concern a reader of this follower. It gets them at once, together with what
+    /// was deferred.
     pub(crate) fn expect_reader(&mut self, node: NodeId) {
         self.raft.rounds.on_reader(node);
     }
@@ -57,7 +60,8 @@ impl<S: StateMachine> RaftGroup<S> {
         self.forwarders.record(of, from);
     }
 
-    /// Answers a request of another node, directly and through the voter that forwarded it. A large answer takes only the way of its request.
+    /// Answers a request of another node, directly and through the voter that forwarded it. A large
+    /// answer takes only the way of its request.
     pub(super) fn answer(
         &mut self,
         to: NodeId,
@@ -91,7 +95,8 @@ impl<S: StateMachine> RaftGroup<S> {
         ctx: &mut Context<'_>,
     ) -> Result<(), &'static str> {
         match message {
-            // This node may have forgotten a term, so it cannot tell a deposed leader from the current one.
+            // This node may have forgotten a term, so it cannot tell a deposed leader from the
+            // current one.
             GroupMessage::Raft(_) | GroupMessage::SnapshotChunk(_)
                 if self.loss().is_some_and(LogLoss::is_unbounded) =>
             {
@@ -163,8 +168,8 @@ impl<S: StateMachine> RaftGroup<S> {
         Ok(())
     }
 
-    /// Handles the notice that this node is no longer a voter or learner. The leader sends no further entries to a removed
-    /// node, so the node may not know that its removal is committed.
+    /// Handles the notice that this node is no longer a voter or learner. The leader sends no
+    /// further entries to a removed node, so the node may not know that its removal is committed.
     fn handle_not_in_group(&mut self, from: NodeId, raft_index: u64) -> Result<(), &'static str> {
         if !self.accepts_raft_from(from) {
             return Err("a notice from a node that is not a voter or learner");
@@ -177,10 +182,10 @@ impl<S: StateMachine> RaftGroup<S> {
 
     /// Whether to pass Raft messages from this node to raft-rs.
     ///
-    /// raft-rs adopts any higher term, whoever sends it. Therefore only voters and learners of the latest known
-    /// configuration may send messages: the applied one, or the observed one if that is newer. Nodes that an unapplied
-    /// entry adds are accepted too. A voter that was disconnected while all others were replaced accepts the new ones
-    /// as soon as it has observed them.
+    /// raft-rs adopts any higher term, whoever sends it. Therefore only voters and learners of the
+    /// latest known configuration may send messages: the applied one, or the observed one if that
+    /// is newer. Nodes that an unapplied entry adds are accepted too. A voter that was disconnected
+    /// while all others were replaced accepts the new ones as soon as it has observed them.
     pub(super) fn accepts_raft_from(&self, from: NodeId) -> bool {
         if !S::HAS_OBSERVED_MEMBERS {
             return true;

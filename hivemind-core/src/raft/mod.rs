@@ -1,16 +1,19 @@
 //! A Raft group: it replicates a state machine to several nodes.
 //!
-//! `RaftGroup` is the part of the group on one node, which is a voter or a learner. It does no I/O and has no clock. The
-//! owner of a group does the following for each input:
+//! `RaftGroup` is the part of the group on one node, which is a voter or a learner. It does no I/O
+//! and has no clock. The owner of a group does the following for each input:
 //!
 //! 1. It calls the method for the input, then `RaftGroup::process`.
-//! 2. It handles the outputs until `RaftGroup::poll_output` returns `None`. Messages to other nodes are in the
-//!    [`Context`]. If it called `append` or `change_voters` meanwhile, it continues with `process`.
+//! 2. It handles the outputs until `RaftGroup::poll_output` returns `None`. Messages to other nodes
+//!    are in the [`Context`]. If it called `append` or `change_voters` meanwhile, it continues with
+//!    `process`.
 //! 3. It makes the writes of each `GroupOutput::Persist` durable in their order, and then calls
-//!    `RaftGroup::handle_persisted`. The group holds back all messages that depend on these writes until then.
+//!    `RaftGroup::handle_persisted`. The group holds back all messages that depend on these writes
+//!    until then.
 //!
-//! Any node can propose a command to any voter. The voter forwards it to the leader, whose owner decides whether to append
-//! it to the log (`GroupOutput::Proposed`). All voters and learners apply it after it is committed.
+//! Any node can propose a command to any voter. The voter forwards it to the leader, whose owner
+//! decides whether to append it to the log (`GroupOutput::Proposed`). All voters and learners apply
+//! it after it is committed.
 //!
 //! # States
 //!
@@ -28,12 +31,14 @@
 //!
 //! raft-rs decides which entries are committed. It relies on four rules, which debug builds assert:
 //!
-//! - A node votes once in a term, and sends nothing in a term before that term is durable (`raft_node`).
+//! - A node votes once in a term, and sends nothing in a term before that term is durable
+//!   (`raft_node`).
 //! - The log has no gap, and no committed entry is replaced (`raft_log`).
 //! - The state applies only committed entries, in their order (`backlog`).
 //! - The state and raft-rs change their voters together (`ready`).
 //!
-//! Other nodes and the disk can break these rules. So `message_validation` and `recovery` check their input first, and return errors.
+//! Other nodes and the disk can break these rules. So `message_validation` and `recovery` check
+//! their input first, and return errors.
 
 mod backlog;
 pub(crate) mod client;
@@ -162,7 +167,8 @@ pub(crate) struct RaftGroup<S: StateMachine> {
     receiver: Option<StateReceiver<S>>,
     /// Whether the other voters know all [`PeerMessage`](crate::node_message::PeerMessage)s.
     pub(crate) has_peer_messages: bool,
-    /// Whether the feature `v0-1-3` is on. Then the other voters can take digests, and know the other messages of that version.
+    /// Whether the feature `v0-1-3` is on. Then the other voters can take digests, and know the
+    /// other messages of that version.
     pub(crate) has_digests: bool,
     differing_state: Option<Box<DifferingState<S>>>,
     renewal: Renewal,
@@ -229,8 +235,8 @@ impl<S: StateMachine> RaftGroup<S> {
         }
     }
 
-    /// The part of [`RaftGroup::process`] that does not change or encode the state. Returns false if entries must be applied; then `process`
-    /// must come before the next input.
+    /// The part of [`RaftGroup::process`] that does not change or encode the state. Returns false
+    /// if entries must be applied; then `process` must come before the next input.
     pub(crate) fn process_log(&mut self, ctx: &mut Context<'_>) -> bool {
         let overdue = self.raft.advance_rounds(ctx.now.time);
         self.send_raft_messages(overdue, ctx);
@@ -371,8 +377,9 @@ impl<S: StateMachine> RaftGroup<S> {
         self.log_time_at(ctx.now)
     }
 
-    /// How far the log clock jumps with the next proposal, because the wall clock of this node is ahead. In milliseconds.
-    /// `pending` is when this node proposed a command that is not applied yet. That command takes the jump up to then.
+    /// How far the log clock jumps with the next proposal, because the wall clock of this node is
+    /// ahead. In milliseconds. `pending` is when this node proposed a command that is not applied
+    /// yet. That command takes the jump up to then.
     pub(crate) fn log_clock_jump(&self, pending: Option<Now>, ctx: &Context<'_>) -> u64 {
         let mut clock = self.clock;
         if let Some(proposed) = pending {
@@ -405,8 +412,8 @@ impl<S: StateMachine> RaftGroup<S> {
 /// Queries for tests.
 #[cfg(test)]
 impl<S: StateMachine> RaftGroup<S> {
-    /// The configuration of raft-rs, unless a snapshot from the leader is being written. raft-rs adopts its configuration
-    /// before the state does.
+    /// The configuration of raft-rs, unless a snapshot from the leader is being written. raft-rs
+    /// adopts its configuration before the state does.
     pub(crate) fn installed_conf_state(&self) -> Option<raft::eraftpb::ConfState> {
         self.raft.is_installed().then(|| self.raft.conf_state())
     }

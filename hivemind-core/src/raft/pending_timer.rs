@@ -20,7 +20,8 @@ impl PendingTimer {
         is_new
     }
 
-    /// Sets and schedules a timer that repeats, unless it is set. See [`Timers::align`](crate::timers::Timers::align).
+    /// Sets and schedules a timer that repeats, unless it is set. See
+    /// [`Timers::align`](crate::timers::Timers::align).
     pub(crate) fn arm_periodic(&mut self, period: Duration, timer: Timer, ctx: &mut Context<'_>) {
         let delay = ctx
             .timers

@@ -1,4 +1,5 @@
-//! Handles proposals: forwards them to the leader, appends them to the log, and returns their outcomes.
+//! Handles proposals: forwards them to the leader, appends them to the log, and returns their
+//! outcomes.
 //!
 //! | stage | the proposal | if the leader changes |
 //! |---|---|---|
@@ -6,7 +7,8 @@
 //! | held | waits on the leader for the next write | it is refused, because this attempt is in no log |
 //! | appended | is in the log of the leader | its outcome is unknown |
 //!
-//! A repeated proposal can be in the log twice. The state remembers recent outcomes, so the second entry changes nothing.
+//! A repeated proposal can be in the log twice. The state remembers recent outcomes, so the second
+//! entry changes nothing.
 
 use super::output::GroupOutput;
 use super::pending_requests::{PendingProposal, PendingRequests, Stage};
@@ -24,10 +26,12 @@ use crate::wire::command::Proposal;
 /// A node outside the group may use this fraction of the pending proposals and reads: one in four.
 pub(super) const REQUEST_SHARE: usize = 4;
 
-/// The size in bytes above which a batch of proposals ends. raft-rs accepts or refuses a batch as a whole.
+/// The size in bytes above which a batch of proposals ends. raft-rs accepts or refuses a batch as a
+/// whole.
 const MAX_BATCH_BYTES: usize = 256 << 10;
 
-/// Held proposals stay so while the uncommitted entries have this many bytes. raft-rs would refuse them, and they would be sent again.
+/// Held proposals stay so while the uncommitted entries have this many bytes. raft-rs would refuse
+/// them, and they would be sent again.
 const MAX_UNCOMMITTED_BYTES: usize = 8 << 20;
 
 /// Encoded proposals that are appended together.
@@ -40,8 +44,9 @@ struct Append {
 }
 
 impl<S: StateMachine> RaftGroup<S> {
-    /// Proposes a command of this node. The outcome follows once as [`GroupOutput::Outcome`]. To propose the same id
-    /// again is harmless: it is applied at most once. If the leader changed since, the proposal is sent to the new leader.
+    /// Proposes a command of this node. The outcome follows once as [`GroupOutput::Outcome`]. To
+    /// propose the same id again is harmless: it is applied at most once. If the leader changed
+    /// since, the proposal is sent to the new leader.
     pub(crate) fn propose(&mut self, proposal: Proposal<S::Command>, ctx: &mut Context<'_>) {
         let id = proposal.id;
         let forwarded_deadline = self
@@ -101,8 +106,8 @@ impl<S: StateMachine> RaftGroup<S> {
         );
     }
 
-    /// Handles a proposal from another node. Voters forward a proposal at most once, so two voters that consider each
-    /// other the leader do not forward it forever.
+    /// Handles a proposal from another node. Voters forward a proposal at most once, so two voters
+    /// that consider each other the leader do not forward it forever.
     pub(super) fn handle_forward(
         &mut self,
         from: NodeId,
@@ -145,8 +150,8 @@ impl<S: StateMachine> RaftGroup<S> {
         Ok(())
     }
 
-    /// Appends a proposal to the log as the leader, with the next round. All proposals that arrive meanwhile
-    /// share one write and one message to each follower.
+    /// Appends a proposal to the log as the leader, with the next round. All proposals that arrive
+    /// meanwhile share one write and one message to each follower.
     pub(crate) fn append_with_next_write(
         &mut self,
         proposal: Proposal<S::Command>,
@@ -176,7 +181,8 @@ impl<S: StateMachine> RaftGroup<S> {
         Some(state)
     }
 
-    /// Appends the held proposals if the last entries are durable, and their round is over, late or slow.
+    /// Appends the held proposals if the last entries are durable, and their round is over, late or
+    /// slow.
     pub(super) fn append_held(&mut self, ctx: &mut Context<'_>) {
         let is_busy =
             self.raft.oldest_log_write().is_some() || self.raft.rounds.late_at().is_some();
@@ -288,7 +294,8 @@ impl<S: StateMachine> RaftGroup<S> {
         }
     }
 
-    /// The proposal `id` sets the log clock back. Until it is applied, later ones get the time of the wall clock, so that they do not undo it.
+    /// The proposal `id` sets the log clock back. Until it is applied, later ones get the time of
+    /// the wall clock, so that they do not undo it.
     pub(crate) fn use_wall_clock_during(&mut self, id: ProposalId) {
         self.clock_correction = Some(id);
     }
@@ -325,7 +332,8 @@ impl<S: StateMachine> RaftGroup<S> {
         }
     }
 
-    /// Handles the leader's answer to a proposal of this node, or passes it on to the node whose proposal this one forwarded.
+    /// Handles the leader's answer to a proposal of this node, or passes it on to the node whose
+    /// proposal this one forwarded.
     pub(super) fn handle_outcome(
         &mut self,
         from: NodeId,
@@ -333,7 +341,8 @@ impl<S: StateMachine> RaftGroup<S> {
         outcome: S::Outcome,
         ctx: &mut Context<'_>,
     ) -> Result<(), &'static str> {
-        // A node outside the group does not know the voters. Its owner tracks the pending proposals.
+        // A node outside the group does not know the voters. Its owner tracks the pending
+        // proposals.
         let knows_voters = self.is_voter_or_learner();
         if knows_voters && !self.is_in_group(from) {
             return Err("an outcome from a node that is not a voter");

@@ -1,9 +1,10 @@
 //! The Raft log in memory, as raft-rs reads it, and the writes that make it durable.
 //!
-//! The state already contains what the snapshot and the applied entries say. So if these are large, only the disk keeps them. A follower that needs
-//! them gets a new snapshot of the state.
+//! The state already contains what the snapshot and the applied entries say. So if these are large,
+//! only the disk keeps them. A follower that needs them gets a new snapshot of the state.
 //!
-//! The disk loses an entry only after a snapshot covers it, or if a leader replaces it before its commit.
+//! The disk loses an entry only after a snapshot covers it, or if a leader replaces it before its
+//! commit.
 
 use std::cell::Cell;
 
@@ -19,7 +20,8 @@ use crate::storage::{RaftEntry, RaftSnapshot, RaftWrite};
 
 /// The data of a larger snapshot stays in memory only while a follower needs it. In bytes.
 const LARGE_SNAPSHOT_BYTES: usize = 1 << 20;
-/// The maximum number of entries that stay in memory although they could be released. A small one takes several times the size of its data.
+/// The maximum number of entries that stay in memory although they could be released. A small one
+/// takes several times the size of its data.
 const MAX_SPARE_ENTRIES: u64 = 16_384;
 /// glibc maps each allocation above 32 MiB separately. In bytes.
 const MAPPED_BYTES: usize = 33 << 20;
@@ -62,7 +64,8 @@ pub(super) struct RaftLog {
     entry_bytes: usize,
     /// The hash of the snapshot's data, after its first use.
     digest: Cell<Option<Digest256>>,
-    /// Whether a follower needs a newer snapshot, because the existing one is too old or does not list the follower.
+    /// Whether a follower needs a newer snapshot, because the existing one is too old or does not
+    /// list the follower.
     outdated: Cell<bool>,
 }
 
@@ -129,7 +132,8 @@ impl RaftLog {
         self.entry_bytes
     }
 
-    /// The approximate size of the encoded state in bytes. A command enlarges it by little more than its own size.
+    /// The approximate size of the encoded state in bytes. A command enlarges it by little more
+    /// than its own size.
     pub(super) fn state_bytes(&self) -> usize {
         self.snapshot_bytes + self.entry_bytes
     }
@@ -214,7 +218,8 @@ impl RaftLog {
         );
     }
 
-    /// Frees the oldest entries, at most those up to `through`, until `kept_bytes` or [`MAX_SPARE_ENTRIES`] are left. They stay on disk.
+    /// Frees the oldest entries, at most those up to `through`, until `kept_bytes` or
+    /// [`MAX_SPARE_ENTRIES`] are left. They stay on disk.
     pub(super) fn release_entries(&mut self, through: u64, kept_bytes: usize) {
         let mut left = self.memory_bytes;
         let released = self.entries.iter().take_while(|entry| {
@@ -251,8 +256,8 @@ impl RaftLog {
         digest
     }
 
-    /// Stores a snapshot of this node and drops older entries, except for the last `kept` ones, and at most `kept_bytes` of these. Followers that
-    /// are slightly behind need them.
+    /// Stores a snapshot of this node and drops older entries, except for the last `kept` ones, and
+    /// at most `kept_bytes` of these. Followers that are slightly behind need them.
     pub(super) fn compact(
         &mut self,
         mut encoded: EncodedSnapshot,
@@ -292,7 +297,8 @@ impl RaftLog {
         writes
     }
 
-    /// The writes that store the snapshot once more, and remove all entries that it covers from the disk. Empty if it is released.
+    /// The writes that store the snapshot once more, and remove all entries that it covers from the
+    /// disk. Empty if it is released.
     pub(super) fn write_snapshot_again(&mut self) -> Vec<RaftWrite> {
         if self.is_snapshot_released() {
             return Vec::new();
@@ -354,8 +360,9 @@ fn bytes(entries: &[Entry]) -> usize {
 
 /// An empty buffer for a snapshot of about `size` bytes.
 ///
-/// The allocator returns a separately mapped buffer to the operating system as soon as it is freed. It may keep any other one for later use. The
-/// part of the buffer that is never written needs no memory.
+/// The allocator returns a separately mapped buffer to the operating system as soon as it is freed.
+/// It may keep any other one for later use. The part of the buffer that is never written needs no
+/// memory.
 pub(super) fn snapshot_buffer(size: usize) -> Vec<u8> {
     if size > LARGE_SNAPSHOT_BYTES {
         Vec::with_capacity(size.max(MAPPED_BYTES))
@@ -502,8 +509,9 @@ impl Storage for RaftLog {
         Ok(self.last())
     }
 
-    /// The snapshot for a follower. A follower rejects a snapshot whose configuration does not list it. In that case
-    /// this node first creates a newer one. It also does if the snapshot, or entries after it, are not in memory.
+    /// The snapshot for a follower. A follower rejects a snapshot whose configuration does not list
+    /// it. In that case this node first creates a newer one. It also does if the snapshot, or
+    /// entries after it, are not in memory.
     fn snapshot(&self, request_index: u64, to: u64) -> raft::Result<Snapshot> {
         let state = self.snapshot.get_metadata().get_conf_state();
         let names_it = [&state.voters, &state.voters_outgoing, &state.learners]

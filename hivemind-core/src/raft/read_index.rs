@@ -1,9 +1,11 @@
-//! Linearizable reads (ReadIndex, Ongaro's thesis, section 6.4). The leader confirms with a quorum that it is still the
-//! leader. It answers after it has applied all entries that were committed when the read arrived.
+//! Linearizable reads (ReadIndex, Ongaro's thesis, section 6.4). The leader confirms with a quorum
+//! that it is still the leader. It answers after it has applied all entries that were committed
+//! when the read arrived.
 //!
-//! A read is *pending* until the quorum has answered, then *confirmed* with a Raft index, and *readable* when that index is applied.
-//! Each voter of that quorum was still in the leader's term after the read had begun. So no later leader had committed anything by then.
-//! A follower proves that with its answer to a later heartbeat, or with the term in its own request (`read_quorum`).
+//! A read is *pending* until the quorum has answered, then *confirmed* with a Raft index, and
+//! *readable* when that index is applied. Each voter of that quorum was still in the leader's term
+//! after the read had begun. So no later leader had committed anything by then. A follower proves
+//! that with its answer to a later heartbeat, or with the term in its own request (`read_quorum`).
 
 use super::output::GroupOutput;
 use super::pending_requests::PendingRead;
@@ -19,8 +21,8 @@ use crate::message::GroupMessage;
 use crate::timers::Timer;
 
 impl<S: StateMachine> RaftGroup<S> {
-    /// Requests the event index for a linearizable read. The answer follows once as [`GroupOutput::ReadIndex`]. A
-    /// repeated request with the same id has no effect.
+    /// Requests the event index for a linearizable read. The answer follows once as
+    /// [`GroupOutput::ReadIndex`]. A repeated request with the same id has no effect.
     pub(crate) fn read_index(&mut self, id: ProposalId, ctx: &mut Context<'_>) {
         if self.pending.reads.contains_key(&id) {
             return;
@@ -138,7 +140,8 @@ impl<S: StateMachine> RaftGroup<S> {
         }
     }
 
-    /// As the leader, confirms the reads that have their quorum. Asks all voters if the chosen ones are late.
+    /// As the leader, confirms the reads that have their quorum. Asks all voters if the chosen ones
+    /// are late.
     fn confirm_reads(&mut self, ctx: &mut Context<'_>) {
         let quorum = self.pending.read_quorum.of_term(self.raft.term());
         // Before its first commit, a leader may not know the current voters.
@@ -241,8 +244,8 @@ impl<S: StateMachine> RaftGroup<S> {
         Ok(())
     }
 
-    /// Handles the leader's answer to a read of this node, or passes it on to the node whose read this one forwarded. A read without an index
-    /// is tried again.
+    /// Handles the leader's answer to a read of this node, or passes it on to the node whose read
+    /// this one forwarded. A read without an index is tried again.
     pub(super) fn handle_read_index_response(
         &mut self,
         from: NodeId,
@@ -257,7 +260,8 @@ impl<S: StateMachine> RaftGroup<S> {
         if !self.is_in_group(from) {
             return Err("an answer to a read from a node that is not a voter");
         }
-        // The index is that of an entry of the leader. If this node has committed another one there, it must not answer.
+        // The index is that of an entry of the leader. If this node has committed another one
+        // there, it must not answer.
         let is_of_other_leader =
             raft_index <= self.raft.commit_index() && !self.raft.shares_history_with_leader();
         if id.node != self.node {
@@ -312,8 +316,8 @@ impl<S: StateMachine> RaftGroup<S> {
         }
     }
 
-    /// Answers the unconfirmed reads of other nodes when this node is no longer the leader. Those nodes then ask another
-    /// voter.
+    /// Answers the unconfirmed reads of other nodes when this node is no longer the leader. Those
+    /// nodes then ask another voter.
     pub(super) fn fail_remote_reads(&mut self, ctx: &mut Context<'_>) {
         for id in self.pending.take_unconfirmed() {
             self.answer(

@@ -1,9 +1,12 @@
-//! On the leader: which followers to ask for the confirmation of a read, and which reads a quorum has confirmed.
+//! On the leader: which followers to ask for the confirmation of a read, and which reads a quorum
+//! has confirmed.
 //!
-//! Each read starts a *round* with a higher number. A follower that answers a round confirms its read and all earlier ones. A voter that
-//! sends a read of its own is the *witness* of that read alone: its request may have been on its way while other reads began.
+//! Each read starts a *round* with a higher number. A follower that answers a round confirms its
+//! read and all earlier ones. A voter that sends a read of its own is the *witness* of that read
+//! alone: its request may have been on its way while other reads began.
 //!
-//! The leader asks only as many followers as a quorum needs. Times decide which ones, but never whether a read is confirmed.
+//! The leader asks only as many followers as a quorum needs. Times decide which ones, but never
+//! whether a read is confirmed.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;
@@ -14,7 +17,8 @@ use crate::time::Time;
 
 /// The leader asks all voters if the quickest ones take longer than this, or did so the last time.
 pub(super) const PATIENCE: Duration = Duration::from_millis(3);
-/// One in this many rounds goes to all voters, so that the leader notices if another is quicker now.
+/// One in this many rounds goes to all voters, so that the leader notices if another is quicker
+/// now.
 const ROUNDS_PER_MEASUREMENT: u64 = 64;
 
 #[derive(Debug)]
@@ -33,7 +37,8 @@ struct Follower {
     delay: ResponseTime<1>,
 }
 
-/// It lasts for one term. Each `is_quorum` says whether these followers and the leader are a quorum.
+/// It lasts for one term. Each `is_quorum` says whether these followers and the leader are a
+/// quorum.
 #[derive(Debug, Default)]
 pub(super) struct ReadQuorum {
     term: u64,
@@ -47,7 +52,8 @@ pub(super) struct ReadQuorum {
 }
 
 impl ReadQuorum {
-    /// Forgets the reads of an earlier term. Another leader may have committed entries that their indexes do not cover.
+    /// Forgets the reads of an earlier term. Another leader may have committed entries that their
+    /// indexes do not cover.
     pub(super) fn of_term(&mut self, term: u64) -> &mut Self {
         if self.term != term {
             *self = ReadQuorum {

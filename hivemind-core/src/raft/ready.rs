@@ -1,7 +1,8 @@
-//! Processes the work that raft-rs requests: sends messages, persists writes and applies committed entries.
+//! Processes the work that raft-rs requests: sends messages, persists writes and applies committed
+//! entries.
 //!
-//! The state decides whether a committed change of the voters is still possible, and raft-rs follows it. All nodes have the same state at
-//! that entry, so all decide alike.
+//! The state decides whether a committed change of the voters is still possible, and raft-rs
+//! follows it. All nodes have the same state at that entry, so all decide alike.
 
 use hivemind_records::store::ReadError;
 
@@ -157,7 +158,8 @@ impl<S: StateMachine> RaftGroup<S> {
         self.contacts.retain(|node| state.is_in_group(node));
     }
 
-    /// Replaces the state with a snapshot from the leader. The snapshot, or the log up to its index, is already durable.
+    /// Replaces the state with a snapshot from the leader. The snapshot, or the log up to its
+    /// index, is already durable.
     pub(super) fn install_snapshot(&mut self, state: S, index: u64, now: Time) {
         debug_assert!(
             index >= self.raft.applied_index(),

@@ -1,4 +1,5 @@
-//! Sends the questions of a [`CatchUp`] to the leader, one at a time, and repeats those that get no answer.
+//! Sends the questions of a [`CatchUp`] to the leader, one at a time, and repeats those that get no
+//! answer.
 
 use std::time::Duration;
 
@@ -16,7 +17,8 @@ use crate::time::Time;
 /// While its jobs run, the receiver says this often that it still needs the snapshot.
 const KEEPALIVE_INTERVAL: Duration = Duration::from_millis(250);
 
-/// A receiver that has waited this long for its disk falls silent. The leader then offers its newest snapshot, which may need less room.
+/// A receiver that has waited this long for its disk falls silent. The leader then offers its
+/// newest snapshot, which may need less room.
 const MAX_DISK_WAIT: Duration = Duration::from_secs(5);
 
 /// The offer with the own files, or unchanged as the error if these do not lead there.

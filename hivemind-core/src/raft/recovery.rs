@@ -1,7 +1,7 @@
 //! Validates the Raft log from disk before raft-rs uses it.
 //!
-//! After a crash, the last batch of writes may be incomplete. Its writes are in order, so the log is still valid. Any
-//! other inconsistency is damage.
+//! After a crash, the last batch of writes may be incomplete. Its writes are in order, so the log
+//! is still valid. Any other inconsistency is damage.
 
 use protobuf::Message as _;
 use raft::eraftpb::{Entry, HardState, Snapshot};
@@ -20,8 +20,8 @@ use crate::time::Timestamp;
 use crate::wire::codec;
 use crate::wire::command::Proposal;
 
-/// Why a Raft log cannot be used. Except for [`RecoverError::Unknown`], the disk is at fault, or a person who copied it. The
-/// node must not use its id again; it joins as a new member.
+/// Why a Raft log cannot be used. Except for [`RecoverError::Unknown`], the disk is at fault, or a
+/// person who copied it. The node must not use its id again; it joins as a new member.
 #[derive(Clone, Debug, PartialEq, Eq, Error)]
 pub enum RecoverError {
     /// The hard state is not valid protobuf.
@@ -71,7 +71,8 @@ pub enum RecoverError {
         /// The index of the last entry.
         last: u64,
     },
-    /// A newer version wrote the log. The log is valid, and the node continues from it after an upgrade.
+    /// A newer version wrote the log. The log is valid, and the node continues from it after an
+    /// upgrade.
     #[error("{0} was written by a newer version")]
     Unknown(UnknownData),
     /// The snapshot is older than the node's id, so the log belongs to another node.
@@ -101,8 +102,8 @@ pub struct LogEnd {
 }
 
 impl LogEnd {
-    /// The end of a log on disk. `snapshot_time` reads the time from an encoded state, so that nothing large is decoded. `None` if the log
-    /// has no snapshot, or a damaged one.
+    /// The end of a log on disk. `snapshot_time` reads the time from an encoded state, so that
+    /// nothing large is decoded. `None` if the log has no snapshot, or a damaged one.
     pub(crate) fn of(
         log: &RecoveredRaftLog,
         snapshot_time: fn(&[u8]) -> Option<Timestamp>,
@@ -149,8 +150,9 @@ impl LogEnd {
         }
     }
 
-    /// Whether this log is more up to date than another one of its group, by the rule of elections (section 5.4.1 of the Raft paper). The log
-    /// from a backup has lost its term and index, so it is compared by time.
+    /// Whether this log is more up to date than another one of its group, by the rule of elections
+    /// (section 5.4.1 of the Raft paper). The log from a backup has lost its term and index, so it
+    /// is compared by time.
     pub fn is_newer_than(&self, other: &LogEnd) -> bool {
         if [self, other]
             .iter()
@@ -198,8 +200,8 @@ pub(super) fn check<S: StateMachine>(
         return Err(RecoverError::Foreign { node });
     }
     let (before, entries) = usable_entries(position, &recovered.entries)?;
-    // A snapshot is written before its hard state. If only the snapshot is durable, the node has not voted in its term
-    // yet, since votes wait for both writes.
+    // A snapshot is written before its hard state. If only the snapshot is durable, the node has
+    // not voted in its term yet, since votes wait for both writes.
     if hard_state.term < position.1 {
         hard_state.term = position.1;
         hard_state.vote = 0;
@@ -269,8 +271,8 @@ pub(super) fn usable_entries(
             found: first,
         });
     }
-    // A snapshot from the leader replaces conflicting entries. After a crash, the old entries may still be there. They
-    // have a different term at the snapshot's index, or a lower term after it.
+    // A snapshot from the leader replaces conflicting entries. After a crash, the old entries may
+    // still be there. They have a different term at the snapshot's index, or a lower term after it.
     let at_snapshot = entries
         .iter()
         .find(|entry| entry.index == position.0)

@@ -1,6 +1,7 @@
 //! Applies a stored log without a Raft group, for the backup of a stopped node.
 //!
-//! It also applies the entries that are not known to be committed, because another voter may have acknowledged them. It never skips one.
+//! It also applies the entries that are not known to be committed, because another voter may have
+//! acknowledged them. It never skips one.
 
 use std::ops::RangeInclusive;
 use std::sync::Arc;
@@ -149,7 +150,8 @@ impl<S: StateMachine> StoredLog<S> {
         })
     }
 
-    /// A copy that was set aside. Its commands have lost their indexes, so they get the last ones of its log.
+    /// A copy that was set aside. Its commands have lost their indexes, so they get the last ones
+    /// of its log.
     pub(crate) fn of_commands(state: S, commands: &[Proposal<S::Command>], end: LogEnd) -> Self {
         // The end of a copy from a backup does not count its commands.
         let last = end.index.max(commands.len() as u64);

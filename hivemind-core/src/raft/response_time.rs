@@ -1,4 +1,5 @@
-//! On the leader: how long a follower takes to answer. Appends and reads each have their own, because only an append waits for a disk.
+//! On the leader: how long a follower takes to answer. Appends and reads each have their own,
+//! because only an append waits for a disk.
 
 use std::time::Duration;
 
@@ -7,7 +8,8 @@ use crate::time::Time;
 /// A longer delay counts as this one, so that a few quick answers outweigh one pause.
 const MAX_DELAY: Duration = Duration::from_millis(32);
 
-/// Times one message at a time. Messages have rising numbers, and an answer covers the earlier ones too.
+/// Times one message at a time. Messages have rising numbers, and an answer covers the earlier ones
+/// too.
 ///
 /// The average spans about the last `ANSWERS` times.
 #[derive(Debug, Default)]

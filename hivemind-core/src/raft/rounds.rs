@@ -1,6 +1,8 @@
-//! On the leader of a region: which followers get entries and commits at once, and which ones later.
+//! On the leader of a region: which followers get entries and commits at once, and which ones
+//! later.
 //!
-//! A *round* brings new entries to a majority. Each further follower would cost two messages and a sync, and so would delay the next round.
+//! A *round* brings new entries to a majority. Each further follower would cost two messages and a
+//! sync, and so would delay the next round.
 //!
 //! | a follower | gets at once |
 //! |---|---|
@@ -9,9 +11,11 @@
 //! | has the entries, and much to apply | their commit, so that it is done before the next round |
 //! | any, if the round is late, rounds are slow, or the voters or the leader are changing | the entries |
 //!
-//! All else is *deferred*: it joins the next append or answer for that follower, or leaves at the next tick.
+//! All else is *deferred*: it joins the next append or answer for that follower, or leaves at the
+//! next tick.
 //!
-//! This only delays and joins messages, as a network may. So no time or estimate here can affect what is committed.
+//! This only delays and joins messages, as a network may. So no time or estimate here can affect
+//! what is committed.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -27,11 +31,14 @@ use crate::frame::BULK_BYTES;
 use crate::ids::NodeId;
 use crate::time::Time;
 
-/// After a sign of a reader, a follower gets this many entries at once. Time does not count, so a watcher stays known through a pause.
+/// After a sign of a reader, a follower gets this many entries at once. Time does not count, so a
+/// watcher stays known through a pause.
 pub(crate) const READER_ENTRIES: u64 = 32;
-/// The context of an append that only has a new commit index, and needs no response. Version 0.1.2 responds anyway.
+/// The context of an append that only has a new commit index, and needs no response. Version 0.1.2
+/// responds anyway.
 pub(super) const COMMIT_NOTICE: &[u8] = b"c";
-/// Slower rounds go to all followers, and overlap. They wait for links or disks, so saved work would gain little.
+/// Slower rounds go to all followers, and overlap. They wait for links or disks, so saved work
+/// would gain little.
 const SLOW_ROUND: Duration = Duration::from_millis(4);
 /// Delays that differ by less than this are noise.
 const JITTER: Duration = Duration::from_millis(1);
@@ -39,7 +46,8 @@ const JITTER: Duration = Duration::from_millis(1);
 const MAX_DEFERRED_ENTRIES: usize = MAX_INFLIGHT / 2;
 /// With the next entries, they should still fit in a small frame.
 const MAX_DEFERRED_BYTES: usize = BULK_BYTES / 2;
-/// The commit of at most this many entries stays back in a round. Applying more at once would delay a later round.
+/// The commit of at most this many entries stays back in a round. Applying more at once would delay
+/// a later round.
 const MAX_UNTOLD_ENTRIES: u64 = 8;
 /// The same for their size in bytes.
 const MAX_UNTOLD_BYTES: usize = 4 << 10;
@@ -49,7 +57,8 @@ struct Follower {
     deferred: Option<Message>,
     /// The last entry that a round or its proposer needs there.
     needed_through: u64,
-    /// It counts as having readers up to this entry. `None` until it has told the leader about them.
+    /// It counts as having readers up to this entry. `None` until it has told the leader about
+    /// them.
     read_through: Option<u64>,
     sent_commit: u64,
     delay: ResponseTime<4>,
@@ -61,7 +70,8 @@ impl Follower {
             .is_none_or(|through| last_index <= through)
     }
 
-    /// Rounds choose the lowest ones. A follower that gets the entries anyway costs nothing more, so only a much quicker one comes first.
+    /// Rounds choose the lowest ones. A follower that gets the entries anyway costs nothing more,
+    /// so only a much quicker one comes first.
     fn rank(&self, last_index: u64, now: Time) -> Duration {
         let delay = self.delay.expected(now);
         if self.needed_through >= last_index || self.has_readers(last_index) {
@@ -105,8 +115,9 @@ impl Follower {
         Some(append)
     }
 
-    /// Like [`Follower::release`], but a small commit that no caller waits for stays deferred. The follower would apply those entries
-    /// before it stores the new ones, and the round would wait for that.
+    /// Like [`Follower::release`], but a small commit that no caller waits for stays deferred. The
+    /// follower would apply those entries before it stores the new ones, and the round would wait
+    /// for that.
     fn release_for_round(&mut self, raft: &Raft<RaftLog>, now: Time) -> Option<Message> {
         let log = &raft.raft_log;
         let told = self.sent_commit;
@@ -220,7 +231,8 @@ impl Rounds {
             .collect()
     }
 
-    /// Notes acknowledgements, and ends the open round if it is committed or late. Returns the messages that cannot wait any longer.
+    /// Notes acknowledgements, and ends the open round if it is committed or late. Returns the
+    /// messages that cannot wait any longer.
     pub(super) fn advance(&mut self, raft: &Raft<RaftLog>, now: Time) -> Vec<Message> {
         if raft.state != StateRole::Leader || raft.term != self.term {
             let rest = self.release(raft, |_| true, now);
@@ -321,7 +333,8 @@ impl Rounds {
     }
 }
 
-/// Whether a follower that knows the commit index `told` has something to apply up to `commit`, but only little.
+/// Whether a follower that knows the commit index `told` has something to apply up to `commit`, but
+/// only little.
 fn is_small_commit(raft: &Raft<RaftLog>, told: u64, commit: u64) -> bool {
     (told + 1..=told + MAX_UNTOLD_ENTRIES).contains(&commit)
         && raft

@@ -5,9 +5,11 @@ use std::time::Duration;
 use super::{RaftGroup, StateMachine};
 use crate::context::Context;
 
-/// An election timeout lasts at least this many round trips. A new leader must hear its majority within one.
+/// An election timeout lasts at least this many round trips. A new leader must hear its majority
+/// within one.
 const ROUND_TRIPS_PER_ELECTION: u32 = 2;
-/// A follower waits this many round trips for a heartbeat, because the transport may have to repair lost packets.
+/// A follower waits this many round trips for a heartbeat, because the transport may have to repair
+/// lost packets.
 const ROUND_TRIPS_PER_HEARTBEAT: u32 = 3;
 /// A longer round trip to the leader counts as this one.
 const MAX_LEADER_ROUND_TRIP: Duration = Duration::from_secs(1);
@@ -15,7 +17,8 @@ const MAX_LEADER_ROUND_TRIP: Duration = Duration::from_secs(1);
 const MAX_SLOWDOWN: u32 = 16;
 
 impl<S: StateMachine> RaftGroup<S> {
-    /// How many times slower Raft's clock runs on this node, because its nearest majority or its leader is far away.
+    /// How many times slower Raft's clock runs on this node, because its nearest majority or its
+    /// leader is far away.
     pub(super) fn slowdown(&self, ctx: &Context<'_>) -> u32 {
         let Some(state) = self.state.as_ref().filter(|_| !ctx.timers.links.is_empty()) else {
             return 1;

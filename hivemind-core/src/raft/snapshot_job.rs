@@ -1,7 +1,9 @@
-//! Encodes the snapshots of a large state in a job, so that no command waits. Those of a program are paced by their cost.
+//! Encodes the snapshots of a large state in a job, so that no command waits. Those of a program
+//! are paced by their cost.
 //!
-//! A program encodes its whole state in one call, which may be slow, panic, or return too much. In each case the group goes on. It keeps
-//! its last snapshot and the log after that, so nothing is lost.
+//! A program encodes its whole state in one call, which may be slow, panic, or return too much. In
+//! each case the group goes on. It keeps its last snapshot and the log after that, so nothing is
+//! lost.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -13,14 +15,16 @@ use super::{EncodedSnapshot, SnapshotEncoder as _, StateMachine, raft_log};
 use crate::keys;
 use crate::time::Time;
 
-/// The pause after a snapshot is this many times its duration. So snapshots take at most 5% of a core.
+/// The pause after a snapshot is this many times its duration. So snapshots take at most 5% of a
+/// core.
 const PAUSE_FACTOR: u32 = 20;
-/// A log of this size in bytes ends the pause. A restart would take long, and the state may be near its limit.
+/// A log of this size in bytes ends the pause. A restart would take long, and the state may be near
+/// its limit.
 const MAX_PAUSED_BYTES: usize = 256 << 20;
 /// The least pause after a failure.
 const RETRY_DELAY: Duration = Duration::from_secs(10);
-/// Small commands can add much data, and only a snapshot shows that. So a short log gets one after this time, or after
-/// [`REVIEW_FACTOR`] times the duration of the last one if that is longer.
+/// Small commands can add much data, and only a snapshot shows that. So a short log gets one after
+/// this time, or after [`REVIEW_FACTOR`] times the duration of the last one if that is longer.
 const REVIEW_INTERVAL: Duration = Duration::from_mins(10);
 const REVIEW_FACTOR: u32 = 1_000;
 /// A job that takes longer is a problem.

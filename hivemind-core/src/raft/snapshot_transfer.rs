@@ -1,8 +1,9 @@
 //! Transfers a Raft snapshot in chunks.
 //!
-//! The receiver requests each chunk, so only one is in transit at a time. It repeats a request if the chunk does not
-//! arrive. After an interruption the transfer continues where it stopped, if the sender still has the same snapshot.
-//! The receiver passes the complete snapshot to raft-rs after it has verified the hash.
+//! The receiver requests each chunk, so only one is in transit at a time. It repeats a request if
+//! the chunk does not arrive. After an interruption the transfer continues where it stopped, if the
+//! sender still has the same snapshot. The receiver passes the complete snapshot to raft-rs after
+//! it has verified the hash.
 
 use std::time::Duration;
 
@@ -17,12 +18,13 @@ use crate::time::Time;
 
 /// The maximum size of a chunk in bytes.
 pub(crate) const MAX_CHUNK: usize = 256 << 10;
-/// The size of the first chunk in bytes. Each chunk doubles the amount of transferred data, up to [`MAX_CHUNK`]. On a
-/// slow connection the receiver thus adapts its timeout early.
+/// The size of the first chunk in bytes. Each chunk doubles the amount of transferred data, up to
+/// [`MAX_CHUNK`]. On a slow connection the receiver thus adapts its timeout early.
 const FIRST_CHUNK: usize = 16 << 10;
 /// The minimum time after which the receiver repeats a request.
 const MIN_RETRY_DELAY: Duration = Duration::from_millis(500);
-/// The receiver waits at least this many times as long as for the last chunk, since the next one may be twice as large.
+/// The receiver waits at least this many times as long as for the last chunk, since the next one
+/// may be twice as large.
 const SLOW_CHUNK_FACTOR: u32 = 3;
 /// The wait doubles with each attempt, up to this time or twice the first wait.
 const MAX_RETRY_DELAY: Duration = Duration::from_secs(4);
@@ -124,7 +126,8 @@ impl SnapshotSender {
         self.last_request = now;
     }
 
-    /// Whether the receiver should have sent another request by now. The limit grows with the time between requests.
+    /// Whether the receiver should have sent another request by now. The limit grows with the time
+    /// between requests.
     pub(super) fn is_late(&self, now: Time) -> bool {
         now.since(self.last_request)
             > SENDER_TIMEOUT.max(self.request_interval * (2 * SLOW_CHUNK_FACTOR))
@@ -256,8 +259,8 @@ impl SnapshotReceiver {
     /// Adds a chunk.
     ///
     /// # Errors
-    /// The chunk does not fit, or the hash of the complete snapshot is wrong. The sender is at fault, and the received
-    /// data is useless.
+    /// The chunk does not fit, or the hash of the complete snapshot is wrong. The sender is at
+    /// fault, and the received data is useless.
     pub(super) fn add_chunk(
         &mut self,
         chunk: &SnapshotChunk,
@@ -308,7 +311,8 @@ impl SnapshotReceiver {
         }
     }
 
-    /// The repeated request and its recipient, if the chunk is overdue. `Err` after too many attempts.
+    /// The repeated request and its recipient, if the chunk is overdue. `Err` after too many
+    /// attempts.
     pub(super) fn retry(
         &mut self,
         now: Time,
@@ -334,8 +338,8 @@ mod tests {
         Request(SnapshotChunkRequest),
     }
 
-    /// Transfers a snapshot over a connection with `rate` bytes per second. Returns the number of bytes that
-    /// were sent in chunks.
+    /// Transfers a snapshot over a connection with `rate` bytes per second. Returns the number of
+    /// bytes that were sent in chunks.
     fn transfer_over(total: usize, rate: u64) -> usize {
         let data: Bytes = (0..total).map(|place| (place % 251) as u8).collect();
         let digest = keys::hash(&[&data]);

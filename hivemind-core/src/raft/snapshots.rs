@@ -1,9 +1,11 @@
 //! Creates snapshots when they are due.
 //!
-//! A snapshot is *due*, then *being encoded* from a clone of the state, and then *stored*. Its write comes before the one that compacts the
-//! log. So after a crash, the disk has either the snapshot or the entries that it covers.
+//! A snapshot is *due*, then *being encoded* from a clone of the state, and then *stored*. Its
+//! write comes before the one that compacts the log. So after a crash, the disk has either the
+//! snapshot or the entries that it covers.
 //!
-//! A state that may be large is encoded in a [job](super::snapshot_job). The control plane encodes its state in chunks, one per tick.
+//! A state that may be large is encoded in a [job](super::snapshot_job). The control plane encodes
+//! its state in chunks, one per tick.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -30,33 +32,41 @@ use crate::time::Time;
 const CHUNK_BYTES: usize = 256 << 10;
 /// The log keeps this fraction of the entries between two snapshots: a quarter.
 const KEPT_FRACTION: u64 = 4;
-/// While a snapshot is being sent, the log keeps at most this many times the entries between two snapshots.
+/// While a snapshot is being sent, the log keeps at most this many times the entries between two
+/// snapshots.
 const MAX_KEPT_FACTOR: u64 = 8;
 
-/// The size of log entries in bytes after which a snapshot is due. Until then they count as part of the state's size.
+/// The size of log entries in bytes after which a snapshot is due. Until then they count as part of
+/// the state's size.
 const MAX_ENTRY_BYTES: usize = 8 << 20;
 /// If the state may be large, the log has this many times the entries of the settings.
 const LARGE_STATE_FACTOR: u64 = 64;
-/// The manifest of a region usually has at most this many bytes. The receipts of many requests make it larger.
+/// The manifest of a region usually has at most this many bytes. The receipts of many requests make
+/// it larger.
 const USUAL_MANIFEST_BYTES: usize = 4 << 20;
 /// For each further byte, the next manifest waits until it frees this many more.
 const GAIN_FACTOR: usize = 4;
 /// The limit of that in bytes, because a restart applies the whole log.
 const MAX_EXTRA_GAIN: usize = 32 << 20;
-/// A large snapshot stays in memory for this time after a follower needed it, so that an interrupted transfer can continue.
+/// A large snapshot stays in memory for this time after a follower needed it, so that an
+/// interrupted transfer can continue.
 const SNAPSHOT_RETENTION: Duration = Duration::from_secs(30);
 /// How often a group compares the files of its state with those of its snapshot.
 const FILE_REVIEW_INTERVAL: Duration = Duration::from_secs(1);
 
-/// A region that has changed replaces its snapshot and its log after this time, so that removed records leave them.
+/// A region that has changed replaces its snapshot and its log after this time, so that removed
+/// records leave them.
 const ERASURE_INTERVAL: Duration = Duration::from_hours(1);
 
-/// A transfer that makes progress starts again if the region has shrunk by this fraction: a quarter.
+/// A transfer that makes progress starts again if the region has shrunk by this fraction: a
+/// quarter.
 const OBSOLETE_FRACTION: u64 = 4;
 
-/// A follower postpones a snapshot without room by this time. After a start, the leader offers its own state within it.
+/// A follower postpones a snapshot without room by this time. After a start, the leader offers its
+/// own state within it.
 const POSTPONEMENT: Duration = Duration::from_secs(10);
-/// A snapshot below this fraction of the memory for records is never postponed, because it frees more room than it takes.
+/// A snapshot below this fraction of the memory for records is never postponed, because it frees
+/// more room than it takes.
 const SMALL_FRACTION: u64 = 32;
 
 fn record_bytes(state: &impl StateMachine) -> u64 {
@@ -96,7 +106,8 @@ impl Renewal {
     }
 }
 
-/// Encodes a snapshot in parts. It works on a clone of the state, so that the group can go on meanwhile.
+/// Encodes a snapshot in parts. It works on a clone of the state, so that the group can go on
+/// meanwhile.
 pub(crate) struct SnapshotBuilder<S: StateMachine> {
     encoder: S::Encoder,
     /// The last Raft entry that the snapshot covers.
@@ -243,7 +254,8 @@ impl<S: StateMachine> RaftGroup<S> {
         self.retire_checkpoint();
     }
 
-    /// How many more bytes than usual the next manifest must free, because the last one was large. 0 on a short disk.
+    /// How many more bytes than usual the next manifest must free, because the last one was large.
+    /// 0 on a short disk.
     fn extra_gain(&self) -> usize {
         let excess = (self.raft.state_bytes() - self.raft.entry_bytes())
             .saturating_sub(USUAL_MANIFEST_BYTES);
@@ -266,7 +278,8 @@ impl<S: StateMachine> RaftGroup<S> {
         let Some((snapshot, plan)) = self.snapshot_jobs.finish(ctx.now.time) else {
             return false;
         };
-        // Only the code of a program may fail. Any other panic stops the replica, as it does outside a job.
+        // Only the code of a program may fail. Any other panic stops the replica, as it does
+        // outside a job.
         assert!(
             S::RUNS_PROGRAM || self.snapshot_failure().is_none(),
             "no snapshot: {}",
@@ -324,7 +337,8 @@ impl<S: StateMachine> RaftGroup<S> {
         self.snapshot_jobs.unstarted.take()
     }
 
-    /// Set if the snapshot of the region `name` does not end. Without a program, only the disk can be at fault.
+    /// Set if the snapshot of the region `name` does not end. Without a program, only the disk can
+    /// be at fault.
     pub(crate) fn hanging_snapshot(&self, name: &str, now: Time) -> Option<String> {
         let problem = || {
             format!(
@@ -344,8 +358,8 @@ impl<S: StateMachine> RaftGroup<S> {
         )
     }
 
-    /// The number of entries until the next snapshot. It differs between voters, so that they do not create snapshots
-    /// at the same time.
+    /// The number of entries until the next snapshot. It differs between voters, so that they do
+    /// not create snapshots at the same time.
     fn snapshot_interval(&self, settings: &RaftSettings) -> u64 {
         let mut state = self.node.as_u64() ^ self.raft.snapshot_index();
         let entries = Self::snapshot_entries(settings);
@@ -381,8 +395,8 @@ impl<S: StateMachine> RaftGroup<S> {
         self.store_snapshot(builder.finish(), erases_log, ctx);
     }
 
-    /// A write without room stops the replica, and the same snapshot is due at its next start. So a follower would never get the state of
-    /// the leader, which may have become much smaller.
+    /// A write without room stops the replica, and the same snapshot is due at its next start. So a
+    /// follower would never get the state of the leader, which may have become much smaller.
     fn must_postpone(&self, bytes: u64, now: Time) -> bool {
         let Some(files) = &self.files else {
             return false;
@@ -413,7 +427,8 @@ impl<S: StateMachine> RaftGroup<S> {
         self.persist(number, writes);
     }
 
-    /// Frees the parts of the log that no follower needs. Otherwise, they would take more memory than the state itself.
+    /// Frees the parts of the log that no follower needs. Otherwise, they would take more memory
+    /// than the state itself.
     fn release_log(&mut self, now: Time) {
         if self
             .snapshot_needed_at
@@ -464,7 +479,8 @@ impl<S: StateMachine> RaftGroup<S> {
         self.renewal.erases_log = true;
     }
 
-    /// No follower must wait for records that the region has deleted since the snapshot. What has arrived stays for the next offer.
+    /// No follower must wait for records that the region has deleted since the snapshot. What has
+    /// arrived stays for the next offer.
     fn renew_obsolete_transfers(&mut self) {
         let Some((state, files)) = self.state.as_ref().zip(self.files.as_ref()) else {
             return;
@@ -490,7 +506,8 @@ impl<S: StateMachine> RaftGroup<S> {
 
     /// Writes the snapshot again and erases the entries before it, because their files are damaged.
     pub(crate) fn rewrite_log(&mut self, now: Time) {
-        // A large state gets a new entry for its next snapshot. A small one still has its snapshot in memory.
+        // A large state gets a new entry for its next snapshot. A small one still has its snapshot
+        // in memory.
         if S::HAS_LARGE_STATE || self.raft.applied_index() != self.raft.snapshot_index() {
             self.renewal.is_due = true;
             self.renewal.erases_log = true;
@@ -500,8 +517,8 @@ impl<S: StateMachine> RaftGroup<S> {
         }
     }
 
-    /// Lets the state write and merge its files. A new snapshot is due if it is small now, if it frees much room, or if it is the first
-    /// one with files.
+    /// Lets the state write and merge its files. A new snapshot is due if it is small now, if it
+    /// frees much room, or if it is the first one with files.
     fn tend_files(&mut self, ctx: &mut Context<'_>) {
         let now = ctx.now.time;
         let Some(data) = self.state.as_mut().and_then(S::file_backed_mut) else {
@@ -565,7 +582,8 @@ impl<S: StateMachine> RaftGroup<S> {
         }
     }
 
-    /// See [`FileBacked::set_room_of_others`](hivemind_records::store::FileBacked::set_room_of_others).
+    /// See
+    /// [`FileBacked::set_room_of_others`](hivemind_records::store::FileBacked::set_room_of_others).
     pub(crate) fn set_room_of_others(&mut self, bytes: i64) {
         if let Some(data) = self.state.as_mut().and_then(S::file_backed_mut) {
             data.set_room_of_others(bytes);

@@ -6,7 +6,8 @@
 //! | took part before under its id | the log on its disk |
 //! | is new | an empty log. It does not vote before it has a snapshot |
 //!
-//! So no node votes with fewer entries than it has acknowledged, unless its disk has [lost some](super::log_loss).
+//! So no node votes with fewer entries than it has acknowledged, unless its disk has
+//! [lost some](super::log_loss).
 
 use std::collections::VecDeque;
 use std::sync::Arc;
@@ -83,7 +84,8 @@ fn new_log<S: StateMachine>(state: S, (index, term): (u64, u64)) -> (RaftLog, Ve
 }
 
 impl<S: StateMachine> RaftGroup<S> {
-    /// Bootstraps a group. All its voters start with the same state. A single one becomes the leader as soon as the state is durable.
+    /// Bootstraps a group. All its voters start with the same state. A single one becomes the
+    /// leader as soon as the state is durable.
     pub(crate) fn bootstrap(
         setup: Setup,
         node: NodeId,
@@ -99,8 +101,8 @@ impl<S: StateMachine> RaftGroup<S> {
         group
     }
 
-    /// Restores a group from its log on disk. It applies the committed entries after the last snapshot again, and returns
-    /// what they changed as [`GroupOutput::Applied`].
+    /// Restores a group from its log on disk. It applies the committed entries after the last
+    /// snapshot again, and returns what they changed as [`GroupOutput::Applied`].
     ///
     /// # Errors
     /// [`RecoverError`] if the log is damaged, or a newer version wrote it.
@@ -123,9 +125,9 @@ impl<S: StateMachine> RaftGroup<S> {
         Ok(group)
     }
 
-    /// Creates a learner that waits for a snapshot from the leader. Only for a node that was never a voter or learner
-    /// under its current id. Any other node must recover its log, since it must not forget the entries and votes that it
-    /// acknowledged.
+    /// Creates a learner that waits for a snapshot from the leader. Only for a node that was never
+    /// a voter or learner under its current id. Any other node must recover its log, since it must
+    /// not forget the entries and votes that it acknowledged.
     pub(crate) fn new_learner(
         setup: Setup,
         node: NodeId,
@@ -206,7 +208,8 @@ impl<S: StateMachine> RaftGroup<S> {
         }
     }
 
-    /// Gives up the lost entries if this node is the only voter. `skip` must keep the state from using their numbers again.
+    /// Gives up the lost entries if this node is the only voter. `skip` must keep the state from
+    /// using their numbers again.
     pub(crate) fn continue_after_loss(&mut self, skip: impl FnOnce(S) -> S, ctx: &mut Context<'_>) {
         let Some((loss, state)) = self.loss().zip(self.state.as_ref()) else {
             return;
@@ -242,7 +245,8 @@ impl<S: StateMachine> RaftGroup<S> {
         self.persist(number, writes);
     }
 
-    /// A log from which this node continues as after a restart. `None` while it gets the state of the leader.
+    /// A log from which this node continues as after a restart. `None` while it gets the state of
+    /// the leader.
     pub(crate) fn export_log(&self) -> Option<RecoveredRaftLog> {
         if self.has_diverged() {
             return None;

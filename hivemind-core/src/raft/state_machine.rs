@@ -19,8 +19,8 @@ use crate::wire::command::Proposal;
 
 /// The state that a group replicates, and how committed entries change it.
 ///
-/// Every voter and learner applies the same entries, and must then have the same state. So no method may use a clock,
-/// randomness or settings.
+/// Every voter and learner applies the same entries, and must then have the same state. So no
+/// method may use a clock, randomness or settings.
 pub(crate) trait StateMachine: Clone + Send + 'static {
     /// What nodes propose.
     type Command: Clone + Serialize + DeserializeOwned;
@@ -31,9 +31,9 @@ pub(crate) trait StateMachine: Clone + Send + 'static {
     /// Encodes the state in parts.
     type Encoder: SnapshotEncoder + Send + 'static;
 
-    /// Whether the owner also learns the voters and learners from another source, and passes them to
-    /// [`RaftGroup::observe_members`](super::RaftGroup::observe_members). If not, the owner must pass on only messages of nodes
-    /// that may become voters.
+    /// Whether the owner also learns the voters and learners from another source, and passes them
+    /// to [`RaftGroup::observe_members`](super::RaftGroup::observe_members). If not, the owner must
+    /// pass on only messages of nodes that may become voters.
     const HAS_OBSERVED_MEMBERS: bool;
 
     /// The maximum size of an encoded proposal in bytes.
@@ -42,14 +42,16 @@ pub(crate) trait StateMachine: Clone + Send + 'static {
     /// The maximum size of a snapshot in bytes.
     const MAX_SNAPSHOT_BYTES: usize;
 
-    /// Whether the state may be large and change often. Then the log between two snapshots is longer, so that less time is spent on
-    /// snapshots.
+    /// Whether the state may be large and change often. Then the log between two snapshots is
+    /// longer, so that less time is spent on snapshots.
     const HAS_LARGE_STATE: bool;
 
-    /// Whether the state runs the code of a program. Then a job encodes its snapshots, and the owner decides when commands are applied.
+    /// Whether the state runs the code of a program. Then a job encodes its snapshots, and the
+    /// owner decides when commands are applied.
     const RUNS_PROGRAM: bool = false;
 
-    /// Applies a command. A second proposal with the same id changes nothing and has the same outcome.
+    /// Applies a command. A second proposal with the same id changes nothing and has the same
+    /// outcome.
     ///
     /// # Errors
     /// The command needs data that this node cannot read. The state is not valid any more.
@@ -74,8 +76,9 @@ pub(crate) trait StateMachine: Clone + Send + 'static {
     /// Adds to an outcome what is sent, but too large to remember.
     fn complete_outcome(&self, _outcome: &mut Self::Outcome) {}
 
-    /// A wrapping sum that each entry changes alike on all voters. Its value may differ between them, unless the state
-    /// [runs a program](Self::RUNS_PROGRAM). `None` if the copies of this state are not compared.
+    /// A wrapping sum that each entry changes alike on all voters. Its value may differ between
+    /// them, unless the state [runs a program](Self::RUNS_PROGRAM). `None` if the copies of this
+    /// state are not compared.
     fn effects(&self) -> Option<u64>;
 
     /// A clone without what may differ between correct copies.
@@ -94,11 +97,12 @@ pub(crate) trait StateMachine: Clone + Send + 'static {
     /// Whether a node is a voter or learner.
     fn is_in_group(&self, node: NodeId) -> bool;
 
-    /// Whether the node with this id can have had this state. Otherwise the log on its disk belongs to another node.
+    /// Whether the node with this id can have had this state. Otherwise the log on its disk belongs
+    /// to another node.
     fn may_belong_to(&self, node: NodeId) -> bool;
 
-    /// Changes the voters and learners. Several changes at once start a joint configuration. Returns `None` if the
-    /// changes are no longer possible. `time` comes from the log clock.
+    /// Changes the voters and learners. Several changes at once start a joint configuration.
+    /// Returns `None` if the changes are no longer possible. `time` comes from the log clock.
     fn change_configuration(
         &mut self,
         changes: &[VotingChange],
@@ -114,7 +118,8 @@ pub(crate) trait StateMachine: Clone + Send + 'static {
     /// [`SnapshotError`] if the bytes are not a valid state.
     fn decode(bytes: &[u8]) -> Result<Self, SnapshotError>;
 
-    /// Addresses a message of the group to the same group on another node. A large one may need another channel.
+    /// Addresses a message of the group to the same group on another node. A large one may need
+    /// another channel.
     fn wrap(
         group: GroupId,
         channel: Channel,
@@ -138,8 +143,9 @@ pub(crate) trait StateMachine: Clone + Send + 'static {
         self.file_backed_mut()?.region_mut()
     }
 
-    /// Calls a function with a clone, for a copy that continues without the other voters. If the function meets damage, the state is
-    /// [mended](RegionState::mend_alone), and the function begins again.
+    /// Calls a function with a clone, for a copy that continues without the other voters. If the
+    /// function meets damage, the state is [mended](RegionState::mend_alone), and the function
+    /// begins again.
     fn continue_alone(
         mut self,
         apply: impl Fn(Self) -> Result<Self, ReadError>,
@@ -168,7 +174,8 @@ pub(crate) trait SnapshotEncoder {
     /// Appends about `budget` bytes. Returns whether the state is complete.
     fn encode_next(&mut self, budget: usize, bytes: &mut Vec<u8>) -> bool;
 
-    /// The snapshot will contain the records in files, instead of naming the files. Call this first.
+    /// The snapshot will contain the records in files, instead of naming the files. Call this
+    /// first.
     fn include_files(&mut self) {}
 
     /// The snapshot will name files without removed records. Returns these. Call this first.

@@ -1,11 +1,13 @@
 //! Brings a follower to the state of the leader's snapshot.
 //!
-//! The snapshot of a large region only names files. A new learner [fetches these](super::file_transfer). A voter with a state of its own
-//! [fetches the records that it lacks, or that differ](super::record_transfer). If that state has records which the leader never had, it
-//! is [set aside](super::difference).
+//! The snapshot of a large region only names files. A new learner
+//! [fetches these](super::file_transfer). A voter with a state of its own
+//! [fetches the records that it lacks, or that differ](super::record_transfer). If that state has
+//! records which the leader never had, it is [set aside](super::difference).
 //!
-//! A snapshot *arrives* in chunks, is an *offer* while its files or records are fetched, and is then *installed*. raft-rs sees it only at the
-//! last step. So the follower never acknowledges a state whose records are not on its disk.
+//! A snapshot *arrives* in chunks, is an *offer* while its files or records are fetched, and is
+//! then *installed*. raft-rs sees it only at the last step. So the follower never acknowledges a
+//! state whose records are not on its disk.
 
 use std::sync::Arc;
 
@@ -42,7 +44,8 @@ pub(super) struct StateReceiver<S> {
     has_mismatch: bool,
     /// The own state has records that the leader never had.
     has_other_records: bool,
-    /// The last state that was proven to be the leader's. Under load, the log may have moved on during that proof, and would do so again.
+    /// The last state that was proven to be the leader's. Under load, the log may have moved on
+    /// during that proof, and would do so again.
     proven: Option<Origin>,
     /// The index of the last offer.
     index: u64,
@@ -87,7 +90,8 @@ impl<S: StateMachine> RaftGroup<S> {
         if !self.accepts_raft_from(from) {
             return Err("a snapshot from a node that is not a voter or learner");
         }
-        // If each new offer replaced the one that is being restored, a slow restore might never end.
+        // If each new offer replaced the one that is being restored, a slow restore might never
+        // end.
         if self.offer.is_some() {
             return Ok(());
         }
@@ -118,8 +122,9 @@ impl<S: StateMachine> RaftGroup<S> {
         Ok(())
     }
 
-    /// The state of a program that the leader has sent. The owner lets the program restore it, and then calls [`RaftGroup::accept_offer`].
-    /// So a program that cannot read it keeps its own data, and does not become a voter.
+    /// The state of a program that the leader has sent. The owner lets the program restore it, and
+    /// then calls [`RaftGroup::accept_offer`]. So a program that cannot read it keeps its own data,
+    /// and does not become a voter.
     pub(crate) fn offered_state(&self) -> Option<&S> {
         self.offer.as_ref().map(|offer| &offer.state)
     }
@@ -171,7 +176,8 @@ impl<S: StateMachine> RaftGroup<S> {
                 receiver.records =
                     Some(Box::new(RecordReceiver::new(catch_up, offer, ctx.now.time)));
             }
-            // The leader offers a snapshot again. A state that differs cannot help with its repair, so it does not wait for that.
+            // The leader offers a snapshot again. A state that differs cannot help with its repair,
+            // so it does not wait for that.
             Some((Plan::Wait, ..)) if !has_diverged && !receiver.has_other_records => {}
             _ => {
                 receiver.records = None;
@@ -342,7 +348,8 @@ impl<S: StateMachine> RaftGroup<S> {
 
 /// The leader's side.
 impl<S: StateMachine> RaftGroup<S> {
-    /// Handles a request for the next chunk. Ignores it if this node is no longer sending the snapshot.
+    /// Handles a request for the next chunk. Ignores it if this node is no longer sending the
+    /// snapshot.
     pub(super) fn handle_snapshot_chunk_request(
         &mut self,
         from: NodeId,
@@ -404,7 +411,8 @@ impl<S: StateMachine> RaftGroup<S> {
         }
     }
 
-    /// A file of the snapshot is damaged. The follower gets a new snapshot when the state has replaced that file.
+    /// A file of the snapshot is damaged. The follower gets a new snapshot when the state has
+    /// replaced that file.
     fn abandon_transfer(&mut self, to: NodeId) {
         self.raft.release_snapshot();
         self.raft.report_unreachable(to);
@@ -417,7 +425,8 @@ impl<S: StateMachine> RaftGroup<S> {
         }
     }
 
-    /// Sends a stalled follower a snapshot that is later than an index. The follower asks until it gets one.
+    /// Sends a stalled follower a snapshot that is later than an index. The follower asks until it
+    /// gets one.
     pub(crate) fn provide_snapshot(&mut self, to: NodeId, after: u64, ctx: &mut Context<'_>) {
         self.provide_entry(after);
         if self.raft.is_leader()

@@ -11,8 +11,8 @@ use crate::ids::{Index, NodeId};
 use crate::wire::event::VotingStatus;
 
 impl<S: StateMachine> RaftGroup<S> {
-    /// Whether this node is a voter or learner and has the state. Any other node sends its proposals and reads to a
-    /// voter.
+    /// Whether this node is a voter or learner and has the state. Any other node sends its
+    /// proposals and reads to a voter.
     pub(crate) fn is_voter_or_learner(&self) -> bool {
         self.state.is_some() && !self.members.is_removed
     }
@@ -33,9 +33,10 @@ impl<S: StateMachine> RaftGroup<S> {
         self.raft.is_added_by_log(node)
     }
 
-    /// Informs the group about its voters and learners according to another source. A node that was disconnected learns
-    /// from it that it is no longer one of them. A learner without a snapshot learns from it which nodes are voters. Returns
-    /// true if this shows that the node was removed while it was disconnected.
+    /// Informs the group about its voters and learners according to another source. A node that was
+    /// disconnected learns from it that it is no longer one of them. A learner without a snapshot
+    /// learns from it which nodes are voters. Returns true if this shows that the node was removed
+    /// while it was disconnected.
     pub(crate) fn observe_members(
         &mut self,
         index: Index,
@@ -56,10 +57,11 @@ impl<S: StateMachine> RaftGroup<S> {
         true
     }
 
-    /// Updates whether this node is a voter or learner. A removed node keeps its log and vote. If it is added again, it
-    /// must not have forgotten what it acknowledged.
+    /// Updates whether this node is a voter or learner. A removed node keeps its log and vote. If
+    /// it is added again, it must not have forgotten what it acknowledged.
     ///
-    /// A removed node may still apply entries from before its removal. They do not make it a voter again.
+    /// A removed node may still apply entries from before its removal. They do not make it a voter
+    /// again.
     pub(super) fn update_membership(&mut self) {
         let state = self.state.as_ref();
         if state.is_none_or(|state| {
@@ -86,13 +88,14 @@ impl<S: StateMachine> RaftGroup<S> {
         self.raft.is_changing()
     }
 
-    /// Proposes to change voters and learners as the leader. Returns false if this is not possible now.
+    /// Proposes to change voters and learners as the leader. Returns false if this is not possible
+    /// now.
     pub(crate) fn change_voters(&mut self, changes: &[VotingChange], ctx: &Context<'_>) -> bool {
         self.raft.propose_change(changes, self.log_time(ctx))
     }
 
-    /// The nodes whose votes the group may need: its voters, and the voters that it removed just now. Empty for a learner that waits for
-    /// its first snapshot.
+    /// The nodes whose votes the group may need: its voters, and the voters that it removed just
+    /// now. Empty for a learner that waits for its first snapshot.
     pub(crate) fn needed_voters(&self) -> BTreeSet<NodeId> {
         let Some(configuration) = self.state.as_ref().map(StateMachine::configuration) else {
             return self.members.departed_voters.clone();
@@ -107,7 +110,8 @@ impl<S: StateMachine> RaftGroup<S> {
         voters
     }
 
-    /// Appends an empty entry as the leader, if the group may still need the votes of removed voters.
+    /// Appends an empty entry as the leader, if the group may still need the votes of removed
+    /// voters.
     pub(crate) fn release_departed_voters(&mut self) {
         if !self.members.departed_voters.is_empty()
             && self.raft.last_index() == self.raft.applied_index()

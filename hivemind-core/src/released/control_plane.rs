@@ -47,7 +47,8 @@ pub enum ControlOutput {
     ReadIndex {
         /// The id of the read.
         id: ProposalId,
-        /// A view that has applied this event is up to date for the read. `None`: there was no answer in time.
+        /// A view that has applied this event is up to date for the read. `None`: there was no
+        /// answer in time.
         index: Option<Index>,
     },
     /// This node is the leader, has a quorum, and incremented the leader heartbeat.
@@ -59,19 +60,21 @@ pub enum ControlOutput {
         /// The current term.
         term: u64,
     },
-    /// Probe this member directly and report a failure if it does not answer. The leader has too few reports to decide.
+    /// Probe this member directly and report a failure if it does not answer. The leader has too
+    /// few reports to decide.
     Probe {
         /// The member to probe.
         suspect: NodeId,
     },
-    /// This node is no longer a voter or learner. Keep this `ControlPlane` and its log, but expect no further events
-    /// from it. If the node becomes a learner again, it must still know the entries and votes that it acknowledged. The
-    /// log may be deleted when the node gets a new id.
+    /// This node is no longer a voter or learner. Keep this `ControlPlane` and its log, but expect
+    /// no further events from it. If the node becomes a learner again, it must still know the
+    /// entries and votes that it acknowledged. The log may be deleted when the node gets a new id.
     RemovedFromGroup,
-    /// This node has forgotten entries that it acknowledged: its disk was replaced by an old copy. It must never vote under its id again.
+    /// This node has forgotten entries that it acknowledged: its disk was replaced by an old copy.
+    /// It must never vote under its id again.
     EntriesForgotten,
-    /// A newer version wrote committed data that this build does not know. Stop the node. It continues from its log after an
-    /// upgrade.
+    /// A newer version wrote committed data that this build does not know. Stop the node. It
+    /// continues from its log after an upgrade.
     UnknownData(UnknownData),
 }
 
@@ -103,7 +106,8 @@ impl From<Output> for ControlOutput {
 }
 
 impl ControlPlane {
-    /// Proposes a [`Command`](crate::wire::command::Command) of this node. The outcome follows once as [`ControlOutput::Outcome`].
+    /// Proposes a [`Command`](crate::wire::command::Command) of this node. The outcome follows once
+    /// as [`ControlOutput::Outcome`].
     pub fn propose(&mut self, proposal: Proposal, ctx: &mut Context<'_>) {
         let Proposal { id, time, command } = proposal;
         self.propose_operation(

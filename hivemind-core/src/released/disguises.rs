@@ -1,4 +1,5 @@
-//! The messages that releases send in the shape of other messages. These bytes never change, and the list never grows.
+//! The messages that releases send in the shape of other messages. These bytes never change, and
+//! the list never grows.
 //!
 //! | message | disguise |
 //! |---|---|

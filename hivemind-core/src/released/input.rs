@@ -1,4 +1,5 @@
-//! The inputs and methods with which released programs change a machine. [`MachineInput`] replaces them.
+//! The inputs and methods with which released programs change a machine. [`MachineInput`] replaces
+//! them.
 
 use std::net::SocketAddr;
 use std::time::Duration;
@@ -37,8 +38,8 @@ pub enum Input {
         channel: Channel,
         /// The encoded frame.
         bytes: Bytes,
-        /// The time that the frame waited in this process. A node that reads its input late does not count the
-        /// silence of others.
+        /// The time that the frame waited in this process. A node that reads its input late does
+        /// not count the silence of others.
         queued_for: Duration,
     },
     /// A connection was lost, or could not be made.
@@ -46,17 +47,17 @@ pub enum Input {
         /// The key of the peer.
         peer: PublicKey,
     },
-    /// A frame was not sent, but the peer may be alive: the connection is still being made, this node reached a limit,
-    /// or the peer is busy.
+    /// A frame was not sent, but the peer may be alive: the connection is still being made, this
+    /// node reached a limit, or the peer is busy.
     ///
-    /// Reported once for each such [`Effect::Send`](crate::machine::Effect::Send) on [`Channel::Datagram`], but not for frames
-    /// that a connection accepted.
+    /// Reported once for each such [`Effect::Send`](crate::machine::Effect::Send) on
+    /// [`Channel::Datagram`], but not for frames that a connection accepted.
     Unsent {
         /// The key of the peer.
         peer: PublicKey,
     },
-    /// None of a peer's addresses has answered for 1.2 s. This counts like several unanswered pings. Reported once per
-    /// attempt to connect, which may continue.
+    /// None of a peer's addresses has answered for 1.2 s. This counts like several unanswered
+    /// pings. Reported once per attempt to connect, which may continue.
     DialUnanswered {
         /// The key of the peer.
         peer: PublicKey,
@@ -73,7 +74,8 @@ pub enum Input {
         /// The error of the disk.
         error: String,
     },
-    /// A write to the log of a Raft group other than the control plane's failed. Only this group stops.
+    /// A write to the log of a Raft group other than the control plane's failed. Only this group
+    /// stops.
     GroupStoreFailed {
         /// The failed write.
         write_id: WriteId,
@@ -85,7 +87,8 @@ pub enum Input {
         /// All addresses of seeds. They replace the known ones.
         addresses: Vec<SocketAddr>,
     },
-    /// Programs have registered something else for these hosts. See [`View::registered`](crate::view::View::registered).
+    /// Programs have registered something else for these hosts. See
+    /// [`View::registered`](crate::view::View::registered).
     Registered {
         /// The new value for each host. `None`: nothing is registered any more.
         hosts: Vec<(NodeId, Option<Bytes>)>,
@@ -139,7 +142,8 @@ pub enum Input {
         index: Index,
     },
     /// Continues the cluster after it lost the majority of its voters: begins the generation of
-    /// [`Machine::plan_recovery`](crate::machine::Machine::plan_recovery), or follows the generation of another voter.
+    /// [`Machine::plan_recovery`](crate::machine::Machine::plan_recovery), or follows the
+    /// generation of another voter.
     Recover {
         /// Identifies the [`Reply`](crate::machine::Reply).
         request: RequestId,
@@ -165,7 +169,8 @@ pub enum Input {
         /// `None`: the question has the rights of the node.
         credential: Option<PresentedSecret>,
     },
-    /// The executor answers an [`Effect::Order`](crate::machine::Effect::Order), or its command has ended.
+    /// The executor answers an [`Effect::Order`](crate::machine::Effect::Order), or its command has
+    /// ended.
     RunProgress {
         /// The report for the voters.
         report: RunReport,
@@ -177,8 +182,8 @@ pub enum Input {
         /// `None`: this host has no such output.
         chunk: Option<OutputChunk>,
     },
-    /// Starts a linearizable read. The reply comes when the view includes everything that was committed
-    /// before this request.
+    /// Starts a linearizable read. The reply comes when the view includes everything that was
+    /// committed before this request.
     Read {
         /// Identifies the [`Reply`](crate::machine::Reply).
         request: RequestId,

@@ -1,6 +1,8 @@
-//! The types that releases have frozen, and the data that these releases send in the shape of other data.
+//! The types that releases have frozen, and the data that these releases send in the shape of other
+//! data.
 //!
-//! The rest of the crate works on open enums. It only exports these types under their released paths, and converts to them with `From`.
+//! The rest of the crate works on open enums. It only exports these types under their released
+//! paths, and converts to them with `From`.
 //!
 //! | open | released | file |
 //! |---|---|---|

@@ -32,7 +32,8 @@ pub struct Outbox {
 }
 
 impl Outbox {
-    /// Drops a message that is newer than [`Message`]. Such a program could not pass it to a receiver either.
+    /// Drops a message that is newer than [`Message`]. Such a program could not pass it to a
+    /// receiver either.
     pub(crate) fn push(
         &mut self,
         Transmit {

@@ -20,7 +20,8 @@ fn decode<T: DeserializeOwned>(bytes: &[u8]) -> Result<T, WireError> {
     codec::decode::<T, { 1 << 20 }>(bytes)
 }
 
-/// The variants that do not decode to themselves. That happens to one behind a skipped variant: only the encoder counts those.
+/// The variants that do not decode to themselves. That happens to one behind a skipped variant:
+/// only the encoder counts those.
 fn misplaced_variants<T: Serialize + DeserializeOwned + PartialEq>() -> Vec<String> {
     let samples = Sampler::new(&cluster_state()).samples::<T>();
     let misplaced = samples
@@ -29,7 +30,8 @@ fn misplaced_variants<T: Serialize + DeserializeOwned + PartialEq>() -> Vec<Stri
     misplaced.map(|(name, _)| name).collect()
 }
 
-/// Checks that an open enum begins with the variants of a released one, and that all its further variants work.
+/// Checks that an open enum begins with the variants of a released one, and that all its further
+/// variants work.
 fn assert_extends<
     Open: Serialize + DeserializeOwned + PartialEq,
     Released: Serialize + DeserializeOwned,

@@ -62,7 +62,8 @@ pub fn allowed_keys<'a>(
         .map(|rule| rule.key)
 }
 
-/// Whether a key may drain the services of the host. A key for one narrow method, such as a backup, must not be able to stop them.
+/// Whether a key may drain the services of the host. A key for one narrow method, such as a backup,
+/// must not be able to stop them.
 pub(super) fn allows_rollouts(rules: &[AllowRule], key: PublicKey) -> bool {
     let is_sufficient = |method: &MethodName| matches!(method.as_str(), SHELL_COMMAND | ROLLOUT);
     rules

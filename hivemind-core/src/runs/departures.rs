@@ -1,9 +1,12 @@
-//! Ends the runs of hosts that have left, or were evicted or forgotten, so that the next host with such a name inherits none.
+//! Ends the runs of hosts that have left, or were evicted or forgotten, so that the next host with
+//! such a name inherits none.
 //!
-//! Runs name their targets, and are in another Raft group than the admission of hosts. The two groups agree in three steps, without a clock:
+//! Runs name their targets, and are in another Raft group than the admission of hosts. The two
+//! groups agree in three steps, without a clock:
 //!
 //! 1. The control plane marks the name as *vacated*. No voter sends a step to such a name.
-//! 2. The leader of the region commits an update that ends the open targets with this name. After that, its copy has all earlier runs.
+//! 2. The leader of the region commits an update that ends the open targets with this name. After
+//!    that, its copy has all earlier runs.
 //! 3. If no such target is left, it tells the control plane to remove the mark.
 
 use imbl::OrdMap;
@@ -20,7 +23,8 @@ pub(crate) struct VacatedNames<'a> {
     pub(crate) index: Index,
 }
 
-/// How far the leader of the region has got. Each number stands for a departure and all earlier ones.
+/// How far the leader of the region has got. Each number stands for a departure and all earlier
+/// ones.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(super) enum Departures {
     #[default]

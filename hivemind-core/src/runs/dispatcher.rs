@@ -1,8 +1,9 @@
-//! On a voter: sends each open target its next step until the region has its result, and proposes the reports of the targets in batches.
+//! On a voter: sends each open target its next step until the region has its result, and proposes
+//! the reports of the targets in batches.
 //!
-//! Nothing here is durable. Each voter computes the steps from its copy of the region, so any of them can fail at any time. The voters share the
-//! neighborhoods for the first attempt of a step, and the leader sends all further ones. A host of a ship gets all its steps from
-//! its home voter.
+//! Nothing here is durable. Each voter computes the steps from its copy of the region, so any of
+//! them can fail at any time. The voters share the neighborhoods for the first attempt of a step,
+//! and the leader sends all further ones. A host of a ship gets all its steps from its home voter.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -28,18 +29,22 @@ use crate::wire::run::{End, Progress, RunId, RunReport, TargetResult, TargetStat
 use crate::wire::run_order::{SignedReport, SignedStep, Step};
 use crate::wire::target_tree::TargetTree;
 
-/// A step is repeated after this time, and later after twice and four times as long. This also fetches results that were lost.
+/// A step is repeated after this time, and later after twice and four times as long. This also
+/// fetches results that were lost.
 const RETRY_DELAY: Duration = Duration::from_secs(1);
-/// The same while a command runs on a ship, whose link may be metered. The host sends its result without a step.
+/// The same while a command runs on a ship, whose link may be metered. The host sends its result
+/// without a step.
 const RETRY_DELAY_ABOARD: Duration = Duration::from_secs(8);
-/// The delay between the later offers while a host of a ship fetches the file. It answers by itself when it has that.
-/// A cut may have swallowed all earlier offers, so one must fit into a short contact.
+/// The delay between the later offers while a host of a ship fetches the file. It answers by itself
+/// when it has that. A cut may have swallowed all earlier offers, so one must fit into a short
+/// contact.
 const FETCHING_DELAY: Duration = Duration::from_secs(12);
 /// Up to this many steps for one neighborhood need no relay.
 const MAX_DIRECT: usize = 3;
 /// After this many attempts without an answer, the next target gets the offer too.
 const MAX_EXCLUSIVE_OFFERS: u32 = 2;
-/// The pause between two rounds grows by this time for each open target. So the work and the proposals for a large run come in batches.
+/// The pause between two rounds grows by this time for each open target. So the work and the
+/// proposals for a large run come in batches.
 const PAUSE_PER_TARGET: Duration = Duration::from_micros(4);
 /// The maximum number of reports in one proposal. They fit its limit of 1 MiB.
 const MAX_BATCH: usize = 1_200;
@@ -70,7 +75,8 @@ pub(crate) struct Dispatcher {
     reports: BTreeMap<(RunId, NodeName), RunReport>,
     is_proposing: bool,
     departures: Departures,
-    /// The versions of the runs, of the cluster state and of the vacated names, and the leader, as of the last change.
+    /// The versions of the runs, of the cluster state and of the vacated names, and the leader, as
+    /// of the last change.
     known: Option<(u64, Index, Option<Index>, NodeId)>,
     /// When the next round is due, and the earliest time for it.
     next_round: Option<Time>,
@@ -111,7 +117,8 @@ impl Dispatcher {
         }
     }
 
-    /// Keeps the reports that say something new. A wrong signature may be the fault of the relay or of the target, and spoils no other report.
+    /// Keeps the reports that say something new. A wrong signature may be the fault of the relay or
+    /// of the target, and spoils no other report.
     pub(crate) fn handle_reports(
         &mut self,
         from: NodeId,
@@ -168,7 +175,8 @@ impl Dispatcher {
         }
     }
 
-    /// The departure up to which no run is open any more. Call this after [`Dispatcher::handle_timer`], and tell the control plane.
+    /// The departure up to which no run is open any more. Call this after
+    /// [`Dispatcher::handle_timer`], and tell the control plane.
     pub(crate) fn take_settled_departure(&mut self) -> Option<u64> {
         let Departures::Settled(last) = self.departures else {
             return None;
@@ -177,7 +185,8 @@ impl Dispatcher {
         Some(last)
     }
 
-    /// Sends the steps that are due. Returns a command to propose. [`Dispatcher::handle_outcome`] must follow that.
+    /// Sends the steps that are due. Returns a command to propose. [`Dispatcher::handle_outcome`]
+    /// must follow that.
     pub(crate) fn handle_timer(
         &mut self,
         view: VoterView<'_>,
@@ -264,7 +273,8 @@ impl Dispatcher {
                     {
                         Step::Offer
                     }
-                    // A restore has stopped the run. Only the host knows whether it has started the command after the backup.
+                    // A restore has stopped the run. Only the host knows whether it has started the
+                    // command after the backup.
                     TargetState::Waiting if summary.cancellation.is_some() => STOP_WAITING,
                     TargetState::Waiting | TargetState::Ended(_) => continue,
                     TargetState::Taken { token } => continued(*token),
@@ -313,7 +323,8 @@ impl Dispatcher {
                         RETRY_DELAY
                     };
                     let mut delay = first_delay * (1 << attempts.count.min(2)) + link.round_trip;
-                    // Only the home voter sends the offer. Any other must be ready for the moment when the ship turns to it.
+                    // Only the home voter sends the offer. Any other must be ready for the moment
+                    // when the ship turns to it.
                     let is_home_voter =
                         is_aboard && view.sender_to(node, ctx.node) == Some(ctx.node);
                     let fetches_aboard =

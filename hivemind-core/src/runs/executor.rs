@@ -1,7 +1,7 @@
 //! Decides on one host which commands start, and makes sure that each starts only once.
 //!
-//! The executor trusts nothing but the signature of the sender and its own journal. So voters that lie can delay or stop a run, but cannot
-//! start, change, redirect or repeat one.
+//! The executor trusts nothing but the signature of the sender and its own journal. So voters that
+//! lie can delay or stop a run, but cannot start, change, redirect or repeat one.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
@@ -24,7 +24,8 @@ use crate::wire::run_order::{Order, Step};
 pub(super) const MAX_ACTIVE: usize = 32;
 /// The maximum number of runs that were taken and are remembered.
 const MAX_TAKEN: usize = 1_024;
-/// Stops a run that the region does not count as taken. The tokens of takes are odd, so version 0.1.2 reports an interruption.
+/// Stops a run that the region does not count as taken. The tokens of takes are odd, so version
+/// 0.1.2 reports an interruption.
 pub(super) const STOP_WAITING: Step = Step::Stop {
     token: 2,
     kills: false,
@@ -61,7 +62,8 @@ pub struct Executor {
     /// The token of each run that this process took, by its nonce.
     taken: BoundedMap<u128, u64, MAX_TAKEN>,
     active: BTreeMap<u128, Active>,
-    /// The number of writes of the journal that are complete, that have started, and that are needed.
+    /// The number of writes of the journal that are complete, that have started, and that are
+    /// needed.
     saved: u64,
     saving: u64,
     needed: u64,
@@ -152,11 +154,13 @@ impl Executor {
         }
     }
 
-    /// Handles a command that the region counts as taken or stops, and that neither runs nor has a result here.
+    /// Handles a command that the region counts as taken or stops, and that neither runs nor has a
+    /// result here.
     fn start_or_end(&mut self, order: Order, rules: &[AllowRule], now: Timestamp) {
         let nonce = order.run.request.nonce;
         let is_own_take = matches!(order.step, Step::Start { token } | Step::Stop { token, .. } if self.taken.get(&nonce) == Some(&token));
-        // If another process took the command, it may have started it, and the journal may be an old copy.
+        // If another process took the command, it may have started it, and the journal may be an
+        // old copy.
         let is_other_take = !is_own_take && order.step != STOP_WAITING;
         let starts = self
             .journal
@@ -170,7 +174,8 @@ impl Executor {
             ),
         };
         if let Err(reason) = self.verify(&order, rules) {
-            // Only signed runs get an entry. A new token keeps a late copy of this step from starting the command.
+            // Only signed runs get an entry. A new token keeps a late copy of this step from
+            // starting the command.
             if is_own_take {
                 self.taken.insert(nonce, self.rng.next() | 1);
             }

@@ -25,10 +25,12 @@ pub struct DamagedJournal;
 pub struct Journal {
     /// The oldest first.
     entries: VecDeque<Entry>,
-    /// The latest creation and the latest expiry among the forgotten runs of each signing key. No clock of this host affects them, so a wrong
-    /// clock cannot make it run a command again. A key with a wrong time affects only its own runs.
+    /// The latest creation and the latest expiry among the forgotten runs of each signing key. No
+    /// clock of this host affects them, so a wrong clock cannot make it run a command again. A key
+    /// with a wrong time affects only its own runs.
     forgotten: BTreeMap<PublicKey, (Timestamp, Timestamp)>,
-    /// The cluster of the first run. The root service has no other source for it that it could trust.
+    /// The cluster of the first run. The root service has no other source for it that it could
+    /// trust.
     pub(super) cluster: Option<ClusterId>,
 }
 
@@ -74,7 +76,8 @@ impl Journal {
         self.entries.iter_mut().find(|entry| entry.nonce == nonce)
     }
 
-    /// The entry of a run, which is added if it is missing. Then the oldest one that `is_active` does not accept may be forgotten.
+    /// The entry of a run, which is added if it is missing. Then the oldest one that `is_active`
+    /// does not accept may be forgotten.
     pub(super) fn entry(
         &mut self,
         id: RunId,

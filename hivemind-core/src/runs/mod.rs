@@ -1,6 +1,7 @@
 //! Brings the commands of runs to their targets, and the results back.
 //!
-//! The region `global` has the state of each target ([`RunTable`](crate::regions::RunTable)). A command starts in two steps:
+//! The region `global` has the state of each target ([`RunTable`](crate::regions::RunTable)). A
+//! command starts in two steps:
 //!
 //! ```text
 //! region            voter                  target
@@ -10,7 +11,8 @@
 //! running, ended <- report       <------
 //! ```
 //!
-//! The region decides each take. So a target that is cancelled or has expired while waiting never starts, and the limits of a run are exact.
+//! The region decides each take. So a target that is cancelled or has expired while waiting never
+//! starts, and the limits of a run are exact.
 //!
 //! | module | runs on | job |
 //! |---|---|---|

@@ -1,10 +1,12 @@
 //! Asks a voter about hosts and output, and answers such questions on a voter.
 //!
-//! Output passes through a voter, because only voters know the grants of all hosts and reach all of them. It is never stored there.
-//! For a target on a ship, that voter asks the home voter of the target.
+//! Output passes through a voter, because only voters know the grants of all hosts and reach all of
+//! them. It is never stored there. For a target on a ship, that voter asks the home voter of the
+//! target.
 //!
-//! The asker does not know the link between the voter and the target, so it may give up too early. It then repeats the question under
-//! the same number. The target does not send that output again while it is on its way, and the late answer counts.
+//! The asker does not know the link between the voter and the target, so it may give up too early.
+//! It then repeats the question under the same number. The target does not send that output again
+//! while it is on its way, and the late answer counts.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -34,7 +36,8 @@ const TIMEOUT: Duration = Duration::from_secs(3);
 const MAX_LIST_BYTES: usize = 512 << 10;
 /// A question for output keeps its number for this long after it has failed.
 const REPEAT_TIME: Duration = Duration::from_secs(10);
-/// A link with a longer round trip gets output in smaller chunks, so that each arrives within the timeout of an HTTP request.
+/// A link with a longer round trip gets output in smaller chunks, so that each arrives within the
+/// timeout of an HTTP request.
 const SLOW_ROUND_TRIP: Duration = Duration::from_millis(250);
 /// The size of these chunks in bytes.
 const SLOW_CHUNK_BYTES: usize = 48 << 10;
@@ -133,7 +136,8 @@ impl Questions {
         );
     }
 
-    /// Asks the home voter of a target, with the same credential. This voter has checked the rights of the asker.
+    /// Asks the home voter of a target, with the same credential. This voter has checked the rights
+    /// of the asker.
     pub(crate) fn pass_on(
         &mut self,
         detour: Detour,
@@ -263,8 +267,8 @@ pub(crate) fn send_response(
     );
 }
 
-/// Answers a question of the member `asker`, or passes it to the target. `enrolled` returns the admitted hosts.
-/// The result is for [`Questions::pass_on`].
+/// Answers a question of the member `asker`, or passes it to the target. `enrolled` returns the
+/// admitted hosts. The result is for [`Questions::pass_on`].
 pub(crate) fn answer_question(
     (asker, number): (NodeId, u64),
     question: RunQuestion,
@@ -353,7 +357,8 @@ pub(crate) fn answer_question(
                     .sender_to(target, ctx.node)
                     .ok_or_else(|| QuestionError::Absent(host.clone()))?;
                 if sender != ctx.node {
-                    // Two voters that disagree about the home voter must not pass the question back and forth.
+                    // Two voters that disagree about the home voter must not pass the question back
+                    // and forth.
                     if asker != ctx.node && view.cluster_state.is_voter(asker) {
                         return Err(QuestionError::NoAnswer);
                     }

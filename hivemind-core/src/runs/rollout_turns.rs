@@ -51,7 +51,8 @@ impl<'a> RolloutTurns<'a> {
         if !waiting.is_empty() || run.summary().active > 0 {
             self.rolling.insert(&rollout.service);
         }
-        // Hosts that a failed rollout has left drained are first. So a release that is still broken costs no further host.
+        // Hosts that a failed rollout has left drained are first. So a release that is still broken
+        // costs no further host.
         let label = drained_label(&rollout.service);
         let is_drained = |host: &&NodeName| {
             view.runs

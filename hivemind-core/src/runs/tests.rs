@@ -1,4 +1,5 @@
-//! Tests of the executor against voters that lie, and of the rules of the region. The simulator tests both together under faults.
+//! Tests of the executor against voters that lie, and of the rules of the region. The simulator
+//! tests both together under faults.
 
 use std::sync::Arc;
 
@@ -137,7 +138,8 @@ impl TestHost {
         last
     }
 
-    /// Offers a run, and starts it if the host takes it. Returns the name of the state that follows.
+    /// Offers a run, and starts it if the host takes it. Returns the name of the state that
+    /// follows.
     fn run(&mut self, order: &Order) -> &'static str {
         let mut progress = self.handle(order, Step::Offer);
         if let Some(Progress::Reached(TargetState::Taken { token })) = progress {

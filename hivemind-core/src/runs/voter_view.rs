@@ -69,7 +69,8 @@ impl VoterView<'_> {
         self.is_running(node) && !self.unreachable.contains(&node) && !is_offline
     }
 
-    /// The voter that sends to a member, instead of the `usual` one. `None` for a ship without a link.
+    /// The voter that sends to a member, instead of the `usual` one. `None` for a ship without a
+    /// link.
     pub(super) fn sender_to(&self, node: NodeId, usual: NodeId) -> Option<NodeId> {
         if self.cluster_state.is_aboard(node) {
             self.node_view.home_voter_of(node)

@@ -1,7 +1,9 @@
-//! What the voters have heard from the sites. They tell each other, so a site or a ship needs contact with only one of them.
+//! What the voters have heard from the sites. They tell each other, so a site or a ship needs
+//! contact with only one of them.
 //!
-//! A member is *heard*, then *silent*, and then *cut off* by a mark of the leader. The leader counts silence only while it has led without a
-//! pause, because it may have been cut off itself before. A wrong mark costs traffic, but no membership, and ends when the member returns.
+//! A member is *heard*, then *silent*, and then *cut off* by a mark of the leader. The leader
+//! counts silence only while it has led without a pause, because it may have been cut off itself
+//! before. A wrong mark costs traffic, but no membership, and ends when the member returns.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -32,7 +34,8 @@ pub(super) struct Contacts {
     unshared_members: BTreeSet<NodeId>,
     unshared_homed: BTreeSet<NodeId>,
     has_new_home: bool,
-    /// Voters of regions aboard that are cut off, and do not answer a neighbor either. Only with the mark "failed" do their votes move.
+    /// Voters of regions aboard that are cut off, and do not answer a neighbor either. Only with
+    /// the mark "failed" do their votes move.
     failed_aboard: BTreeSet<NodeId>,
     next_review: Time,
     /// Since when this node has led without a pause. Before that, it may have been cut off itself.
@@ -86,7 +89,8 @@ impl Contacts {
         self.event_notices.handle_keepalive(host, state);
     }
 
-    /// Returns whether that is a change. Otherwise, the map keeps its memory, which the view shares.
+    /// Returns whether that is a change. Otherwise, the map keeps its memory, which the view
+    /// shares.
     fn set_home(&mut self, host: NodeId, voter: NodeId) -> bool {
         let is_new = self.home_voters.get(&host) != Some(&voter);
         if is_new {

@@ -1,7 +1,8 @@
 //! A home voter tells the hosts of its ships that there are events to pull.
 //!
-//! A host may name the members that it uses. It then hears nothing of the joins, restarts and departures of others. It hears of any other
-//! event, such as an eviction or a revocation, and whenever this voter is in doubt.
+//! A host may name the members that it uses. It then hears nothing of the joins, restarts and
+//! departures of others. It hears of any other event, such as an eviction or a revocation, and
+//! whenever this voter is in doubt.
 
 use std::collections::BTreeMap;
 
@@ -19,7 +20,8 @@ use crate::time::Time;
 use crate::wire::access::AdmissionChange;
 use crate::wire::event::{Event, LeaveReason};
 
-/// A host gets this many announcements in a row. After that, only one per keepalive, because many events at once take fewer bytes.
+/// A host gets this many announcements in a row. After that, only one per keepalive, because many
+/// events at once take fewer bytes.
 const BURST: u32 = 32;
 
 #[derive(Debug, Default)]
@@ -40,7 +42,8 @@ pub(super) struct EventNotices {
     last_event: Index,
     /// The last event that all ships need.
     needed_by_all: Index,
-    /// The last event about each member since then. All ships need the event of a compaction, which limits this map.
+    /// The last event about each member since then. All ships need the event of a compaction, which
+    /// limits this map.
     by_member: BTreeMap<NodeId, Index>,
     /// The hosts that were down at the last event.
     absent_hosts: OrdMap<NodeId, AbsentHost>,
@@ -84,7 +87,8 @@ impl EventNotices {
             return self.concern_all(index, state);
         }
         self.last_event = index;
-        // The event with which such a host returns or is forgotten does not name the id under which a ship knows it.
+        // The event with which such a host returns or is forgotten does not name the id under which
+        // a ship knows it.
         let absent_before = std::mem::replace(&mut self.absent_hosts, state.absent_by_id().clone());
         for change in absent_before.diff(state.absent_by_id()) {
             if let DiffItem::Remove(&former, _) = change {
@@ -145,7 +149,8 @@ impl EventNotices {
                 if !is_used_up {
                     listener.burst_restored_at = listener.burst_restored_at.max(now) + interval;
                 }
-                // A host that defers events would not notice a loss by the header of the next frame.
+                // A host that defers events would not notice a loss by the header of the next
+                // frame.
                 let channel = if listener.used.is_some() {
                     Channel::Ordered
                 } else {

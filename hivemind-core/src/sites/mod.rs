@@ -1,4 +1,5 @@
-//! Contact between sites. Failure detection works within a site; this subsystem finds out which sites and ships can be reached.
+//! Contact between sites. Failure detection works within a site; this subsystem finds out which
+//! sites and ships can be reached.
 //!
 //! | module | runs on | job |
 //! |---|---|---|
@@ -8,8 +9,9 @@
 //! | `revivals` | hosts with a site | finds the failed members that return while the site is cut off |
 //! | `watch`, `poll` | subscribers | measures the way to other sites, and finds failed members without a leader |
 //!
-//! Silence between sites does not show which side has failed. So this subsystem only marks or hides members, and ends no membership.
-//! It stores nothing. A node that loses one of these jobs forgets what it knew there, and counts silence from zero if the job returns.
+//! Silence between sites does not show which side has failed. So this subsystem only marks or hides
+//! members, and ends no membership. It stores nothing. A node that loses one of these jobs forgets
+//! what it knew there, and counts silence from zero if the job returns.
 
 mod contacts;
 mod event_notices;
@@ -61,8 +63,8 @@ pub(crate) struct Sites {
 }
 
 impl Sites {
-    /// Does what is due. Call this once per `leader_heartbeat_interval` on a member. Returns the marks to propose.
-    /// `verdicts` returns those of this node.
+    /// Does what is due. Call this once per `leader_heartbeat_interval` on a member. Returns the
+    /// marks to propose. `verdicts` returns those of this node.
     pub(crate) fn tick(
         &mut self,
         leader: LeaderContact,
@@ -99,7 +101,8 @@ impl Sites {
                 misses_leader: own.is_aboard() || misses_leader,
                 is_degraded: leader.is_degraded,
                 is_uplink_down: own.is_subscriber() && self.uplink.failed_voters() > 0,
-                // Behind NAT, a firewall may admit only the connections to voters and subscribers. Silence then says nothing.
+                // Behind NAT, a firewall may admit only the connections to voters and subscribers.
+                // Silence then says nothing.
                 watches_other_sites: own.is_subscriber() && !own.is_behind_nat(),
             };
             self.watch.tick(situation, state, ctx);
@@ -113,7 +116,8 @@ impl Sites {
         Vec::new()
     }
 
-    /// Handles a message. `verdicts` returns those of this node. A sender in the wrong role is not at fault: it may be at another event.
+    /// Handles a message. `verdicts` returns those of this node. A sender in the wrong role is not
+    /// at fault: it may be at another event.
     ///
     /// # Errors
     /// [`DropReason`] if the message is invalid.
@@ -130,7 +134,8 @@ impl Sites {
                 if state.is_voter(ctx.node) && state.is_aboard(sender) {
                     self.contacts.handle_keepalive(sender, &failed, state, ctx);
                 } else {
-                    // This node may have lost its vote. The ship must pull that event, even if it defers others.
+                    // This node may have lost its vote. The ship must pull that event, even if it
+                    // defers others.
                     ctx.transmit(
                         sender,
                         Channel::Datagram,
@@ -233,7 +238,8 @@ impl Sites {
         &self.watch.hidden
     }
 
-    /// On a voter: the longest time for which a member may have been silent, before its mark if it has one.
+    /// On a voter: the longest time for which a member may have been silent, before its mark if it
+    /// has one.
     pub(crate) fn max_silence(&self, node: NodeId, settings: &Settings, now: Time) -> Duration {
         self.contacts.max_silence(node, settings, now)
     }
@@ -276,7 +282,8 @@ impl Sites {
         self.watch.has_site_order()
     }
 
-    /// The other sites, the nearest first. A ship measures nothing, and knows only that it reaches the site of its home voter.
+    /// The other sites, the nearest first. A ship measures nothing, and knows only that it reaches
+    /// the site of its home voter.
     pub(crate) fn nearest_sites(&self, state: &ClusterState) -> Arc<[Option<SiteName>]> {
         self.home_voter().map_or_else(
             || self.watch.nearest_sites(),
@@ -285,7 +292,8 @@ impl Sites {
     }
 }
 
-/// The members of this node's site whose announced restart should have ended. While the site is cut off, no event says whether it has.
+/// The members of this node's site whose announced restart should have ended. While the site is cut
+/// off, no event says whether it has.
 pub(crate) fn overdue_restarts(state: &ClusterState, ctx: &Context<'_>) -> OrdSet<NodeId> {
     if !state.is_full() {
         return OrdSet::new();

@@ -1,7 +1,8 @@
 //! Asks a few members of one part of the cluster, the *contacts*, again and again.
 //!
-//! A part is *unknown* until its first answer, and then *answered*. It is *silent* if no contact has answered for some time. One answer ends
-//! the silence. Time in which this node is late, or its link is busy, does not count. So a slow node does not hide healthy members.
+//! A part is *unknown* until its first answer, and then *answered*. It is *silent* if no contact
+//! has answered for some time. One answer ends the silence. Time in which this node is late, or its
+//! link is busy, does not count. So a slow node does not hide healthy members.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::time::Duration;
@@ -30,7 +31,8 @@ const SAMPLES: usize = 16;
 pub(super) enum Question {
     /// Whether any member answers, and how fast.
     Reach,
-    /// Which members of a neighborhood have failed. Two contacts must agree, because one may have a fault of its own.
+    /// Which members of a neighborhood have failed. Two contacts must agree, because one may have a
+    /// fault of its own.
     Verdicts,
 }
 
@@ -53,7 +55,8 @@ pub(super) struct Poll {
     pub(super) is_silent: bool,
     /// The members that the contacts cannot reach.
     pub(super) failed: BTreeSet<NodeId>,
-    /// It follows only large changes, so that two sites at about the same distance keep their order.
+    /// It follows only large changes, so that two sites at about the same distance keep their
+    /// order.
     pub(super) round_trip: Option<Duration>,
 }
 
@@ -92,7 +95,8 @@ impl Poll {
         self.contacts.retain(|node, _| is_candidate(*node));
     }
 
-    /// Asks the contacts if that is due. Takes at most `room` new ones from `candidates`, and subtracts them.
+    /// Asks the contacts if that is due. Takes at most `room` new ones from `candidates`, and
+    /// subtracts them.
     pub(super) fn tick(
         &mut self,
         candidates: impl FnOnce() -> Vec<NodeId>,
@@ -110,7 +114,8 @@ impl Poll {
         }
         self.next_at = now + INTERVAL;
         let had_room = self.renew_contacts(candidates, room, ctx);
-        // If so many sites are silent at once, the own link has failed. Many silent hosts say nothing about the rest of a neighborhood.
+        // If so many sites are silent at once, the own link has failed. Many silent hosts say
+        // nothing about the rest of a neighborhood.
         if (!had_room && self.question == Question::Verdicts)
             || ctx.is_late()
             || self
@@ -173,7 +178,8 @@ impl Poll {
 
     /// The time without any answer after which the whole part is out of reach.
     fn patience(&self, ctx: &Context<'_>) -> Duration {
-        // A neighborhood seldom fails as a whole, so more of its members are tried. A first answer needs a handshake.
+        // A neighborhood seldom fails as a whole, so more of its members are tried. A first answer
+        // needs a handshake.
         let extra = match self.question {
             Question::Verdicts => GIVE_UP_AFTER * 2,
             Question::Reach => self
@@ -183,7 +189,8 @@ impl Poll {
         Timing::of(ctx.settings).down_after + extra
     }
 
-    /// Adds contacts while too few answer, and drops the others when enough do. Returns false if one was not added for lack of room.
+    /// Adds contacts while too few answer, and drops the others when enough do. Returns false if
+    /// one was not added for lack of room.
     fn renew_contacts(
         &mut self,
         candidates: impl FnOnce() -> Vec<NodeId>,
@@ -269,7 +276,8 @@ impl Poll {
         }
     }
 
-    /// A member fails when all contacts say so, and returns when none does. A contact that has just restarted knows of no failure yet.
+    /// A member fails when all contacts say so, and returns when none does. A contact that has just
+    /// restarted knows of no failure yet.
     pub(super) fn handle_verdicts(&mut self, node: NodeId, verdicts: FailureReport, now: Time) {
         self.on_answer(node, now);
         let Some(contact) = self.contacts.get_mut(&node) else {

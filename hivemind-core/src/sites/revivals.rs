@@ -1,8 +1,10 @@
-//! Finds the members of this node's site that are marked as failed, but run again. While the site is cut off, they cannot lift their marks.
+//! Finds the members of this node's site that are marked as failed, but run again. While the site
+//! is cut off, they cannot lift their marks.
 //!
-//! Such a member is *revived* while it answers pings. That changes only the view of this node. An evicted host is not a member, so it is
-//! never revived. The pings begin when the leader falls silent. For a revived member they go on until its mark is lifted, so the return of the
-//! link leaves no gap.
+//! Such a member is *revived* while it answers pings. That changes only the view of this node. An
+//! evicted host is not a member, so it is never revived. The pings begin when the leader falls
+//! silent. For a revived member they go on until its mark is lifted, so the return of the link
+//! leaves no gap.
 
 use std::collections::BTreeMap;
 use std::time::Duration;

@@ -1,13 +1,15 @@
 //! The one connection that a host of a ship keeps ashore, to its *home voter*.
 //!
-//! A keepalive renews the mapping of the NAT, and shows the voters that the host is alive. If the voter does not answer, the next one is tried.
+//! A keepalive renews the mapping of the NAT, and shows the voters that the host is alive. If the
+//! voter does not answer, the next one is tried.
 //!
 //! | state | ends when |
 //! |---|---|
 //! | trying a voter | a voter answers, or [`ATTEMPTS`] keepalives get no answer |
 //! | connected | as many get no answer or show no leader, the voter loses its vote, or the connection closes |
 //!
-//! The voters are tried in a circle, so the host finds any that it can reach. They share what they hear, so the choice decides no mark.
+//! The voters are tried in a circle, so the host finds any that it can reach. They share what they
+//! hear, so the choice decides no mark.
 
 use std::time::Duration;
 
@@ -37,7 +39,8 @@ pub(super) struct Uplink {
     is_target_degraded: bool,
     /// The number of keepalives since the last answer.
     unanswered: usize,
-    /// The number of keepalives in a row whose answer showed no leader. That voter may be cut off from the others.
+    /// The number of keepalives in a row whose answer showed no leader. That voter may be cut off
+    /// from the others.
     leaderless: usize,
     /// Whether a voter was heard in this outage, and was tried at once.
     has_jumped: bool,
@@ -137,8 +140,8 @@ impl Uplink {
         voters.get(next).or(voters.first()).copied()
     }
 
-    /// After an outage, the first voter that answers gets the next keepalive, because any other would cost a handshake. That happens only
-    /// once, since this voter may not hear the ship.
+    /// After an outage, the first voter that answers gets the next keepalive, because any other
+    /// would cost a handshake. That happens only once, since this voter may not hear the ship.
     pub(super) fn handle_frame(&mut self, voter: NodeId) {
         if self.failed_voters() > 0 && !self.has_jumped {
             self.has_jumped = true;
@@ -161,7 +164,8 @@ impl Uplink {
             self.has_jumped = false;
             self.is_returning = false;
         } else if self.target.is_some() && !self.is_connected {
-            // The handshake took long. Another keepalive tells the voters which of them has the last word.
+            // The handshake took long. Another keepalive tells the voters which of them has the
+            // last word.
             *self = Uplink {
                 target: Some(voter),
                 ..Uplink::default()

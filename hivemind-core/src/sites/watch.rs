@@ -1,10 +1,12 @@
 //! Finds the members that a subscriber must hide from its answers, although they are still members.
 //!
-//! The subscriber pings each other site. While no leader removes failed members, it also asks each neighborhood for its verdicts. A subscriber
-//! on a ship sends nothing ashore for this, unless its uplink is down.
+//! The subscriber pings each other site. While no leader removes failed members, it also asks each
+//! neighborhood for its verdicts. A subscriber on a ship sends nothing ashore for this, unless its
+//! uplink is down.
 //!
-//! A member is *hidden* while its whole part is silent, or while its neighbors say that it has failed. That changes only the view of this
-//! node. A member can speak only of its own neighborhood, so a false verdict hides nothing else.
+//! A member is *hidden* while its whole part is silent, or while its neighbors say that it has
+//! failed. That changes only the view of this node. A member can speak only of its own
+//! neighborhood, so a false verdict hides nothing else.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -19,7 +21,8 @@ use crate::message::FailureReport;
 use crate::time::Time;
 use crate::wire::site::SiteName;
 
-/// No contact is added while this many with the same question have not answered. The transport has 32 dials at a time.
+/// No contact is added while this many with the same question have not answered. The transport has
+/// 32 dials at a time.
 const MAX_WAITING: usize = 14;
 
 /// What this node knows about its contact with the voters.
@@ -87,7 +90,8 @@ pub(super) struct Watch {
     position: Option<Position>,
     /// The neighborhoods with a member that can be asked, by site.
     sites: BTreeMap<Option<SiteName>, Vec<NeighborhoodId>>,
-    /// The neighborhoods of this node's site with members that are marked as cut off. The voters do not know which of them are alive.
+    /// The neighborhoods of this node's site with members that are marked as cut off. The voters do
+    /// not know which of them are alive.
     marked: BTreeSet<NeighborhoodId>,
     polls: BTreeMap<Part, Poll>,
     /// What `hidden` was derived from.
@@ -129,7 +133,8 @@ impl Watch {
                 .collect();
             let mut room = MAX_WAITING
                 .saturating_sub(polls.iter().map(|(_, poll)| poll.waiting_contacts()).sum());
-            // If room is short, the parts that still count as reachable get it first. Among equals, each gets its turn.
+            // If room is short, the parts that still count as reachable get it first. Among equals,
+            // each gets its turn.
             polls.sort_by_cached_key(|(_, poll)| (poll.is_silent, ctx.rng.next()));
             for (part, poll) in polls {
                 poll.tick(

@@ -1,5 +1,5 @@
-//! A member that sends false messages. On its word alone, no other member stops, joins again, deletes its Raft log, or
-//! accepts a false cluster state.
+//! A member that sends false messages. On its word alone, no other member stops, joins again,
+//! deletes its Raft log, or accepts a false cluster state.
 
 use std::time::Duration;
 
@@ -88,7 +88,8 @@ impl Attacker {
         );
     }
 
-    /// For 30 s, the attacker gives all others the same answer to a resume request, and claims to be far ahead of them.
+    /// For 30 s, the attacker gives all others the same answer to a resume request, and claims to
+    /// be far ahead of them.
     fn send_resume_responses(&mut self, answer: impl Fn(BootNonce) -> ResumeResponse, epoch: u32) {
         for _ in 0..60 {
             for name in HONEST {
@@ -220,8 +221,8 @@ fn one_member_cannot_make_others_drop_their_view_by_a_claim_that_events_were_com
     attacker.assert_no_effect(&before);
 }
 
-/// A snapshot of a false cluster state, in which the attacker is the only voter, and `node` is a member. Its position
-/// is far ahead.
+/// A snapshot of a false cluster state, in which the attacker is the only voter, and `node` is a
+/// member. Its position is far ahead.
 fn false_snapshot(net: &Network, node: NodeId, number: u32) -> ClusterSnapshot {
     let cluster_state = &net
         .machine("v1")
@@ -293,7 +294,8 @@ fn false_snapshot(net: &Network, node: NodeId, number: u32) -> ClusterSnapshot {
 fn a_resync_rejects_a_snapshot_without_the_signature_of_a_known_voter() {
     let mut attacker = Attacker::new();
     let node = attacker.net.node("h1");
-    // The host is down while the events are removed. When it starts again, it only reaches the attacker.
+    // The host is down while the events are removed. When it starts again, it only reaches the
+    // attacker.
     attacker.net.propose(
         "h1",
         7,
@@ -559,8 +561,8 @@ fn a_removed_member_that_reaches_no_voter_joins_again_after_a_while() {
         attacker.net.start(name, NodeKind::Host, &["v1"]);
     }
     attacker.net.run(Duration::from_secs(5));
-    // The host gets neither the event that ends its membership nor any frame of a voter. The others forward leader
-    // heartbeats.
+    // The host gets neither the event that ends its membership nor any frame of a voter. The others
+    // forward leader heartbeats.
     ["v1", "v2", "v3"]
         .iter()
         .for_each(|name| attacker.net.cut_link(name, "h1", true));

@@ -1,4 +1,5 @@
-//! Nodes whose addresses change: a member that restarts without a leader, and a node whose seeds change.
+//! Nodes whose addresses change: a member that restarts without a leader, and a node whose seeds
+//! change.
 
 use std::net::SocketAddr;
 

@@ -19,7 +19,8 @@ use crate::problems::listed;
 use crate::regions::{cluster_of, commit, eu, region};
 
 const DAY: Duration = Duration::from_hours(24);
-/// The offset of a correct clock. Without it, the date would equal the monotonic time, which continues across restarts here.
+/// The offset of a correct clock. Without it, the date would equal the monotonic time, which
+/// continues across restarts here.
 const CORRECT: Duration = Duration::from_hours(50 * 365 * 24);
 const SHIP: [&str; 3] = ["r1", "r2", "r3"];
 

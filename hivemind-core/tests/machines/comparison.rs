@@ -1,4 +1,5 @@
-//! The voters compare their copies. A copy is falsified by changing an entry on its way to one voter.
+//! The voters compare their copies. A copy is falsified by changing an entry on its way to one
+//! voter.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -249,7 +250,8 @@ fn a_choice_counts_only_for_the_difference_that_the_operator_has_seen() {
         ComparisonFinding::Undecided
     );
 
-    // That round has found the same again, so it voids no choice. Of two operators, the first one decides.
+    // That round has found the same again, so it voids no choice. Of two operators, the first one
+    // decides.
     choose(&mut net, "v3", seen);
     assert_eq!(
         next_verdict(&mut net, GLOBAL).agreeing,
@@ -405,7 +407,8 @@ fn a_plain_host_sees_the_last_verdict_but_cannot_start_a_round() {
     );
 }
 
-/// Keeps the version, the header and the kind of the message, so that it cannot become a message of Raft.
+/// Keeps the version, the header and the kind of the message, so that it cannot become a message of
+/// Raft.
 fn with_damaged_message(frame: &CapturedFrame, rng: &mut Rng) -> CapturedFrame {
     let (_, header_bytes) =
         codec::decode_prefix::<Header, STREAM_LIMIT>(&frame.bytes[1..]).expect("a valid header");

@@ -1,4 +1,5 @@
-//! A subscriber that starts applies no state before it has all its sources, and waits for none of them for ever.
+//! A subscriber that starts applies no state before it has all its sources, and waits for none of
+//! them for ever.
 
 use hivemind_core::internal::{Source, SourceState};
 use hivemind_core::machine::MachineInput;
@@ -30,7 +31,8 @@ fn report(net: &mut Network, source: Source, state: SourceState) {
     net.handle("dns", MachineInput::SourceChanged { source, state });
 }
 
-/// The number of hosts in the state that the role has got. The role itself does not look at the condition of its view.
+/// The number of hosts in the state that the role has got. The role itself does not look at the
+/// condition of its view.
 fn applied(net: &Network) -> Option<usize> {
     net.nodes["dns"]
         .desired_versions

@@ -57,7 +57,8 @@ impl Content {
         }
     }
 
-    /// Three voters of the control plane, and `hosts` that take part in the region, which has three voters.
+    /// Three voters of the control plane, and `hosts` that take part in the region, which has three
+    /// voters.
     pub(crate) fn cluster(self, hosts: &[&str]) -> Network {
         let mut net = cluster_of(self.network(), hosts);
         commit(&mut net, "v1", self.creation(3));

@@ -18,7 +18,8 @@ use crate::network::{Network, NodeKind, seconds};
 
 pub(crate) const VOTERS: [&str; 3] = ["v1", "v2", "v3"];
 
-/// Three voters with the region `global`, and the region `eu` with `size` voters. `kinds` says which of them take part in `eu`.
+/// Three voters with the region `global`, and the region `eu` with `size` voters. `kinds` says
+/// which of them take part in `eu`.
 pub(crate) fn cluster(kinds: [NodeKind; 3], size: u8) -> (Network, GroupId) {
     let mut net = Network::new();
     net.has_region = true;

@@ -1,4 +1,5 @@
-//! Damaged and forged frames: the decoder and live machines never panic or leak memory, and the cluster works afterwards.
+//! Damaged and forged frames: the decoder and live machines never panic or leak memory, and the
+//! cluster works afterwards.
 
 use std::time::Duration;
 
@@ -45,7 +46,8 @@ fn a_damaged_frame_is_an_error_or_a_valid_frame() {
     assert!(valid < DECODED * 9 / 10, "{valid}: too few are damaged");
 }
 
-/// Three voters, a subscriber, a host, a node that waits to join, one that waits to resume, and the attacker `mallory`.
+/// Three voters, a subscriber, a host, a node that waits to join, one that waits to resume, and the
+/// attacker `mallory`.
 struct Attack {
     net: Network,
     corpus: Vec<CorpusFrame>,
@@ -121,7 +123,8 @@ impl Attack {
         }
     }
 
-    /// A damaged frame with the attacker's header. In half of the cases only the message is damaged.
+    /// A damaged frame with the attacker's header. In half of the cases only the message is
+    /// damaged.
     fn damaged_frame(&mut self) -> (Channel, Vec<u8>) {
         let frame = &self.corpus[self.rng.below(self.corpus.len() as u64) as usize];
         let channel = frame.channel;
@@ -211,7 +214,8 @@ fn any_header(net: &mut Network) -> Header {
         .header
 }
 
-/// Whether the attacker may send this frame, although it has a lasting effect: it ends a membership or a join.
+/// Whether the attacker may send this frame, although it has a lasting effect: it ends a membership
+/// or a join.
 fn is_legitimate(frame: &Frame, own: &Header) -> bool {
     let ends_membership = match &frame.message {
         Message::Admission(
@@ -228,7 +232,8 @@ fn is_legitimate(frame: &Frame, own: &Header) -> bool {
         Message::Control(ControlMessage::Raft(_)) => true,
         _ => false,
     };
-    // A frame of another start would look like a copy of the attacker's disk. The cluster would stop the attacker.
+    // A frame of another start would look like a copy of the attacker's disk. The cluster would
+    // stop the attacker.
     let is_from_another_start = frame.header.from == own.from && frame.header.boot != own.boot;
     ends_membership || is_from_another_start
 }
@@ -358,7 +363,8 @@ fn dropped_by_followers(attack: &Attack) -> u64 {
         .sum()
 }
 
-/// Raft trusts its voters, so a malicious voter can damage the group. But it cannot make a node panic.
+/// Raft trusts its voters, so a malicious voter can damage the group. But it cannot make a node
+/// panic.
 #[test]
 fn forged_raft_messages_of_a_voter_cause_no_panic() {
     for seed in 0..4 {
@@ -366,7 +372,8 @@ fn forged_raft_messages_of_a_voter_cause_no_panic() {
         let mut dropped_frames = 0;
         for round in 0..4_000 {
             let to = VOTERS[1 + round % 2];
-            // A voter leaves the group if the leader contradicts its committed entries. No further message would reach raft-rs.
+            // A voter leaves the group if the leader contradicts its committed entries. No further
+            // message would reach raft-rs.
             if attack.net.phase(to) != Some(Phase::Member) {
                 dropped_frames += dropped_by_followers(&attack);
                 attack = Attack {
@@ -536,7 +543,8 @@ fn only_voters_report_the_outcome_of_a_proposal() {
     );
 }
 
-/// The new member joined while this node was isolated. Without an answer, it would report this node as failed.
+/// The new member joined while this node was isolated. Without an answer, it would report this node
+/// as failed.
 #[test]
 fn a_node_answers_the_ping_of_a_member_that_it_does_not_know_yet() {
     let mut attack = Attack::new(1);

@@ -1,4 +1,5 @@
-//! Voters whose copy differs from those of the others, and transfers of records that are deleted meanwhile.
+//! Voters whose copy differs from those of the others, and transfers of records that are deleted
+//! meanwhile.
 
 use std::time::Duration;
 

@@ -261,8 +261,8 @@ fn an_admitted_host_that_is_gone_is_a_problem_until_it_returns_or_is_evicted() {
     assert_eq!(absent(&mut cluster), Vec::<String>::new());
 }
 
-/// The attacker has a join token. It tries to rename the key of a host, then waits until the host is down, and tries to
-/// take its name.
+/// The attacker has a join token. It tries to rename the key of a host, then waits until the host
+/// is down, and tries to take its name.
 #[test]
 fn a_stolen_token_cannot_take_the_name_of_an_enrolled_host() {
     let mut cluster = EnrolledCluster::new(4);

@@ -1,4 +1,5 @@
-//! The cluster enables a feature by itself when every admitted host has supported it for a day, unless an operator holds it back.
+//! The cluster enables a feature by itself when every admitted host has supported it for a day,
+//! unless an operator holds it back.
 
 use std::collections::BTreeSet;
 use std::time::Duration;

@@ -1,5 +1,5 @@
-//! The corpus in `testdata/corpus/frames.txt`: some real frames of each kind of message, as input for mutations. A
-//! line has the kind, the channel and the bytes. `REWRITE=1` captures new frames.
+//! The corpus in `testdata/corpus/frames.txt`: some real frames of each kind of message, as input
+//! for mutations. A line has the kind, the channel and the bytes. `REWRITE=1` captures new frames.
 
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
@@ -30,7 +30,8 @@ use super::network::{Network, NodeKind, keys_of, seconds};
 
 /// The number of frames of each kind. They differ in length, so that they differ in content.
 const FRAMES_PER_KIND: usize = 4;
-/// The longest frame in the corpus, in bytes. Mutations must change the structure, not large values.
+/// The longest frame in the corpus, in bytes. Mutations must change the structure, not large
+/// values.
 const MAX_FRAME_BYTES: usize = 2_048;
 
 /// All kinds of message.
@@ -199,8 +200,8 @@ fn choose(sent: Vec<(Channel, Bytes)>) -> Vec<CorpusFrame> {
         .collect()
 }
 
-/// All frames of a cluster that goes through joins, failures, partitions and restarts, and some that only a large
-/// cluster sends.
+/// All frames of a cluster that goes through joins, failures, partitions and restarts, and some
+/// that only a large cluster sends.
 fn capture_frames() -> Vec<(Channel, Bytes)> {
     let mut net = Network::new();
     net.settings.events.tail_bytes = 400;
@@ -386,7 +387,8 @@ fn frame_of_a_recovery(sent: &[(Channel, Bytes)]) -> (Channel, Bytes) {
     )
 }
 
-/// Frames that are sent if a cluster snapshot is too large for one frame, and between neighborhoods.
+/// Frames that are sent if a cluster snapshot is too large for one frame, and between
+/// neighborhoods.
 fn frames_of_a_large_join(sent: &[(Channel, Bytes)]) -> Vec<(Channel, Bytes)> {
     let granted = sent
         .iter()

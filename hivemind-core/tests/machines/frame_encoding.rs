@@ -107,7 +107,8 @@ fn an_empty_frame_is_invalid() {
 
 #[test]
 fn a_false_length_allocates_no_memory() {
-    // The length prefix of a list, string or byte string with 2^60 elements, but without the elements.
+    // The length prefix of a list, string or byte string with 2^60 elements, but without the
+    // elements.
     let mut claim = vec![0xfd];
     claim.extend((1_u64 << 60).to_le_bytes());
     assert_eq!(

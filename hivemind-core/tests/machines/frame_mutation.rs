@@ -4,7 +4,8 @@ use hivemind_core::rng::Rng;
 
 use super::frame_corpus::CorpusFrame;
 
-/// Bytes with a meaning for the decoder: small numbers, sign limits, and the prefixes of bincode's longer numbers.
+/// Bytes with a meaning for the decoder: small numbers, sign limits, and the prefixes of bincode's
+/// longer numbers.
 const SPECIAL_BYTES: [u8; 10] = [0, 1, 2, 0x7f, 0x80, 0xfa, 0xfb, 0xfc, 0xfd, 0xff];
 
 /// Damages `bytes` one to four times. May insert parts of `others`.

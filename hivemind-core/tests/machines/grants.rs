@@ -1,4 +1,5 @@
-//! Members and credentials reach only the records for which they have a grant, whatever the member's software sends.
+//! Members and credentials reach only the records for which they have a grant, whatever the
+//! member's software sends.
 
 use std::time::Duration;
 
@@ -662,7 +663,8 @@ fn grants_on_one_region_open_no_other() {
         name: eu.clone(),
         voters: 1,
     });
-    // More members than a neighborhood has, so most of them are in another one than the voter of the region.
+    // More members than a neighborhood has, so most of them are in another one than the voter of
+    // the region.
     for node in ["r1", "h2", "h3", "h4", "h5", "h6"] {
         let node_kind = if node == "r1" {
             NodeKind::RegionHost

@@ -16,7 +16,8 @@ fn the_first_node_can_leave_after_a_restart_without_other_members() {
     let mut net = Network::new();
     net.bootstrap("v1", NodeKind::Voter);
     net.run(Duration::from_secs(3));
-    // As after `init`: the daemon starts again before any other member could confirm its membership.
+    // As after `init`: the daemon starts again before any other member could confirm its
+    // membership.
     net.kill("v1");
     net.restart("v1");
     net.run(Duration::from_secs(3));
@@ -69,7 +70,8 @@ fn a_node_that_leaves_halts_and_gets_the_outcome() {
     }
 }
 
-/// The region promotes new voters some ticks after the control plane. They must not leave while it does so.
+/// The region promotes new voters some ticks after the control plane. They must not leave while it
+/// does so.
 #[test]
 fn the_region_global_keeps_its_majority_if_new_voters_leave_at_once() {
     for delay in (0..500).step_by(15).map(Duration::from_millis) {

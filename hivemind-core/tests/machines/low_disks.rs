@@ -93,7 +93,8 @@ fn a_follower_that_starts_without_room_waits_before_it_writes_a_snapshot_of_its_
             .index
     };
     net.kill("v3");
-    // The disk reports that its reserve is used up. It takes no file, so a snapshot is due after 16 MiB of entries.
+    // The disk reports that its reserve is used up. It takes no file, so a snapshot is due after 16
+    // MiB of entries.
     net.disk("v3")
         .files
         .set_capacity(Some(DISK_RESERVE.wrapping_neg()));

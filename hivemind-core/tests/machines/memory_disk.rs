@@ -17,7 +17,8 @@ pub(crate) struct Disk {
     /// Clones of the disk share them.
     pub(crate) files: MemoryFiles,
     pub(crate) fails_group_writes: bool,
-    /// The groups that still had data when the node gave up its id. A real node keeps the files of such regions.
+    /// The groups that still had data when the node gave up its id. A real node keeps the files of
+    /// such regions.
     pub(crate) kept_for_operator: Vec<GroupId>,
     own: Option<SignedConfig>,
     cache: BTreeMap<Bytes, Bytes>,

@@ -1,4 +1,5 @@
-//! A simulated network of machines in virtual time. No frame is lost. A frame takes 1 ms, and a write 0.5 ms.
+//! A simulated network of machines in virtual time. No frame is lost. A frame takes 1 ms, and a
+//! write 0.5 ms.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::SocketAddr;
@@ -157,7 +158,8 @@ impl Network {
         }
     }
 
-    /// Adds a malicious node that pretends to be the only voter of the cluster. Node ids are then no longer unique.
+    /// Adds a malicious node that pretends to be the only voter of the cluster. Node ids are then
+    /// no longer unique.
     pub(crate) fn bootstrap_forged_cluster(&mut self, name: &str) {
         self.has_forged_cluster = true;
         self.bootstrap(name, NodeKind::Voter);
@@ -373,7 +375,8 @@ impl Network {
         self.boot(name, None);
     }
 
-    /// Adds a node whose disk has the result of `writes`, which gets the key and address of the node.
+    /// Adds a node whose disk has the result of `writes`, which gets the key and address of the
+    /// node.
     pub(crate) fn start_from(
         &mut self,
         name: &str,
@@ -519,7 +522,8 @@ impl Network {
         self.answer_to(name, input.into());
     }
 
-    /// Like [`Network::handle`], and returns the answer. `None` if there is none, or if the node does not run.
+    /// Like [`Network::handle`], and returns the answer. `None` if there is none, or if the node
+    /// does not run.
     pub(crate) fn answer_to(&mut self, name: &str, input: MachineInput) -> Option<InputAnswer> {
         let now = self.wall(name);
         let answer = self
@@ -698,8 +702,8 @@ impl Network {
         }
     }
 
-    /// The recipient of a frame. If copies of a node have the same key, it is the one at a given address, or else the
-    /// one that last sent a frame.
+    /// The recipient of a frame. If copies of a node have the same key, it is the one at a given
+    /// address, or else the one that last sent a frame.
     fn target(&self, from: &str, to: &Destination) -> Option<String> {
         let Some(key) = to.key else {
             return self

@@ -9,7 +9,8 @@ use hivemind_core::wire::command::{Command, Outcome, Refusal};
 
 use super::network::{Network, NodeKind};
 
-/// The number of requests in a test. Voters are chosen at random, so that each gets some of them first.
+/// The number of requests in a test. Voters are chosen at random, so that each gets some of them
+/// first.
 const TRIES: u64 = 20;
 
 /// The leader v1, two more voters, and a host.

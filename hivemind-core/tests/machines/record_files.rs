@@ -42,7 +42,8 @@ pub(crate) fn write(net: &mut Network, keys: std::ops::Range<u8>) {
     net.run(seconds(3));
 }
 
-/// The encoded records of a node, wherever they are. The head of the encoding is cut off, because it changes with each election.
+/// The encoded records of a node, wherever they are. The head of the encoding is cut off, because
+/// it changes with each election.
 pub(crate) fn records(net: &Network, name: &str) -> Option<Vec<u8>> {
     let mut bytes = Vec::new();
     net.machine(name).group_data::<Region>(GLOBAL)?.encode_part(

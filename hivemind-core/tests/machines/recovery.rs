@@ -561,8 +561,8 @@ fn a_join_request_of_the_former_generation_does_not_stop_a_host_that_is_a_member
     assert_eq!((net.phase("h1"), net.node("h1")), (Some(Phase::Member), id));
 }
 
-/// Recovers the cluster at v1, which is isolated, and starts the subscriber d2 in the former generation. Returns the recovery and the grant
-/// of that join, which has not arrived yet.
+/// Recovers the cluster at v1, which is isolated, and starts the subscriber d2 in the former
+/// generation. Returns the recovery and the grant of that join, which has not arrived yet.
 fn recover_and_join_former_generation(net: &mut Network) -> (SignedRecovery, CapturedFrame) {
     net.isolate("v1", true);
     net.run(seconds(20));

@@ -1,4 +1,5 @@
-//! The shore refuses a ship for its version, or after a restore. The ship works by itself until that is repaired.
+//! The shore refuses a ship for its version, or after a restore. The ship works by itself until
+//! that is repaired.
 
 use hivemind_core::keys::Keys as _;
 use hivemind_core::machine::Phase;

@@ -1,4 +1,5 @@
-//! Copies of regions: a recovery of the cluster or of a region deletes none, and deleted records do not return.
+//! Copies of regions: a recovery of the cluster or of a region deletes none, and deleted records do
+//! not return.
 
 use hivemind_core::ids::{GroupId, RequestId};
 use hivemind_core::internal::{

@@ -30,7 +30,8 @@ pub(crate) fn eu() -> RegionName {
     RegionName::new("eu").expect("a valid name")
 }
 
-/// Three voters of the control plane, and `hosts` that take part in the region `eu`, which has three voters.
+/// Three voters of the control plane, and `hosts` that take part in the region `eu`, which has
+/// three voters.
 pub(crate) fn cluster(hosts: &[&str]) -> Network {
     Content::Records.cluster(hosts)
 }
@@ -451,7 +452,8 @@ fn an_operator_continues_a_region_with_the_copy_of_one_voter(content: Content) {
         BTreeSet::from(["r1", "r4", "r5"].map(str::to_owned))
     );
     assert_eq!(keys(&mut net, "v2"), Some(vec!["a".to_owned()]));
-    // The first proposal of v1 to the new group has the same id as its first one to the former group.
+    // The first proposal of v1 to the new group has the same id as its first one to the former
+    // group.
     assert!(put(&mut net, "v1", "c"));
     HOSTS
         .iter()

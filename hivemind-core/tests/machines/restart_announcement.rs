@@ -16,7 +16,8 @@ fn an_announced_restart_ends_even_if_it_is_committed_after_the_return() {
     net.run(seconds(5));
     net.kill("v2");
     net.kill("v3");
-    // The announcement is in the leader's log, but cannot be committed without the others. Then the leader stops too.
+    // The announcement is in the leader's log, but cannot be committed without the others. Then the
+    // leader stops too.
     let node = net.node("v1");
     net.propose(
         "v1",

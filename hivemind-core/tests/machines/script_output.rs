@@ -1,5 +1,6 @@
-//! Formats frames and effects for the scripts. SWIM packets, pings and Raft heartbeats are left out, because they are
-//! frequent; the scripts in `testdata/membership` and `testdata/control` show them.
+//! Formats frames and effects for the scripts. SWIM packets, pings and Raft heartbeats are left
+//! out, because they are frequent; the scripts in `testdata/membership` and `testdata/control` show
+//! them.
 
 use hivemind_core::frame::{Channel, Frame};
 use hivemind_core::machine::{Effect, Reply};

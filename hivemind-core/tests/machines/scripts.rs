@@ -1,5 +1,5 @@
-//! Scripts in `testdata/machine`: each line `> command` is followed by all frames and effects that it causes.
-//! `REWRITE=1` writes the current output, for review.
+//! Scripts in `testdata/machine`: each line `> command` is followed by all frames and effects that
+//! it causes. `REWRITE=1` writes the current output, for review.
 
 use std::path::PathBuf;
 use std::time::Duration;

@@ -47,7 +47,8 @@ fn network() -> Network {
     net
 }
 
-/// The site `a` has the voters, two hosts, and all listed subscribers. The site `b` has the subscriber `dns` and 14 hosts.
+/// The site `a` has the voters, two hosts, and all listed subscribers. The site `b` has the
+/// subscriber `dns` and 14 hosts.
 fn two_sites() -> Network {
     let mut net = network();
     net.start_in_site("v1", NodeKind::Voter, &[], "a", false);

@@ -1,4 +1,5 @@
-//! Which members hold the state machine of a program, and how one of version 0.1.2 becomes a region.
+//! Which members hold the state machine of a program, and how one of version 0.1.2 becomes a
+//! region.
 
 use std::collections::BTreeSet;
 use std::time::Duration;

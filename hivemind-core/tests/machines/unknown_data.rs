@@ -1,4 +1,5 @@
-//! A node that meets committed data of a newer version stops, and continues from its disk after an upgrade.
+//! A node that meets committed data of a newer version stops, and continues from its disk after an
+//! upgrade.
 
 use std::time::Duration;
 

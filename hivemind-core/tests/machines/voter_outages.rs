@@ -1,4 +1,5 @@
-//! When the voters return, their connections return one after the other. That costs no healthy member its place.
+//! When the voters return, their connections return one after the other. That costs no healthy
+//! member its place.
 
 use hivemind_core::ids::Position;
 

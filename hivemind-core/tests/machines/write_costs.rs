@@ -24,7 +24,8 @@ const CALLS_PER_STEP: usize = 16;
 const STEP: Duration = Duration::from_micros(200);
 
 struct Costs {
-    /// Of the three voters. It includes those of the test's network, and those of the host for its answers.
+    /// Of the three voters. It includes those of the test's network, and those of the host for its
+    /// answers.
     allocations: u64,
     /// Of the voter with the most.
     syncs: u64,

@@ -1,4 +1,5 @@
-//! What the round of a write costs, and when the followers of a region get its entries. All times are virtual.
+//! What the round of a write costs, and when the followers of a region get its entries. All times
+//! are virtual.
 
 use std::time::Duration;
 
@@ -352,7 +353,8 @@ fn a_follower_that_lacks_deferred_entries_delays_no_election() {
     }
 }
 
-/// The time from the silence of the leader to the next write. `pauses` come before and after its last write.
+/// The time from the silence of the leader to the next write. `pauses` come before and after its
+/// last write.
 fn failover(writer: &str, pauses: [u64; 2], has_readers: bool) -> Duration {
     let mut callers = Callers::new();
     if has_readers {

@@ -3,7 +3,8 @@
 use imbl::{OrdMap, Vector};
 use serde::{Deserialize, Serialize, Serializer};
 
-/// A map with at most `LIMIT` entries. Inserting another one removes the oldest. Clones share memory.
+/// A map with at most `LIMIT` entries. Inserting another one removes the oldest. Clones share
+/// memory.
 #[derive(Clone, Debug, Deserialize)]
 #[serde(from = "Vec<(K, V)>")]
 #[serde(bound(deserialize = "K: Ord + Clone + Deserialize<'de>, V: Clone + Deserialize<'de>"))]
@@ -64,7 +65,8 @@ impl<K: Ord + Clone, V: Clone, const LIMIT: usize> BoundedMap<K, V, LIMIT> {
         self.entries.get(place).map(|(key, value)| (key, value))
     }
 
-    /// Inserts an entry. An existing key keeps its position in the insertion order. Returns the key that had to be removed.
+    /// Inserts an entry. An existing key keeps its position in the insertion order. Returns the key
+    /// that had to be removed.
     pub fn insert(&mut self, key: K, value: V) -> Option<K> {
         if let Some(number) = self
             .numbers

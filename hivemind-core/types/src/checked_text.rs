@@ -1,7 +1,7 @@
 //! The conversions that all checked texts share.
 
-/// Implements `Display` and `Debug` for a type with a method `as_str`. With an error type, also implements the conversions from and to
-/// `String`, through which serde checks the text with `new`.
+/// Implements `Display` and `Debug` for a type with a method `as_str`. With an error type, also
+/// implements the conversions from and to `String`, through which serde checks the text with `new`.
 #[macro_export]
 macro_rules! checked_text {
     ($name:ident) => {

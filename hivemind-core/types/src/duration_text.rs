@@ -33,7 +33,8 @@ pub enum DurationError {
     TooLong(String),
 }
 
-/// Parses numbers with units, and adds them: `5 s`, `1.5h`, `1h30m`. The result is rounded up to a millisecond.
+/// Parses numbers with units, and adds them: `5 s`, `1.5h`, `1h30m`. The result is rounded up to a
+/// millisecond.
 ///
 /// # Errors
 /// [`DurationError`].

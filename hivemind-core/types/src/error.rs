@@ -2,8 +2,8 @@
 
 use thiserror::Error;
 
-/// Why a text is not a valid [`NodeName`](crate::ids::NodeName) or [`SectionKind`](crate::ids::SectionKind). The
-/// caller's input is at fault.
+/// Why a text is not a valid [`NodeName`](crate::ids::NodeName) or
+/// [`SectionKind`](crate::ids::SectionKind). The caller's input is at fault.
 #[derive(Clone, Debug, PartialEq, Eq, Error)]
 pub enum NameError {
     /// The name is empty.
@@ -59,8 +59,9 @@ pub enum WireError {
     },
 }
 
-/// Committed data that this build does not know, so a newer version has written it. The node must not skip it, since its
-/// state would then differ from that of other nodes. It stops, and continues after an upgrade. No data is lost.
+/// Committed data that this build does not know, so a newer version has written it. The node must
+/// not skip it, since its state would then differ from that of other nodes. It stops, and continues
+/// after an upgrade. No data is lost.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Error)]
 pub enum UnknownData {
     /// A committed entry of a Raft log.

@@ -26,8 +26,8 @@ impl fmt::Debug for ClusterId {
 
 /// Identifies a member. The control plane assigns a new one at each join and never reuses it.
 ///
-/// The upper 16 bits are the generation, which a disaster recovery increases, and the lower 48 bits a counter. Zero
-/// is never assigned.
+/// The upper 16 bits are the generation, which a disaster recovery increases, and the lower 48 bits
+/// a counter. Zero is never assigned.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub struct NodeId(u64);
 
@@ -44,7 +44,8 @@ impl NodeId {
         )
     }
 
-    /// An id for a host that is not a member, of which the lower 48 bits of the number are used. The control plane never assigns it.
+    /// An id for a host that is not a member, of which the lower 48 bits of the number are used.
+    /// The control plane never assigns it.
     pub const fn outside(number: u64) -> Self {
         NodeId::new(u16::MAX, number)
     }
@@ -92,8 +93,8 @@ impl fmt::Debug for NodeId {
     }
 }
 
-/// Identifies one start of a process: the number of starts, and 32 random bits. Later starts are greater. Two live ones
-/// with the same [`NodeId`] mean that a disk was copied.
+/// Identifies one start of a process: the number of starts, and 32 random bits. Later starts are
+/// greater. Two live ones with the same [`NodeId`] mean that a disk was copied.
 #[derive(Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub struct BootNonce(pub u64);
 
@@ -132,12 +133,14 @@ pub struct Epoch {
     pub generation: u16,
     /// Increases each time the event log is compacted.
     pub number: u32,
-    /// Chosen at random at the bootstrap. After a recovery, the upper half is its time, and the lower half is from the key of its voter.
+    /// Chosen at random at the bootstrap. After a recovery, the upper half is its time, and the
+    /// lower half is from the key of its voter.
     pub tag: u64,
 }
 
 impl Epoch {
-    /// The first epoch of a generation that `voter` begins. `number` is the time of the recovery, in seconds.
+    /// The first epoch of a generation that `voter` begins. `number` is the time of the recovery,
+    /// in seconds.
     pub fn of_recovery(generation: u16, number: u32, voter: &PublicKey) -> Epoch {
         let key = voter
             .0
@@ -155,8 +158,8 @@ impl Epoch {
         (self.tag >> 32) as u32
     }
 
-    /// Identifies the history that the epoch belongs to. If two voters are recovered, all members follow the
-    /// greater one: the higher generation, or else the later recovery.
+    /// Identifies the history that the epoch belongs to. If two voters are recovered, all members
+    /// follow the greater one: the higher generation, or else the later recovery.
     pub fn history(self) -> (u16, u64) {
         (self.generation, self.tag)
     }
@@ -174,8 +177,8 @@ impl fmt::Debug for Epoch {
     }
 }
 
-/// The index of an event in the event log. Indices start at 1, have no gaps, and never restart within a generation.
-/// Index 0 is the state at the bootstrap.
+/// The index of an event in the event log. Indices start at 1, have no gaps, and never restart
+/// within a generation. Index 0 is the state at the bootstrap.
 #[derive(Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub struct Index(pub u64);
 
@@ -284,8 +287,8 @@ impl fmt::Debug for PublicKey {
 
 /// The name of a member. It is a DNS label in lower case, since it is also the name of the host.
 ///
-/// It has 1 to 63 characters of `a-z`, `0-9` and `-`, and neither starts nor ends with a hyphen (RFC
-/// 1123, section 2.1).
+/// It has 1 to 63 characters of `a-z`, `0-9` and `-`, and neither starts nor ends with a hyphen
+/// (RFC 1123, section 2.1).
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct NodeName(Arc<str>);
 
@@ -324,8 +327,8 @@ impl NodeName {
 
 crate::checked_text!(NodeName, NameError);
 
-/// The kind of a section of a config, such as `host`, `service` or `dns`: 1 to 32 characters of `a-z`, `0-9`,
-/// `-` and `_`.
+/// The kind of a section of a config, such as `host`, `service` or `dns`: 1 to 32 characters of
+/// `a-z`, `0-9`, `-` and `_`.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct SectionKind(smol_str::SmolStr);
 
@@ -364,8 +367,8 @@ crate::encoded_as_text!(NodeName::new, SectionKind::new);
 
 /// The id of a Raft group. A node may be a voter of several groups.
 ///
-/// The id tells the content of the group, so a log or a copy needs no cluster state to be understood. Of two regions, the later one has
-/// the greater id, whatever their contents.
+/// The id tells the content of the group, so a log or a copy needs no cluster state to be
+/// understood. Of two regions, the later one has the greater id, whatever their contents.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub struct GroupId(pub u32);
 
@@ -377,8 +380,9 @@ impl GroupId {
     /// The highest bit of the counter marks a state machine.
     const STATE_MACHINE_BIT: u32 = 1 << 15;
 
-    /// The group of the next region that an operator creates. Like the ids of nodes, ids are never used again, not even after a disaster recovery that
-    /// has undone the creation of a region. `None` if there are none left in this generation of the cluster.
+    /// The group of the next region that an operator creates. Like the ids of nodes, ids are never
+    /// used again, not even after a disaster recovery that has undone the creation of a region.
+    /// `None` if there are none left in this generation of the cluster.
     pub(crate) fn next_region(last: GroupId, generation: u16) -> Option<GroupId> {
         let next = GroupId(
             last.max(GroupId::before_regions(generation))
@@ -393,7 +397,8 @@ impl GroupId {
         GroupId(self.0 | Self::STATE_MACHINE_BIT)
     }
 
-    /// The *fixed id* of a state machine. Drivers address it by this id, and its group has it until the feature `v0-1-3` is enabled.
+    /// The *fixed id* of a state machine. Drivers address it by this id, and its group has it until
+    /// the feature `v0-1-3` is enabled.
     #[doc(hidden)]
     pub fn of_state_machine(name: &str) -> GroupId {
         GroupId(crc32fast::hash(name.as_bytes()) & (Self::STATE_MACHINE_BIT - 1))
@@ -433,12 +438,14 @@ impl GroupId {
         }
     }
 
-    /// The last id before the regions of a generation. All regions of earlier generations have lower ids.
+    /// The last id before the regions of a generation. All regions of earlier generations have
+    /// lower ids.
     pub(crate) fn before_regions(generation: u16) -> GroupId {
         GroupId(u32::from(generation) << Self::COUNTER_BITS)
     }
 
-    /// A number that grows with each region: 1 for the first one of a cluster, and 0 for other groups. It leaves room for 2,048 regions in each generation.
+    /// A number that grows with each region: 1 for the first one of a cluster, and 0 for other
+    /// groups. It leaves room for 2,048 regions in each generation.
     pub fn region_number(self) -> u64 {
         let generation = self.0 >> Self::COUNTER_BITS;
         let counter = self.0 & (Self::STATE_MACHINE_BIT - 1);
@@ -447,12 +454,14 @@ impl GroupId {
             .map_or(0, |earlier| u64::from(earlier) * 2_048 + u64::from(counter))
     }
 
-    /// Whether the group has voters of its own: a created region, with records or with a state machine.
+    /// Whether the group has voters of its own: a created region, with records or with a state
+    /// machine.
     pub fn is_created_region(self) -> bool {
         self.generation() > 0
     }
 
-    /// The generation of the cluster in which the group of a region was created. 0 for other groups.
+    /// The generation of the cluster in which the group of a region was created. 0 for other
+    /// groups.
     pub fn generation(self) -> u16 {
         (self.0 >> Self::COUNTER_BITS) as u16
     }
@@ -460,9 +469,9 @@ impl GroupId {
     /// The slot with the names of the regions in which a node takes part.
     pub const REGION_LABELS: GroupId = GroupId::slot(u16::MAX);
 
-    /// A place on disk for a copy of a region that is set aside. `number` is at least 1. No Raft group has such an id. A slot gets only
-    /// `RaftWrite::Snapshot` and `RaftWrite::Clear`, and stays
-    /// when Raft logs are dropped.
+    /// A place on disk for a copy of a region that is set aside. `number` is at least 1. No Raft
+    /// group has such an id. A slot gets only `RaftWrite::Snapshot` and `RaftWrite::Clear`, and
+    /// stays when Raft logs are dropped.
     pub const fn slot(number: u16) -> GroupId {
         GroupId((number as u32) << Self::COUNTER_BITS)
     }
@@ -493,7 +502,8 @@ impl fmt::Display for GroupId {
     }
 }
 
-/// Identifies a proposal. Its outcome is returned under this id, and copies of it are applied only once.
+/// Identifies a proposal. Its outcome is returned under this id, and copies of it are applied only
+/// once.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub struct ProposalId {
     /// The node that waits for the outcome.

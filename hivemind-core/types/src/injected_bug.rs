@@ -1,7 +1,8 @@
 //! Deliberate protocol bugs. Tests enable them to show that the simulator's checkers find them.
 //!
-//! Each one is a condition at the place where the protocol would be wrong: `if settings.has_bug(InjectedBug::X)`.
-//! Without the feature `injected-bugs`, which only tests enable, this is `if false`.
+//! Each one is a condition at the place where the protocol would be wrong:
+//! `if settings.has_bug(InjectedBug::X)`. Without the feature `injected-bugs`, which only tests
+//! enable, this is `if false`.
 
 /// A bug. S1 to S21 and L1 to L7 name the invariant of the simulator that it breaks.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -22,14 +23,16 @@ pub enum InjectedBug {
     AcceptedFormerGeneration,
     /// S7: a voter answers a linearizable read from its own applied state.
     StaleRead,
-    /// S7: a voter answers all queries about a region from its own copy, without a linearizable read.
+    /// S7: a voter answers all queries about a region from its own copy, without a linearizable
+    /// read.
     UnconfirmedAnswer,
     /// S8: a voter acknowledges log entries before they are durable.
     EarlyAcknowledgment,
-    /// S8: a voter that has lost the log of a region starts with its initial data, like a founder. A log without a snapshot would
-    /// do no harm: it does not vote.
+    /// S8: a voter that has lost the log of a region starts with its initial data, like a founder.
+    /// A log without a snapshot would do no harm: it does not vote.
     LostCopyStartsEmpty,
-    /// L1: a config without an answer is not offered again, and subscribers do not compare their configs.
+    /// L1: a config without an answer is not offered again, and subscribers do not compare their
+    /// configs.
     ConfigsNotRepaired,
     /// L2: one failure report removes a member, and the leader does not probe the member itself.
     SingleReporterSuffices,
@@ -37,7 +40,8 @@ pub enum InjectedBug {
     FailedMembersStay,
     /// S9: every eighth config of a host has the seq of its first one.
     RepeatedSeq,
-    /// S9: a follower does not apply every fourth command of a region, so the watchers that it answers miss records.
+    /// S9: a follower does not apply every fourth command of a region, so the watchers that it
+    /// answers miss records.
     SkippedCommand,
     /// S9: readers of a consumer settle records before they have processed them.
     EarlySettlement,
@@ -59,7 +63,8 @@ pub enum InjectedBug {
     RevokedRunContinues,
     /// S12: a host deletes its copy of a region when another host has recovered the region.
     EndedGroupDeletesCopy,
-    /// S12: a voter that was replaced while it was down deletes its copies of regions when it joins again.
+    /// S12: a voter that was replaced while it was down deletes its copies of regions when it joins
+    /// again.
     ReplacedVoterDeletesCopy,
     /// S12: a former voter deletes its copy of `global` when it follows a recovery.
     FormerVoterDeletesGlobal,
@@ -73,9 +78,11 @@ pub enum InjectedBug {
     ForgetfulVoterStays,
     /// A voter that does not answer Raft messages is neither replaced nor reported.
     SilentVoterStays,
-    /// A node that is not a voter sends a read to one voter only, even if that voter does not answer.
+    /// A node that is not a voter sends a read to one voter only, even if that voter does not
+    /// answer.
     ReadsNotRetried,
-    /// S7: the leader does not tell its rounds apart, so a late heartbeat response confirms later reads.
+    /// S7: the leader does not tell its rounds apart, so a late heartbeat response confirms later
+    /// reads.
     RepeatedReadContext,
     /// S7: the leader counts a follower for a read that this follower has not sent.
     AssumedWitness,
@@ -83,23 +90,28 @@ pub enum InjectedBug {
     UnboundedAppends,
     /// S12: files of records are deleted although the snapshot on disk still names them.
     FilesOfSnapshotRemoved,
-    /// S9: a block of records counts as intact if it has a right CRC, even if it is from another file or place.
+    /// S9: a block of records counts as intact if it has a right CRC, even if it is from another
+    /// file or place.
     UnboundChecksums,
-    /// L6: a node sends the body of a request again after a fixed time, although its connection works.
+    /// L6: a node sends the body of a request again after a fixed time, although its connection
+    /// works.
     BodySentAgain,
-    /// S15: an ephemeral host is forgotten as soon as its sessions end, whatever time its token names.
+    /// S15: an ephemeral host is forgotten as soon as its sessions end, whatever time its token
+    /// names.
     ForgottenTooEarly,
     /// S15: the runs of an ephemeral host that is gone wait for the next host with its name.
     InheritedRuns,
     /// S16: the view lacks the configs of the hosts that are down.
     LastConfigsDropped,
-    /// S17: when its link returns, a site drops the configs of its own hosts that the voters have marked as cut off.
+    /// S17: when its link returns, a site drops the configs of its own hosts that the voters have
+    /// marked as cut off.
     CutOffSiteHidesItself,
     /// S5: a host that returns with a new id has no config until its new one arrives.
     ReturningHostForgotten,
     /// S16: the roles do not learn that a port has another result.
     PortResultsIgnored,
-    /// S8: a voter ignores the evidence that its disk has lost entries, and elects a leader that lacks them.
+    /// S8: a voter ignores the evidence that its disk has lost entries, and elects a leader that
+    /// lacks them.
     LostEntriesIgnored,
     /// L7: a leader that is short of room stays leader, and the fullest disk limits a region.
     ShortVoterStopsWrites,
@@ -113,7 +125,8 @@ pub enum InjectedBug {
     OtherEffectsCompared,
     /// S18: an outvoted follower keeps its copy.
     VerdictIgnored,
-    /// S21: the leader of a state machine raises the version to its own, whatever the other voters support.
+    /// S21: the leader of a state machine raises the version to its own, whatever the other voters
+    /// support.
     VersionRisesEarly,
     /// S21: an orderly stop leaves commands of a state machine to replay.
     StopLeavesLog,
@@ -125,7 +138,8 @@ pub enum InjectedBug {
     RevivedHostIgnored,
     /// L1: the shore sends its events to a ship that lacks an enabled feature.
     RefusedShipInformed,
-    /// S9: the sender of an event counts the bytes that it has sent, and not those that the region has confirmed.
+    /// S9: the sender of an event counts the bytes that it has sent, and not those that the region
+    /// has confirmed.
     UnconfirmedPieceCounts,
     /// S8: the sender of an event starts again under another id after a piece has failed.
     TransferStartsOver,

@@ -1,4 +1,5 @@
-//! What only other crates of hivemind need. It is not offered to programs, and may change with any version.
+//! What only other crates of hivemind need. It is not offered to programs, and may change with any
+//! version.
 
 use crate::cluster_state::ClusterState;
 pub use crate::diagnosis::{
@@ -18,20 +19,24 @@ pub fn printable<'de, D: serde::Deserializer<'de>>(from: D) -> Result<String, D:
     crate::wire::codec::printable(from)
 }
 
-/// Whether one host can have these roles. Its regions and its other roles each have the limit [`MAX_ROLES`](crate::wire::member_info::MAX_ROLES).
+/// Whether one host can have these roles. Its regions and its other roles each have the limit
+/// [`MAX_ROLES`](crate::wire::member_info::MAX_ROLES).
 pub fn fit_one_host<'a>(roles: impl Iterator<Item = &'a crate::ids::SectionKind>) -> bool {
     crate::wire::member_info::fit_one_host(roles)
 }
 
-/// The section with what programs have announced on a host while its site was cut off. The node publishes it, and no role declares it.
+/// The section with what programs have announced on a host while its site was cut off. The node
+/// publishes it, and no role declares it.
 pub const ANNOUNCED_SECTION: &str = "hivemind-announced";
 
-/// Sets the members of the node's site that the voters have marked as failed, and that answer again.
+/// Sets the members of the node's site that the voters have marked as failed, and that answer
+/// again.
 pub fn set_revived(view: &mut crate::view::View, members: imbl::OrdSet<crate::ids::NodeId>) {
     view.cluster_state.local.revived = members;
 }
 
-/// A state with only these regions and their hosts, which version 0.1.2 can decode. `None` if a host is unknown.
+/// A state with only these regions and their hosts, which version 0.1.2 can decode. `None` if a
+/// host is unknown.
 pub fn cluster_outline(
     state: &ClusterState,
     regions: Vec<(crate::ids::GroupId, crate::wire::region::RegionInfo)>,

@@ -1,4 +1,5 @@
-//! Signatures and hashes. The driver supplies the signature scheme: Ed25519 on real nodes, a cheap one in simulations.
+//! Signatures and hashes. The driver supplies the signature scheme: Ed25519 on real nodes, a cheap
+//! one in simulations.
 
 use std::fmt;
 
@@ -38,8 +39,8 @@ impl fmt::Debug for Signature {
     }
 }
 
-/// What a signature is for. The purpose is hashed before the content, so that a signature for one purpose is never
-/// valid for another.
+/// What a signature is for. The purpose is hashed before the content, so that a signature for one
+/// purpose is never valid for another.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Purpose {
     /// A checkpoint of the event chain, signed by a voter.

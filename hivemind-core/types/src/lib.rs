@@ -1,7 +1,8 @@
-//! What every part of hivemind speaks of: ids, the types that nodes send and store, the cluster state, a node's view and
-//! settings, and the traits of a role.
+//! What every part of hivemind speaks of: ids, the types that nodes send and store, the cluster
+//! state, a node's view and settings, and the traits of a role.
 //!
-//! A role needs only this crate. Like `hivemind-core`, it has no clock, socket, disk, thread or global random generator.
+//! A role needs only this crate. Like `hivemind-core`, it has no clock, socket, disk, thread or
+//! global random generator.
 
 pub mod bounded_map;
 pub mod caught_panic;

@@ -1,4 +1,5 @@
-//! What a node has found at the ports of hosts whose daemons it does not hear. Its driver tries them, and roles read the results in the view.
+//! What a node has found at the ports of hosts whose daemons it does not hear. Its driver tries
+//! them, and roles read the results in the view.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::SocketAddr;
@@ -9,7 +10,8 @@ use crate::ids::NodeName;
 /// All results of a node.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct PortTrials {
-    /// Whether the node has not yet tried the hosts that were silent at its start. These may have been dead for weeks.
+    /// Whether the node has not yet tried the hosts that were silent at its start. These may have
+    /// been dead for weeks.
     pub is_starting: bool,
     /// The services that any host has an HTTP route for.
     pub routed_services: Arc<BTreeSet<String>>,

@@ -2,8 +2,8 @@
 
 use std::fmt::{self, Display, Write};
 
-/// Displays a value on one line. Escapes characters that would end the line, move the cursor, change colors or change
-/// the direction of the text (`\n`, `\u{1b}`).
+/// Displays a value on one line. Escapes characters that would end the line, move the cursor,
+/// change colors or change the direction of the text (`\n`, `\u{1b}`).
 #[derive(Clone, Copy, Debug)]
 pub struct Printable<T>(pub T);
 

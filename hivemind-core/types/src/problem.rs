@@ -1,7 +1,7 @@
 //! Lasting problems that an operator should solve.
 //!
-//! A node checks itself all the time. It shows its own problems, and tells them to the voters, so that every node can list the
-//! problems of the whole cluster.
+//! A node checks itself all the time. It shows its own problems, and tells them to the voters, so
+//! that every node can list the problems of the whole cluster.
 
 use serde::{Deserialize, Serialize};
 
@@ -9,8 +9,8 @@ use crate::ids::NodeName;
 use crate::time::Timestamp;
 use crate::wire::codec;
 
-/// The maximum number of problems in the status of a node, and in its reports. If it has more, the last one counts the others, and only the node
-/// itself lists all.
+/// The maximum number of problems in the status of a node, and in its reports. If it has more, the
+/// last one counts the others, and only the node itself lists all.
 pub const MAX_PROBLEMS: usize = 16;
 
 /// What a problem is about. Operators set alerts on it.
@@ -38,7 +38,8 @@ pub enum ProblemKind {
     MissingRole,
     /// A role of the node does not work, or ignores invalid data.
     Role,
-    /// The settings file is invalid, so the node would not start again. Or it has changes that the node does not use before a restart.
+    /// The settings file is invalid, so the node would not start again. Or it has changes that the
+    /// node does not use before a restart.
     Settings,
     /// The certificate of the node was not renewed in time.
     Certificate,
@@ -48,9 +49,11 @@ pub enum ProblemKind {
     UnconfirmedRecovery,
     /// A region does not accept writes, or records of a consumer failed.
     Region,
-    /// The disk with the data folder is almost full. Regions accept only deletions from this node if it is their leader.
+    /// The disk with the data folder is almost full. Regions accept only deletions from this node
+    /// if it is their leader.
     DiskFull,
-    /// The cluster was recovered, and this node began the new generation, or discarded changes when it followed.
+    /// The cluster was recovered, and this node began the new generation, or discarded changes when
+    /// it followed.
     Recovered,
     /// The wall clock of the node differs from those of most other members.
     Clock,
@@ -119,8 +122,9 @@ impl ProblemKind {
 pub struct Finding {
     /// What it is about.
     pub kind: ProblemKind,
-    /// What is wrong, and what to do. The text must not change while the problem lasts, since it identifies the problem. Decoding
-    /// replaces all characters except printable ASCII, and truncates it to [`codec::MAX_MESSAGE`] characters.
+    /// What is wrong, and what to do. The text must not change while the problem lasts, since it
+    /// identifies the problem. Decoding replaces all characters except printable ASCII, and
+    /// truncates it to [`codec::MAX_MESSAGE`] characters.
     #[serde(deserialize_with = "codec::printable_message")]
     pub message: String,
 }

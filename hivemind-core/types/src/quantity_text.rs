@@ -9,7 +9,8 @@ pub(crate) struct Quantity<'a> {
 }
 
 impl<'a> Quantity<'a> {
-    /// Reads a quantity at the start of a text, and returns it with the rest. White space may surround the unit.
+    /// Reads a quantity at the start of a text, and returns it with the rest. White space may
+    /// surround the unit.
     pub(crate) fn split(text: &'a str) -> Option<(Self, &'a str)> {
         let run = |text: &'a str, is_part: fn(&u8) -> bool| {
             text.split_at(text.bytes().take_while(is_part).count())
@@ -29,7 +30,8 @@ impl<'a> Quantity<'a> {
         ))
     }
 
-    /// The number times `factor`, rounded up, so that only zero gives zero. `None` if the result is too large.
+    /// The number times `factor`, rounded up, so that only zero gives zero. `None` if the result is
+    /// too large.
     pub(crate) fn times(&self, factor: u64) -> Option<u64> {
         let add_digit = |below: u128, digit: u8| {
             (u128::from(digit - b'0') * u128::from(factor) + below).div_ceil(10)

@@ -2,8 +2,9 @@
 
 use rand::rand_core::{Infallible, TryRng};
 
-/// xoshiro256++ (Blackman and Vigna, "Scrambled linear pseudorandom number generators", 2021), seeded through
-/// SplitMix64. Not for secrets: the driver supplies keys and nonces that must not be guessed.
+/// xoshiro256++ (Blackman and Vigna, "Scrambled linear pseudorandom number generators", 2021),
+/// seeded through SplitMix64. Not for secrets: the driver supplies keys and nonces that must not be
+/// guessed.
 #[derive(Clone, Debug)]
 pub struct Rng {
     state: [u64; 4],
@@ -18,7 +19,8 @@ impl Rng {
         }
     }
 
-    /// Creates a second generator whose numbers are independent of the following numbers of this one.
+    /// Creates a second generator whose numbers are independent of the following numbers of this
+    /// one.
     pub fn fork(&mut self) -> Rng {
         Rng::new(self.next())
     }
@@ -41,7 +43,8 @@ impl Rng {
         result
     }
 
-    /// A number from 0 up to, not including, `bound`, without visible bias (Lemire). 0 if `bound` is 0.
+    /// A number from 0 up to, not including, `bound`, without visible bias (Lemire). 0 if `bound`
+    /// is 0.
     pub fn below(&mut self, bound: u64) -> u64 {
         ((u128::from(self.next()) * u128::from(bound)) >> 64) as u64
     }

@@ -1,4 +1,5 @@
-//! The settings of a machine. The documentation of each one states its unit, its default, and the effect of a change.
+//! The settings of a machine. The documentation of each one states its unit, its default, and the
+//! effect of a change.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -11,7 +12,8 @@ use crate::wire::feature::{self, FeatureName};
 use crate::wire::site::Location;
 use crate::wire::timing::Timing;
 
-/// The typical time until a neighbor has probed a silent host, and the leader has the reports. The rest of `down_after` is for direct pings.
+/// The typical time until a neighbor has probed a silent host, and the leader has the reports. The
+/// rest of `down_after` is for direct pings.
 const FIRST_PROBE: Duration = Duration::from_millis(1_300);
 /// With fewer pings, single lost packets would look like failures.
 const MIN_PINGS: u32 = 3;
@@ -32,37 +34,43 @@ pub struct Settings {
     pub configs: ConfigSettings,
     /// The data of regions.
     pub regions: RegionSettings,
-    /// Roles are updated this long after the view changes, so that one update covers several changes. Default 10 ms.
-    /// Higher: less work during many changes. Lower: a single change takes effect sooner.
+    /// Roles are updated this long after the view changes, so that one update covers several
+    /// changes. Default 10 ms. Higher: less work during many changes. Lower: a single change takes
+    /// effect sooner.
     pub role_update_delay: Duration,
-    /// A join, resume or resync request without an answer is repeated after this time, with jitter. Default 500 ms.
-    /// Higher: less load on a busy control plane. Lower: faster joins if packets are lost.
+    /// A join, resume or resync request without an answer is repeated after this time, with jitter.
+    /// Default 500 ms. Higher: less load on a busy control plane. Lower: faster joins if packets
+    /// are lost.
     pub admission_retry: Duration,
-    /// If a frame of an earlier start of a node arrives this long after the first frame of a later start, two processes
-    /// share the id. Default 3 s. Higher: tolerates slower networks. Lower: detects copied data folders sooner.
+    /// If a frame of an earlier start of a node arrives this long after the first frame of a later
+    /// start, two processes share the id. Default 3 s. Higher: tolerates slower networks. Lower:
+    /// detects copied data folders sooner.
     pub duplicate_after: Duration,
-    /// The optional features that this node supports. Default: all that this build knows. A node that lacks an
-    /// enabled feature stops.
+    /// The optional features that this node supports. Default: all that this build knows. A node
+    /// that lacks an enabled feature stops.
     pub features: BTreeSet<FeatureName>,
     /// A deliberate bug, to test the checkers of the simulator. Default: none.
     #[cfg(feature = "injected-bugs")]
     pub injected_bug: Option<InjectedBug>,
 }
 
-/// Failure detection by SWIM (Das, Gupta, Motivala, 2002), confirmed by direct probes and by the quorum.
+/// Failure detection by SWIM (Das, Gupta, Motivala, 2002), confirmed by direct probes and by the
+/// quorum.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct MembershipSettings {
-    /// Each node probes one neighbor per period. Default 850 ms. Higher: less traffic. Lower: failures are found
-    /// sooner. A failed node is probed after 1 period in the median, and after 4.6 periods at the 99th percentile.
+    /// Each node probes one neighbor per period. Default 850 ms. Higher: less traffic. Lower:
+    /// failures are found sooner. A failed node is probed after 1 period in the median, and after
+    /// 4.6 periods at the 99th percentile.
     pub probe_period: Duration,
-    /// If a neighbor does not answer a probe within this time, other neighbors are asked to probe it. Default 200 ms;
-    /// limited to half of `probe_period`. Higher: tolerates slow links.
+    /// If a neighbor does not answer a probe within this time, other neighbors are asked to probe
+    /// it. Default 200 ms; limited to half of `probe_period`. Higher: tolerates slow links.
     pub probe_timeout: Duration,
-    /// The number of neighbors that are asked to probe it. Default 3. Higher: tolerates packet loss, at the cost
-    /// of more packets.
+    /// The number of neighbors that are asked to probe it. Default 3. Higher: tolerates packet
+    /// loss, at the cost of more packets.
     pub indirect_probes: usize,
-    /// A suspected member that does not refute the suspicion within this time is down for SWIM. Default 600 ms.
-    /// That only costs packets, because direct probes decide. Higher: fewer false alarms. Lower: fewer probes of failed members.
+    /// A suspected member that does not refute the suspicion within this time is down for SWIM.
+    /// Default 600 ms. That only costs packets, because direct probes decide. Higher: fewer false
+    /// alarms. Lower: fewer probes of failed members.
     pub suspicion_timeout: Duration,
     /// The interval at which a node gossips pending updates. Default 200 ms.
     pub gossip_period: Duration,
@@ -70,29 +78,31 @@ pub struct MembershipSettings {
     pub gossip_fanout: usize,
     /// The number of times that a node sends the same update. Default 6.
     pub max_transmissions: u8,
-    /// A node reports an unreachable member as failed after this many unanswered direct pings. Default 6. With
-    /// `confirm_interval` and `probe_period`, a live node may pause for 2 s.
+    /// A node reports an unreachable member as failed after this many unanswered direct pings.
+    /// Default 6. With `confirm_interval` and `probe_period`, a live node may pause for 2 s.
     pub confirm_pings: u32,
     /// The time between these pings. Default 200 ms.
     pub confirm_interval: Duration,
     /// A failure report is repeated at this interval while the failure lasts. Default 500 ms.
     pub failure_report_interval: Duration,
-    /// After a change of neighborhoods, a node answers probes of the former one for this time. Default 10 s. Higher:
-    /// fewer false alarms by members that learn of the change late.
+    /// After a change of neighborhoods, a node answers probes of the former one for this time.
+    /// Default 10 s. Higher: fewer false alarms by members that learn of the change late.
     pub overlap_period: Duration,
-    /// The number of members of other neighborhoods that a node stays in contact with. Default 3. Higher: events
-    /// spread faster if many nodes fail at once. Lower: less traffic. Below 2, the cluster may fall apart into
-    /// groups without contact.
+    /// The number of members of other neighborhoods that a node stays in contact with. Default 3.
+    /// Higher: events spread faster if many nodes fail at once. Lower: less traffic. Below 2, the
+    /// cluster may fall apart into groups without contact.
     pub sampled_peers: usize,
-    /// The interval at which a node asks each remote peer for a sample of members. Default 60 s. Higher: less traffic,
-    /// up to the idle timeout of connections. Lower: failed peers are replaced sooner.
+    /// The interval at which a node asks each remote peer for a sample of members. Default 60 s.
+    /// Higher: less traffic, up to the idle timeout of connections. Lower: failed peers are
+    /// replaced sooner.
     pub sample_period: Duration,
-    /// A remote peer that does not answer within this time is asked once more, and replaced after a second timeout.
-    /// Default 2 s. Higher: tolerates slow links.
+    /// A remote peer that does not answer within this time is asked once more, and replaced after a
+    /// second timeout. Default 2 s. Higher: tolerates slow links.
     pub sample_timeout: Duration,
-    /// The interval at which delegates of each neighborhood report to a voter. If a neighborhood is silent for three
-    /// intervals, voters probe its members. The same applies to each member behind NAT. Default 5 s. Higher: less traffic, up to the
-    /// lifetime of NAT mappings. Lower: these failures are found sooner.
+    /// The interval at which delegates of each neighborhood report to a voter. If a neighborhood is
+    /// silent for three intervals, voters probe its members. The same applies to each member behind
+    /// NAT. Default 5 s. Higher: less traffic, up to the lifetime of NAT mappings. Lower: these
+    /// failures are found sooner.
     pub keepalive_interval: Duration,
 }
 
@@ -101,14 +111,14 @@ pub struct MembershipSettings {
 pub struct RaftSettings {
     /// The unit of time in Raft. Default 50 ms.
     pub tick: Duration,
-    /// The shortest election timeout, in ticks. The longest is twice as long. Default 10. Higher: tolerates slow
-    /// voters. Lower: a failed leader is replaced sooner.
+    /// The shortest election timeout, in ticks. The longest is twice as long. Default 10. Higher:
+    /// tolerates slow voters. Lower: a failed leader is replaced sooner.
     pub election_ticks: usize,
-    /// The interval of Raft's heartbeats, in ticks. Default 4: 200 ms. Must be well below `election_ticks`. Higher:
-    /// less traffic, which in a small cluster is mostly these heartbeats.
+    /// The interval of Raft's heartbeats, in ticks. Default 4: 200 ms. Must be well below
+    /// `election_ticks`. Higher: less traffic, which in a small cluster is mostly these heartbeats.
     pub heartbeat_ticks: usize,
-    /// A voter takes a snapshot and compacts its log after this many applied entries, plus up to half as many more,
-    /// which differ by node. Default 1,024. Higher: fewer snapshots, longer log.
+    /// A voter takes a snapshot and compacts its log after this many applied entries, plus up to
+    /// half as many more, which differ by node. Default 1,024. Higher: fewer snapshots, longer log.
     pub snapshot_entries: u64,
     /// The maximum number of pending proposals. Default 1,024. Further ones are refused as busy.
     pub max_proposals: usize,
@@ -119,55 +129,59 @@ pub struct RaftSettings {
 /// The control plane.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ControlSettings {
-    /// The maximum number of members that follow the Raft log. Default 3. An odd number of them vote; a remaining one
-    /// is a learner. See [`ControlSettings::voters_among`].
+    /// The maximum number of members that follow the Raft log. Default 3. An odd number of them
+    /// vote; a remaining one is a learner. See [`ControlSettings::voters_among`].
     pub voters: usize,
-    /// The leader replaces a voter or learner that has not answered for this time, if another member is eligible. If an
-    /// even number of voters remains for this time, one becomes a learner. Default 30 s. Higher: tolerates longer
-    /// pauses. Lower: restores fault tolerance sooner. The [times of the cluster](Timing) override it.
+    /// The leader replaces a voter or learner that has not answered for this time, if another
+    /// member is eligible. If an even number of voters remains for this time, one becomes a
+    /// learner. Default 30 s. Higher: tolerates longer pauses. Lower: restores fault tolerance
+    /// sooner. The [times of the cluster](Timing) override it.
     pub replace_after: Duration,
-    /// The maximum encoded size of the replicated state. The leader refuses commands that would exceed it. Default 48
-    /// MiB. Voters cannot read a state above 64 MiB.
+    /// The maximum encoded size of the replicated state. The leader refuses commands that would
+    /// exceed it. Default 48 MiB. Voters cannot read a state above 64 MiB.
     pub max_state_bytes: usize,
-    /// The leader increases the leader heartbeat at this interval. Every frame carries it, so every node sees that the
-    /// control plane works. Default 500 ms.
+    /// The leader increases the leader heartbeat at this interval. Every frame carries it, so every
+    /// node sees that the control plane works. Default 500 ms.
     pub leader_heartbeat_interval: Duration,
     /// A voter considers the control plane degraded after this time without a leader. Default 3 s.
     pub voter_degraded_after: Duration,
-    /// Other nodes consider the control plane degraded after this time without a new leader heartbeat. Default 15 s,
-    /// which includes a margin for packet loss.
+    /// Other nodes consider the control plane degraded after this time without a new leader
+    /// heartbeat. Default 15 s, which includes a margin for packet loss.
     pub degraded_after: Duration,
-    /// The number of members that must report a failure before the failed member is removed, or all if fewer are
-    /// alive. Default 3.
+    /// The number of members that must report a failure before the failed member is removed, or all
+    /// if fewer are alive. Default 3.
     pub failure_reporters: usize,
     /// A failure report is valid for this time. Default 2 s. Must exceed `failure_report_interval`.
     pub failure_report_window: Duration,
-    /// The maximum number of failed members that are removed within `leave_window`. Default 8. It keeps a mass false
-    /// alarm from emptying DNS at once.
+    /// The maximum number of failed members that are removed within `leave_window`. Default 8. It
+    /// keeps a mass false alarm from emptying DNS at once.
     pub max_leaves: usize,
     /// The time to which `max_leaves` applies. Default 10 s.
     pub leave_window: Duration,
     /// The leader compacts the event log when it holds this many events. Default 65,536.
     pub compact_after_events: u64,
-    /// The sizes at which neighborhoods are split and merged. Default: at most 48 members, merged below 12. Takes
-    /// effect only when a cluster is bootstrapped, because all voters must use the same limits.
+    /// The sizes at which neighborhoods are split and merged. Default: at most 48 members, merged
+    /// below 12. Takes effect only when a cluster is bootstrapped, because all voters must use the
+    /// same limits.
     pub neighborhoods: NeighborhoodLimits,
-    /// Which nodes may join: every node with a certificate of the cluster (default), or only those with an enrolled
-    /// key. Takes effect only when a cluster is bootstrapped.
+    /// Which nodes may join: every node with a certificate of the cluster (default), or only those
+    /// with an enrolled key. Takes effect only when a cluster is bootstrapped.
     pub admission: AdmissionPolicy,
-    /// The public half of the recovery key, with which an operator can recover the cluster if it loses the majority of its voters.
-    /// Takes effect only when a cluster is bootstrapped.
+    /// The public half of the recovery key, with which an operator can recover the cluster if it
+    /// loses the majority of its voters. Takes effect only when a cluster is bootstrapped.
     pub recovery_key: Option<PublicKey>,
 }
 
 /// The data of regions.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct RegionSettings {
-    /// The maximum size of the records of a region in bytes. Above it, large streams accept only deletions. Default `u64::MAX`: the disk
-    /// is the limit, or 256 MiB for a region that is only in memory.
+    /// The maximum size of the records of a region in bytes. Above it, large streams accept only
+    /// deletions. Default `u64::MAX`: the disk is the limit, or 256 MiB for a region that is only
+    /// in memory.
     pub max_bytes: u64,
-    /// If the disk with the data folder has less free space than this and than a twentieth of its size, the node accepts only deletions as
-    /// the leader of a region. The control plane goes on. Default 1 GiB.
+    /// If the disk with the data folder has less free space than this and than a twentieth of its
+    /// size, the node accepts only deletions as the leader of a region. The control plane goes on.
+    /// Default 1 GiB.
     pub min_free_bytes: u64,
 }
 
@@ -178,38 +192,39 @@ pub struct EventSettings {
     pub tail_bytes: usize,
     /// A voter keeps this many bytes of recent events. Default 16 MiB.
     pub voter_tail_bytes: usize,
-    /// The leader sends a new event to this many other neighborhoods. Default 4, for clusters of any size. Higher:
-    /// tolerates more failed members, at the cost of traffic of the leader.
+    /// The leader sends a new event to this many other neighborhoods. Default 4, for clusters of
+    /// any size. Higher: tolerates more failed members, at the cost of traffic of the leader.
     pub push_fanout: usize,
-    /// A node forwards a new event to this many neighbors, and gets it from as many. Default 3. Higher: tolerates more
-    /// packet loss and failures, at the cost of duplicates.
+    /// A node forwards a new event to this many neighbors, and gets it from as many. Default 3.
+    /// Higher: tolerates more packet loss and failures, at the cost of duplicates.
     pub push_neighbors: usize,
-    /// Above this many events per second, events are announced and pulled instead of pushed. Default 10. Higher: bursts
-    /// spread faster. Lower: fewer duplicates.
+    /// Above this many events per second, events are announced and pulled instead of pushed.
+    /// Default 10. Higher: bursts spread faster. Lower: fewer duplicates.
     pub push_rate: usize,
-    /// The minimum time between two announcements of a node. Default 50 ms. Higher: fewer packets during many events.
-    /// Lower: these events spread sooner.
+    /// The minimum time between two announcements of a node. Default 50 ms. Higher: fewer packets
+    /// during many events. Lower: these events spread sooner.
     pub announce_interval: Duration,
-    /// An announcement goes to this many neighbors that may lack the event. Default 2. Higher: tolerates more packet
-    /// loss, at the cost of small packets.
+    /// An announcement goes to this many neighbors that may lack the event. Default 2. Higher:
+    /// tolerates more packet loss, at the cost of small packets.
     pub announce_neighbors: usize,
     /// An announcement also goes to this many remote peers. Default 3.
     pub announce_remote_peers: usize,
-    /// A node that lacks events waits up to this time, at random, before it pulls them. Default 50 ms.
+    /// A node that lacks events waits up to this time, at random, before it pulls them. Default 50
+    /// ms.
     pub pull_jitter: Duration,
     /// A node that gets no answer to a pull within this time asks another peer. Default 500 ms.
     pub pull_timeout: Duration,
     /// The maximum size of the events in one answer. Default 256 KiB.
     pub range_bytes: usize,
-    /// The maximum rate at which a node answers pulls, in bytes per second. Default 16 MiB. Higher: many outdated nodes
-    /// catch up sooner. Lower: less load on the network link.
+    /// The maximum rate at which a node answers pulls, in bytes per second. Default 16 MiB. Higher:
+    /// many outdated nodes catch up sooner. Lower: less load on the network link.
     pub pull_bytes_per_second: usize,
-    /// The share of this rate that one peer may use. Default 2 MiB. Higher: a node that is far behind catches up
-    /// sooner. Lower: limits a member that floods this node with pulls.
+    /// The share of this rate that one peer may use. Default 2 MiB. Higher: a node that is far
+    /// behind catches up sooner. Lower: limits a member that floods this node with pulls.
     pub pull_bytes_per_second_per_peer: usize,
-    /// If a member claims to have newer events but does not deliver them, its claims are ignored for this time. Each
-    /// repetition doubles the time, up to 16 times the setting. Default 1 s. Higher: malicious members cause less work.
-    /// Lower: forgives an honest mistake sooner.
+    /// If a member claims to have newer events but does not deliver them, its claims are ignored
+    /// for this time. Each repetition doubles the time, up to 16 times the setting. Default 1 s.
+    /// Higher: malicious members cause less work. Lower: forgives an honest mistake sooner.
     pub distrust_period: Duration,
 }
 
@@ -218,16 +233,18 @@ pub struct EventSettings {
 pub struct ConfigSettings {
     /// A host sends a new config to this many subscribers. Default 2.
     pub offer_subscribers: usize,
-    /// A host also sends it to this many neighbors, which keep it in case the host fails. Default 2.
+    /// A host also sends it to this many neighbors, which keep it in case the host fails.
+    /// Default 2.
     pub offer_neighbors: usize,
-    /// A node that did not answer gets the config again after this time. A subscriber that does not answer within this
-    /// time counts as unresponsive. Default 500 ms. Higher: tolerates slow links. Lower: works around a lost node
-    /// sooner.
+    /// A node that did not answer gets the config again after this time. A subscriber that does not
+    /// answer within this time counts as unresponsive. Default 500 ms. Higher: tolerates slow
+    /// links. Lower: works around a lost node sooner.
     pub offer_retry: Duration,
-    /// A subscriber forwards a config to this many others. Default 8. Higher: fewer hops to the last one. Lower:
-    /// spreads the work over more nodes.
+    /// A subscriber forwards a config to this many others. Default 8. Higher: fewer hops to the
+    /// last one. Lower: spreads the work over more nodes.
     pub forward_fanout: usize,
-    /// The interval, with jitter, at which a subscriber compares its configs with another one. Default 2 s.
+    /// The interval, with jitter, at which a subscriber compares its configs with another one.
+    /// Default 2 s.
     pub compare_interval: Duration,
     /// The number of seqs that a host reserves on disk at once. Default 256.
     pub seq_block: u64,
@@ -258,16 +275,17 @@ impl Default for Settings {
 }
 
 impl Settings {
-    /// Settings for several nodes on one machine, for tests and trials. Requests are repeated sooner, because packets
-    /// are not lost there. Failure detection keeps its timing, because a busy machine must not look like a failed one.
+    /// Settings for several nodes on one machine, for tests and trials. Requests are repeated
+    /// sooner, because packets are not lost there. Failure detection keeps its timing, because a
+    /// busy machine must not look like a failed one.
     #[must_use]
     pub fn one_machine() -> Self {
         let mut settings = Settings {
             admission_retry: Duration::from_millis(100),
             ..Settings::default()
         };
-        // The same election timeout in shorter ticks: if a voter was not connected yet, Raft repeats its messages
-        // sooner.
+        // The same election timeout in shorter ticks: if a voter was not connected yet, Raft
+        // repeats its messages sooner.
         settings.raft.tick = Duration::from_millis(20);
         settings.raft.election_ticks = 25;
         // A host may offer its config before subscribers have joined.
@@ -281,7 +299,8 @@ impl Settings {
         Location::declared_in(&self.features)
     }
 
-    /// Puts this node in a site. Call this after any change of [`features`](Self::features), which carry the location.
+    /// Puts this node in a site. Call this after any change of [`features`](Self::features), which
+    /// carry the location.
     pub fn set_location(&mut self, location: Option<&Location>) {
         Location::declare(location, &mut self.features);
     }
@@ -352,8 +371,8 @@ impl Default for MembershipSettings {
     }
 }
 
-/// The largest odd number up to `count`, but at least 1: the number of voters among `count` members. An even number of
-/// voters tolerates no more failures than one fewer.
+/// The largest odd number up to `count`, but at least 1: the number of voters among `count`
+/// members. An even number of voters tolerates no more failures than one fewer.
 pub fn odd_voters(count: usize) -> usize {
     count.saturating_sub(1) / 2 * 2 + 1
 }

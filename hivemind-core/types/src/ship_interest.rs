@@ -13,7 +13,8 @@ use crate::wire::member_info::MemberInfo;
 pub struct ShipInterest {
     /// The labels of the services. `None`: all.
     pub services: Option<BTreeSet<String>>,
-    /// The hosts that count even if they publish none of these, for example because the registry has an instance for them.
+    /// The hosts that count even if they publish none of these, for example because the registry
+    /// has an instance for them.
     pub hosts: BTreeSet<NodeId>,
 }
 
@@ -36,7 +37,8 @@ impl ShipInterest {
     }
 }
 
-/// Returns the part of a config from another site on which the answers aboard depend. `None`: the ship has no use for the host.
+/// Returns the part of a config from another site on which the answers aboard depend. `None`: the
+/// ship has no use for the host.
 ///
 /// The driver supplies this pure function, because the protocol cannot read sections.
 pub type UsedPart = fn(&ShipInterest, &MemberInfo, &HostConfig) -> Option<Vec<Section>>;

@@ -12,7 +12,8 @@ const PREFIXES: [char; 4] = ['K', 'M', 'G', 'T'];
 #[error("`{0}` is not a size; write a number and a unit (B, K, M, G, T): \"64M\"")]
 pub struct SizeError(String);
 
-/// Parses a number of bytes: `512`, `64K`, `10 MB`, `1.5GiB`. `K`, `KB` and `KiB` all stand for 1,024 bytes, in any letter case.
+/// Parses a number of bytes: `512`, `64K`, `10 MB`, `1.5GiB`. `K`, `KB` and `KiB` all stand for
+/// 1,024 bytes, in any letter case.
 ///
 /// # Errors
 /// [`SizeError`].

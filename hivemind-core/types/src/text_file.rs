@@ -1,4 +1,5 @@
-//! Decodes the small text files that people save: settings, secrets, certificates, templates and JSON.
+//! Decodes the small text files that people save: settings, secrets, certificates, templates and
+//! JSON.
 
 use std::borrow::Cow;
 
@@ -16,8 +17,8 @@ pub struct NotText {
     pub offset: usize,
 }
 
-/// The text of a file in UTF-8, or in the UTF-16 that PowerShell writes, without a byte order mark. Line ends stay as they are: the parsers
-/// accept `\r\n`, and a template passes it on.
+/// The text of a file in UTF-8, or in the UTF-16 that PowerShell writes, without a byte order mark.
+/// Line ends stay as they are: the parsers accept `\r\n`, and a template passes it on.
 ///
 /// # Errors
 /// [`NotText`].
@@ -43,7 +44,8 @@ pub fn decode(bytes: &[u8]) -> Result<Cow<'_, str>, NotText> {
     }
 }
 
-/// A secret that a program has read from a file itself, without the white space and the byte order mark around it.
+/// A secret that a program has read from a file itself, without the white space and the byte order
+/// mark around it.
 pub fn trimmed(text: &str) -> &str {
     text.trim_start_matches(BYTE_ORDER_MARK).trim()
 }
@@ -54,8 +56,9 @@ pub fn is_invisible(c: char) -> bool {
     has_no_width || (c.is_whitespace() && !c.is_ascii())
 }
 
-/// Explains a syntax error in a line that was copied from a web page or a word processor. Names the first character that only looks like a
-/// plain one, and says what to do. Texts in plain quotes and comments after `#` may have any characters.
+/// Explains a syntax error in a line that was copied from a web page or a word processor. Names the
+/// first character that only looks like a plain one, and says what to do. Texts in plain quotes and
+/// comments after `#` may have any characters.
 pub fn lookalike_advice(line: &str) -> Option<String> {
     let mut open_quote = None;
     let mut is_escaped = false;

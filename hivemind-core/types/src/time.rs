@@ -6,7 +6,8 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
-/// A point on the driver's monotonic clock. The driver chooses the origin. All timers and intervals use this clock.
+/// A point on the driver's monotonic clock. The driver chooses the origin. All timers and intervals
+/// use this clock.
 #[derive(Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Time(Duration);
 
@@ -52,8 +53,8 @@ impl fmt::Debug for Time {
     }
 }
 
-/// Milliseconds since 1970-01-01T00:00:00Z by a node's wall clock, which may be wrong, or by the control plane's log
-/// clock. No timer depends on it.
+/// Milliseconds since 1970-01-01T00:00:00Z by a node's wall clock, which may be wrong, or by the
+/// control plane's log clock. No timer depends on it.
 #[derive(
     Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize,
 )]

@@ -17,7 +17,8 @@ use crate::wire::site::SiteName;
 pub struct Condition {
     /// The control plane has no quorum. No node can join or leave; everything else continues.
     pub degraded: bool,
-    /// The view is outdated: the node resyncs, or continued from its disk and has not caught up yet. Roles keep serving the last state.
+    /// The view is outdated: the node resyncs, or continued from its disk and has not caught up
+    /// yet. Roles keep serving the last state.
     pub stale: bool,
     /// A subscriber has not yet received all configs. Hosts that it does not know may exist.
     pub incomplete: bool,
@@ -31,11 +32,13 @@ pub struct View {
     /// The result of all events that this node has applied.
     #[doc(hidden)]
     pub cluster_state: ClusterState,
-    /// The current config of each host. A host that joined again keeps its last one, under its new id.
+    /// The current config of each host. A host that joined again keeps its last one, under its new
+    /// id.
     #[doc(hidden)]
     pub configs: OrdMap<NodeId, Arc<SignedConfig>>,
-    /// What programs have registered for members, and for hosts outside the cluster ([`NodeId::outside`]). The crate `hivemind-sections` has the
-    /// format. Only nodes whose roles read services know it.
+    /// What programs have registered for members, and for hosts outside the cluster
+    /// ([`NodeId::outside`]). The crate `hivemind-sections` has the format. Only nodes whose roles
+    /// read services know it.
     #[doc(hidden)]
     pub registered: OrdMap<NodeId, Bytes>,
     /// Members that this node cannot reach. They are still members.
@@ -46,7 +49,8 @@ pub struct View {
 }
 
 impl View {
-    /// The members that this node knows, by id. Voters, and nodes that subscribe to sections, know all.
+    /// The members that this node knows, by id. Voters, and nodes that subscribe to sections, know
+    /// all.
     pub fn members(&self) -> impl Iterator<Item = &MemberInfo> {
         self.cluster_state
             .members()
@@ -91,8 +95,9 @@ impl View {
             .and_then(|member| self.configs.get(&member.node))
     }
 
-    /// The last configs of the hosts that are [down](ClusterState::absent_hosts), by their last ids. Never send clients to their addresses:
-    /// other machines may have these now. A host that has returned is here under its new id, until its new config arrives.
+    /// The last configs of the hosts that are [down](ClusterState::absent_hosts), by their last
+    /// ids. Never send clients to their addresses: other machines may have these now. A host that
+    /// has returned is here under its new id, until its new config arrives.
     pub fn last_configs(&self) -> &OrdMap<NodeId, Arc<SignedConfig>> {
         &self.cluster_state.local.last_configs
     }
@@ -102,18 +107,21 @@ impl View {
         self.cluster_state.local.last_configs = configs;
     }
 
-    /// Whether this node can reach a member. A subscriber also knows this for other sites, and without a leader for other neighborhoods.
-    /// Members of which this node knows nothing count as reachable.
+    /// Whether this node can reach a member. A subscriber also knows this for other sites, and
+    /// without a leader for other neighborhoods. Members of which this node knows nothing count as
+    /// reachable.
     pub fn is_reachable(&self, node: NodeId) -> bool {
         !self.unreachable.contains(&node)
     }
 
-    /// Whether the voters have marked a member as failed. If they have only lost contact with this node's site, that does not count here.
+    /// Whether the voters have marked a member as failed. If they have only lost contact with this
+    /// node's site, that does not count here.
     pub fn has_failed(&self, node: NodeId) -> bool {
         self.cluster_state.has_failed_for(node, self.node)
     }
 
-    /// Whether a member has announced a restart. In this node's site, that ends with its time limit even if no voter can say so.
+    /// Whether a member has announced a restart. In this node's site, that ends with its time limit
+    /// even if no voter can say so.
     pub fn is_restarting(&self, node: NodeId) -> bool {
         self.cluster_state.restarting_until(node).is_some()
             && !self.cluster_state.local.overdue_restarts.contains(&node)
@@ -129,8 +137,9 @@ impl View {
         self.cluster_state.site_of(self.node)
     }
 
-    /// How near a site is: 0 for the own site, then 1, 2 and so on by the round trip. All sites without a measurement have `usize::MAX`.
-    /// Only subscribers measure. If the order changes, [everything](ViewChanges::everything) has changed.
+    /// How near a site is: 0 for the own site, then 1, 2 and so on by the round trip. All sites
+    /// without a measurement have `usize::MAX`. Only subscribers measure. If the order changes,
+    /// [everything](ViewChanges::everything) has changed.
     pub fn site_rank(&self, site: Option<&str>) -> usize {
         if site == self.site() {
             return 0;
@@ -147,8 +156,8 @@ impl View {
         self.cluster_state.local.nearest_sites = sites;
     }
 
-    /// The voter to which a host [of a ship](MemberInfo::is_aboard) keeps its connection. Only that host and the voters know it.
-    /// `None` while the host has no such connection.
+    /// The voter to which a host [of a ship](MemberInfo::is_aboard) keeps its connection. Only that
+    /// host and the voters know it. `None` while the host has no such connection.
     pub fn home_voter_of(&self, node: NodeId) -> Option<NodeId> {
         self.cluster_state.local.home_voters.get(&node).copied()
     }
@@ -202,7 +211,8 @@ impl PortTrials {
             .copied()
     }
 
-    /// The hosts for which these results may mean something else than the `former` ones. A host can occur several times.
+    /// The hosts for which these results may mean something else than the `former` ones. A host can
+    /// occur several times.
     pub fn changed_hosts(&self, former: Option<&Self>, view: &View) -> Vec<NodeId> {
         if former.is_some_and(|former| std::ptr::eq(former, self)) {
             return Vec::new();
@@ -232,7 +242,8 @@ impl PortTrials {
 pub enum Availability {
     /// It is reachable.
     Up,
-    /// Its node announced a restart. Its services may run meanwhile, or the whole machine may restart. Prefer other instances.
+    /// Its node announced a restart. Its services may run meanwhile, or the whole machine may
+    /// restart. Prefer other instances.
     Restarting,
     /// It is unreachable.
     Down,
@@ -248,7 +259,8 @@ pub struct ViewChanges {
     /// Members that joined, left or changed.
     #[doc(hidden)]
     pub members: OrdSet<NodeId>,
-    /// Hosts whose config was added, replaced or removed, or for which programs have registered something else.
+    /// Hosts whose config was added, replaced or removed, or for which programs have registered
+    /// something else.
     #[doc(hidden)]
     pub configs: OrdSet<NodeId>,
     /// Members that became reachable or unreachable.
@@ -269,7 +281,8 @@ impl ViewChanges {
         }
     }
 
-    /// The nodes that joined, left or changed, published something, or became reachable or unreachable. A node can occur several times.
+    /// The nodes that joined, left or changed, published something, or became reachable or
+    /// unreachable. A node can occur several times.
     pub fn nodes(&self) -> impl Iterator<Item = NodeId> {
         self.members
             .iter()

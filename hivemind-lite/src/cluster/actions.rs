@@ -128,8 +128,8 @@ impl Cluster {
         }
     }
 
-    /// Waits until a node is a member, also according to the other nodes: a restarted voter does not know at first that its membership has
-    /// ended. The error is the reason if the node stops.
+    /// Waits until a node is a member, also according to the other nodes: a restarted voter does
+    /// not know at first that its membership has ended. The error is the reason if the node stops.
     async fn joined(&self, supervisor: &SupervisorHandle) -> Result<NodeId, String> {
         let mut changed = self.shared.changed.subscribe();
         loop {
@@ -246,7 +246,8 @@ impl Cluster {
     /// The cluster is stopping.
     pub async fn heal(&self) -> Result<String, ActionError> {
         self.shared.network().restore_links();
-        // Send all requests first: a supervisor may be busy, for example with a leave that waits for a quorum.
+        // Send all requests first: a supervisor may be busy, for example with a leave that waits
+        // for a quorum.
         let mut replies = Vec::new();
         for supervisor in self.supervisors() {
             replies.push(
@@ -304,8 +305,8 @@ impl Cluster {
         Ok(Membership { id, proposer })
     }
 
-    /// The node that most likely reaches the leader, and may end the membership of `name`. That is `name` itself only if it votes, and no
-    /// other voter is as good.
+    /// The node that most likely reaches the leader, and may end the membership of `name`. That is
+    /// `name` itself only if it votes, and no other voter is as good.
     fn proposer(&self, overview: &Overview, name: &NodeName) -> Option<NodeHandle> {
         let state = overview.best_view().map(|view| &view.cluster_state);
         let votes = |node: &NodeOverview| {

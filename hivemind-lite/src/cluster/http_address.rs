@@ -1,4 +1,5 @@
-//! The HTTP API of a cluster in one process has one address, which stays the same when the node behind it restarts.
+//! The HTTP API of a cluster in one process has one address, which stays the same when the node
+//! behind it restarts.
 
 use std::net::SocketAddr;
 use std::path::Path;

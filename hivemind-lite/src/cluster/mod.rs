@@ -1,4 +1,5 @@
-//! The cluster of this process. Each node has a supervisor task; this module starts, stops and updates them.
+//! The cluster of this process. Each node has a supervisor task; this module starts, stops and
+//! updates them.
 
 mod actions;
 mod host_publisher;
@@ -48,7 +49,8 @@ const STOP_TIMEOUT: Duration = Duration::from_secs(8);
 pub struct Cluster {
     shared: Arc<SharedResources>,
     supervisors: Mutex<BTreeMap<NodeName, SupervisorHandle>>,
-    /// Files that have been invalid since the start, and their hosts, which run with what they published before.
+    /// Files that have been invalid since the start, and their hosts, which run with what they
+    /// published before.
     hosts_with_invalid_files: Mutex<BTreeMap<PathBuf, NodeName>>,
     /// The number of nodes that are to vote.
     voters: usize,
@@ -110,8 +112,9 @@ impl Cluster {
             .clone()
     }
 
-    /// Applies a change of the host files: starts, updates and removes hosts. Does not wait until the cluster has
-    /// accepted new or removed members. Changes take effect in the order of the calls.
+    /// Applies a change of the host files: starts, updates and removes hosts. Does not wait until
+    /// the cluster has accepted new or removed members. Changes take effect in the order of the
+    /// calls.
     pub async fn apply_change(self: &Arc<Self>, change: FolderChange) {
         self.apply_update(change.convert()).await;
     }
@@ -120,7 +123,8 @@ impl Cluster {
     pub(crate) async fn apply_update(self: &Arc<Self>, mut change: FolderUpdate) {
         self.start_hosts_with_invalid_files(&change).await;
         self.report_file_errors(&change);
-        // The corrected content of a file replaces what the host published before. If the file was removed, so is the host.
+        // The corrected content of a file replaces what the host published before. If the file was
+        // removed, so is the host.
         for file in &change.corrected {
             let host = self
                 .hosts_with_invalid_files
@@ -144,11 +148,15 @@ impl Cluster {
             // Not supervised: it prints the result of one request.
             tokio::spawn(async move {
                 match wait_for_reply(reply).await {
-                    Ok(()) if is_member => output.notice(&format!("{name} has left the cluster: its host file was removed")),
-                    Ok(()) => output.notice(&format!("{name} is stopped: its host file was removed")),
-                    Err(error) => {
-                        output.error(&format!("{error}; its host file was removed, so it is stopped, and the cluster removes it later"))
+                    Ok(()) if is_member => output.notice(&format!(
+                        "{name} has left the cluster: its host file was removed"
+                    )),
+                    Ok(()) => {
+                        output.notice(&format!("{name} is stopped: its host file was removed"))
                     }
+                    Err(error) => output.error(&format!(
+                        "{error}; its host file was removed, so it is stopped, and the cluster removes it later"
+                    )),
                 }
             });
         }
@@ -200,8 +208,8 @@ impl Cluster {
         })
     }
 
-    /// Starts hosts whose files are invalid at the start of the process, if the data folder has their data.
-    /// They keep what they published before.
+    /// Starts hosts whose files are invalid at the start of the process, if the data folder has
+    /// their data. They keep what they published before.
     async fn start_hosts_with_invalid_files(&self, change: &FolderUpdate) {
         let files: BTreeSet<&PathBuf> = change.errors.iter().map(|error| &error.file).collect();
         for file in files {
@@ -338,7 +346,8 @@ impl Cluster {
     }
 }
 
-/// The host that a file with errors describes. `None` if the name is reserved for the cluster's own nodes.
+/// The host that a file with errors describes. `None` if the name is reserved for the cluster's own
+/// nodes.
 fn host_name(file: &Path) -> Option<NodeName> {
     let name = host_of_file(file)?;
     let is_number = |text: &str| !text.is_empty() && text.bytes().all(|byte| byte.is_ascii_digit());

@@ -12,7 +12,8 @@ use crate::display::RecentEvents;
 
 /// Number of events to keep.
 const MAX_EVENTS: usize = 50;
-/// Number of member names to keep. They are also needed after the join is no longer among the events.
+/// Number of member names to keep. They are also needed after the join is no longer among the
+/// events.
 const MAX_NAMES: usize = 1024;
 
 /// The last events. All nodes report the same log, so each event is stored once.

@@ -1,6 +1,7 @@
 //! Forgets the hosts that are down because their host files are gone.
 //!
-//! Usually such a host leaves. It cannot if its file was removed between two runs, or while the cluster had no quorum.
+//! Usually such a host leaves. It cannot if its file was removed between two runs, or while the
+//! cluster had no quorum.
 
 use std::convert::Infallible;
 use std::time::Duration;

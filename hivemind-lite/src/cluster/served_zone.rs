@@ -1,4 +1,5 @@
-//! The DNS server of a node, and a report of the zone that it uses, so that the start can wait for complete answers.
+//! The DNS server of a node, and a report of the zone that it uses, so that the start can wait for
+//! complete answers.
 
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
@@ -7,7 +8,8 @@ use tokio::sync::watch;
 
 use crate::roles::{DnsServer, Zone, ZoneApplier};
 
-/// The DNS server of a node, shared by the supervisor and its handles. Empty while the node does not answer queries.
+/// The DNS server of a node, shared by the supervisor and its handles. Empty while the node does
+/// not answer queries.
 #[derive(Clone, Debug)]
 pub(super) struct SharedDnsServer(pub(super) Arc<Mutex<Option<DnsServer>>>);
 

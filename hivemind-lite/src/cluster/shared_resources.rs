@@ -26,7 +26,8 @@ use crate::output::TerminalOutput;
 use crate::roles::{AddedRoles, HostFileRules, ZoneSettings};
 use crate::tool_folder::ToolFolder;
 
-/// Maximum number of simultaneous handshakes. It keeps all cores busy, but each handshake still takes only milliseconds.
+/// Maximum number of simultaneous handshakes. It keeps all cores busy, but each handshake still
+/// takes only milliseconds.
 const MAX_HANDSHAKES: usize = 16;
 
 /// The errors of each invalid host file.
@@ -142,7 +143,8 @@ impl SharedResources {
         voters.map(|(_, (_, address))| *address).collect()
     }
 
-    /// Saves the addresses of all nodes. They only make the next start faster, so an error is not fatal.
+    /// Saves the addresses of all nodes. They only make the next start faster, so an error is not
+    /// fatal.
     pub(super) fn save_addresses(&self) {
         let addresses = self
             .addresses

@@ -1,5 +1,5 @@
-//! Limits how many nodes start at the same time. A joining node connects to all its neighbors, so if hundreds start at
-//! once, their handshakes time out.
+//! Limits how many nodes start at the same time. A joining node connects to all its neighbors, so
+//! if hundreds start at once, their handshakes time out.
 
 use std::sync::Arc;
 use std::time::Duration;

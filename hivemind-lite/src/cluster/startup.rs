@@ -43,7 +43,8 @@ pub enum PrepareError {
 }
 
 impl Cluster {
-    /// Opens the data folder, loads or creates the certificate authority, and binds the DNS and HTTP addresses. Does not start nodes.
+    /// Opens the data folder, loads or creates the certificate authority, and binds the DNS and
+    /// HTTP addresses. Does not start nodes.
     ///
     /// # Errors
     /// One of these steps failed.
@@ -142,8 +143,9 @@ impl Cluster {
         Ok(cluster)
     }
 
-    /// Starts all nodes, including those of `hosts`. Prints an error for each node that cannot start.
-    /// Does not wait until they are members; [`wait_until_ready`](Self::wait_until_ready) does.
+    /// Starts all nodes, including those of `hosts`. Prints an error for each node that cannot
+    /// start. Does not wait until they are members; [`wait_until_ready`](Self::wait_until_ready)
+    /// does.
     pub async fn start_all(self: &Arc<Self>, hosts: FolderChange) {
         self.start_with(hosts.convert()).await;
     }

@@ -1,4 +1,5 @@
-//! The progress of the start: which nodes have joined, whether the voters vote, and whether DNS answers for all hosts.
+//! The progress of the start: which nodes have joined, whether the voters vote, and whether DNS
+//! answers for all hosts.
 
 use std::time::Duration;
 
@@ -15,7 +16,8 @@ use crate::display::{
 /// How often to check the progress without a notification.
 const CHECK_INTERVAL: Duration = Duration::from_millis(50);
 
-/// The pause after a check is this many times as long as the check. With hundreds of nodes, a check is slow and changes are frequent.
+/// The pause after a check is this many times as long as the check. With hundreds of nodes, a check
+/// is slow and changes are frequent.
 const PAUSE_FACTOR: u32 = 20;
 
 /// The progress of the start. It does not include failed nodes.
@@ -104,8 +106,8 @@ impl StartupProgress {
 }
 
 impl Cluster {
-    /// Waits until all nodes are members, the voters vote, and DNS answers for all hosts. Calls `report` after each check.
-    /// Does not wait for failed nodes, as long as a quorum is possible.
+    /// Waits until all nodes are members, the voters vote, and DNS answers for all hosts. Calls
+    /// `report` after each check. Does not wait for failed nodes, as long as a quorum is possible.
     ///
     /// # Errors
     /// A quorum is not possible.
@@ -187,7 +189,8 @@ impl Cluster {
     }
 }
 
-/// Whether a DNS server has the latest config of each running host, and uses a zone with all of them.
+/// Whether a DNS server has the latest config of each running host, and uses a zone with all of
+/// them.
 fn answers_for_all_hosts(server: &SupervisorHandle, overview: &Overview) -> bool {
     let Some(view) = overview
         .node(&server.definition.name)

@@ -53,7 +53,8 @@ pub(super) struct Supervisor {
     syslog: Option<Syslog>,
     /// The host file, if it is valid.
     desired: Option<HostDefinition>,
-    /// Whether the host file has been invalid since the start of the process. Then the host keeps what it published before.
+    /// Whether the host file has been invalid since the start of the process. Then the host keeps
+    /// what it published before.
     keeps_last_valid: bool,
     /// While the node runs, and has a valid host file.
     publisher: Option<HostPublisher>,
@@ -89,7 +90,8 @@ impl Supervisor {
         }
     }
 
-    /// Handles requests until [`SupervisorRequest::Shutdown`]. After a panic, prints an error and continues with the same node.
+    /// Handles requests until [`SupervisorRequest::Shutdown`]. After a panic, prints an error and
+    /// continues with the same node.
     pub(super) async fn run(mut self, mut requests: mpsc::Receiver<SupervisorRequest>) {
         let mut restarts = self
             .shared
@@ -304,7 +306,8 @@ impl Supervisor {
             ..TransportSettings::default()
         };
         let mut builder = Node::builder(name.clone())
-            // `kill` and `isolate` stand for faults of a whole machine, but cannot close the ports of its applications.
+            // `kill` and `isolate` stand for faults of a whole machine, but cannot close the ports
+            // of its applications.
             .keep_silent_instances(false)
             .data_dir(shared.data_folder.node(name))
             .certificate_authority(shared.certificate_authority.clone())
@@ -399,7 +402,8 @@ impl Supervisor {
         Ok(())
     }
 
-    /// Stops the host even if it cannot leave the cluster now. Then the other members remove it as failed.
+    /// Stops the host even if it cannot leave the cluster now. Then the other members remove it as
+    /// failed.
     async fn remove(&mut self, membership: Option<Membership>) -> Result<(), SupervisorError> {
         let result = match membership {
             Some(membership) => self.leave(membership, NodeState::Removed).await,
@@ -469,8 +473,9 @@ impl Supervisor {
             .node
             .as_ref()
             .map(|node| node.handle().status().machine.node);
-        // A node that starts soon after it left may resume the ended membership, if the member that it asks has not heard of the end yet.
-        // Then it stops when it hears of that itself, and joins at the next start.
+        // A node that starts soon after it left may resume the ended membership, if the member that
+        // it asks has not heard of the end yet. Then it stops when it hears of that itself, and
+        // joins at the next start.
         if reason == StopReason::Halted(HaltReason::Left) && member.is_some() && member == self.left
         {
             self.stop_node(StopMode::Graceful, NodeState::Starting)
@@ -531,7 +536,8 @@ fn syslog_settings(tool: &ToolFolder) -> SyslogTable {
     }
 }
 
-/// Shows the errors of the host files as problems of a node, until it stops. So the HTTP API and the metrics have them too.
+/// Shows the errors of the host files as problems of a node, until it stops. So the HTTP API and
+/// the metrics have them too.
 async fn raise_file_errors(handle: &NodeHandle, errors: &mut watch::Receiver<FileErrors>) {
     loop {
         let problems = errors

@@ -30,7 +30,8 @@ pub(super) struct SupervisorHandle {
 }
 
 impl SupervisorHandle {
-    /// Starts a supervisor, but not the node. `dns_server` is the server of a DNS node, which is already bound.
+    /// Starts a supervisor, but not the node. `dns_server` is the server of a DNS node, which is
+    /// already bound.
     pub(super) fn start(
         definition: NodeDefinition,
         dns_server: Option<DnsServer>,
@@ -94,7 +95,8 @@ impl SupervisorHandle {
             .await;
     }
 
-    /// The address for connections from other nodes: the current one, or the last one if the node is stopped.
+    /// The address for connections from other nodes: the current one, or the last one if the node
+    /// is stopped.
     pub(super) fn address(&self) -> Option<SocketAddr> {
         self.shared.address_of(&self.definition.name)
     }

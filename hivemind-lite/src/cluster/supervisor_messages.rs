@@ -99,7 +99,8 @@ pub(super) enum SupervisorRequest {
         membership: Option<Membership>,
         reply: Reply,
     },
-    /// Publish this host file, with the results of its health checks. Starts the node if it has not run yet.
+    /// Publish this host file, with the results of its health checks. Starts the node if it has not
+    /// run yet.
     Publish(Box<HostDefinition>),
     /// Disconnect the node from all others, or connect it again.
     SetIsolated(bool, Reply),

@@ -75,8 +75,8 @@ pub fn parse(line: &str) -> Result<Option<Command>, String> {
         .map_err(|error| explain(&words, &error))
 }
 
-/// The line for a shell, if it is a command of the tool. Where the console has a command with the same name, that needs an option, or the
-/// word `hivemind` before it.
+/// The line for a shell, if it is a command of the tool. Where the console has a command with the
+/// same name, that needs an option, or the word `hivemind` before it.
 pub(super) fn for_the_tool(line: &str) -> Option<String> {
     let mut words = line.split_whitespace();
     let first = words.next()?;

@@ -2,7 +2,8 @@
 
 use super::command;
 
-/// The words that the last word of a line could become, and where that word begins. `nodes` are the names of all nodes.
+/// The words that the last word of a line could become, and where that word begins. `nodes` are the
+/// names of all nodes.
 pub(super) fn complete(line: &str, nodes: impl FnOnce() -> Vec<String>) -> (usize, Vec<String>) {
     let start = line
         .trim_end_matches(|character: char| !character.is_whitespace())

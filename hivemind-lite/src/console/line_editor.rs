@@ -42,7 +42,8 @@ impl<F: Fn() -> Vec<String>> LineEditor<F> {
         Ok(LineEditor { editor, output })
     }
 
-    /// Reads a line for each request. Ends when the user presses Ctrl-C or Ctrl-D, or when the other end of a channel is dropped.
+    /// Reads a line for each request. Ends when the user presses Ctrl-C or Ctrl-D, or when the
+    /// other end of a channel is dropped.
     pub(super) fn run(mut self, requests: &Receiver<()>, lines: &Sender<Line>) {
         while requests.recv().is_ok() {
             self.output.flush(Some(OUTPUT_TIMEOUT));

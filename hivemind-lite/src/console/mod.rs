@@ -1,4 +1,5 @@
-//! Reads commands while the cluster runs: at a terminal with a line editor, otherwise line by line from standard input.
+//! Reads commands while the cluster runs: at a terminal with a line editor, otherwise line by line
+//! from standard input.
 
 pub mod command;
 mod completion;
@@ -33,7 +34,8 @@ pub enum InvalidLine {
 
 type Line = Result<String, InvalidLine>;
 
-/// Reads lines on its own thread, which ends with the input or the process, since a blocking read cannot be cancelled.
+/// Reads lines on its own thread, which ends with the input or the process, since a blocking read
+/// cannot be cancelled.
 #[derive(Debug)]
 pub struct LineReader {
     lines: mpsc::Receiver<Line>,
@@ -65,8 +67,8 @@ impl LineReader {
         })
     }
 
-    /// Reads from the terminal with a line editor. Until this is dropped, all output appears above the line that the user edits. `nodes`
-    /// returns the names for the completion.
+    /// Reads from the terminal with a line editor. Until this is dropped, all output appears above
+    /// the line that the user edits. `nodes` returns the names for the completion.
     ///
     /// # Errors
     /// The terminal does not support a line editor, or the thread cannot be started.
@@ -94,7 +96,8 @@ impl LineReader {
         })
     }
 
-    /// Waits for the next line. At a terminal, this shows the prompt. Returns `None` at the end of the input.
+    /// Waits for the next line. At a terminal, this shows the prompt. Returns `None` at the end of
+    /// the input.
     pub async fn next(&mut self) -> Option<Line> {
         let Some(editor) = &mut self.editor else {
             return self.lines.recv().await;
@@ -128,7 +131,8 @@ struct EditorSession {
 }
 
 impl EditorSession {
-    /// Sets the modes that the editor needs. A shell sets its own when the process is suspended, and the editor does not always notice.
+    /// Sets the modes that the editor needs. A shell sets its own when the process is suspended,
+    /// and the editor does not always notice.
     fn read_single_keys(&self) {
         let mut modes = self.modes.clone();
         modes.make_raw();

@@ -27,8 +27,9 @@ pub(crate) struct Session<'a> {
 }
 
 impl Session<'_> {
-    /// Executes commands until `quit`, or until Ctrl-C or Ctrl-D at the prompt. The end of other input does not stop the cluster. At a
-    /// terminal, the prompt appears when the cluster is ready, at the latest after `slow_start`.
+    /// Executes commands until `quit`, or until Ctrl-C or Ctrl-D at the prompt. The end of other
+    /// input does not stop the cluster. At a terminal, the prompt appears when the cluster is
+    /// ready, at the latest after `slow_start`.
     pub(crate) async fn run(mut self, slow_start: Duration) -> io::Result<()> {
         let output = self.cluster.output();
         let mut lines = self.start_reading(slow_start).await?;
@@ -48,7 +49,8 @@ impl Session<'_> {
                     let execution = tokio::spawn(async move { execute(&cluster, command).await });
                     // A slow command continues in the background and prints its result later.
                     if timeout(COMMAND_TIMEOUT, execution).await.is_err() {
-                        output.notice("this takes longer; the result will appear here, and you can type other commands meanwhile");
+                        output
+                            .notice("this takes longer; the result will appear here, and you can type other commands meanwhile");
                     }
                 }
                 Ok(None) => {}

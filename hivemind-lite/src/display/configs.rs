@@ -11,7 +11,8 @@ use super::{NodeOverview, NodeType, Overview, format_duration};
 /// A DNS server with its copy of a config.
 type ConfigCopy<'a> = (&'a NodeOverview, &'a Arc<SignedConfig>);
 
-/// Formats the table. It has a row for each host that a DNS server knows or that runs in this process.
+/// Formats the table. It has a row for each host that a DNS server knows or that runs in this
+/// process.
 pub fn configs(overview: &Overview) -> String {
     let mut names: Vec<NodeName> = dns_servers(overview)
         .flat_map(|server| server.view.iter())

@@ -208,7 +208,8 @@ fn problems(overview: &Overview) -> Vec<String> {
     problems
 }
 
-/// A problem that a node reports, with advice for the console instead of that for the daemon. `None` if another line has its cause.
+/// A problem that a node reports, with advice for the console instead of that for the daemon.
+/// `None` if another line has its cause.
 fn describe(overview: &Overview, node: &NodeOverview, finding: &Finding) -> Option<String> {
     // The advice follows the first sentence or a semicolon.
     let fact = finding.message.split("; ").next()?.split(". ").next()?;

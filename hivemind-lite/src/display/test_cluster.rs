@@ -1,4 +1,5 @@
-//! The overview of a small cluster for tests: voter1, dns1 and the host web1, whose config dns1 has.
+//! The overview of a small cluster for tests: voter1, dns1 and the host web1, whose config dns1
+//! has.
 
 use std::sync::Arc;
 use std::time::Duration;

@@ -1,5 +1,5 @@
-//! Writes to the terminal: data to standard output, messages and the log to standard error. On a terminal, the last line
-//! shows the progress of the start, and later the line that the user edits.
+//! Writes to the terminal: data to standard output, messages and the log to standard error. On a
+//! terminal, the last line shows the progress of the start, and later the line that the user edits.
 
 mod writer_thread;
 
@@ -26,15 +26,18 @@ pub enum Colour {
 
 /// Standard output and standard error of the process.
 ///
-/// Separate threads write them, so that a slow reader never blocks the process. Text that the reader does not read in time is
-/// dropped, and a message says how much. Errors are ignored, since the reader may be gone.
+/// Separate threads write them, so that a slow reader never blocks the process. Text that the
+/// reader does not read in time is dropped, and a message says how much. Errors are ignored, since
+/// the reader may be gone.
 #[derive(Debug)]
 pub struct TerminalOutput {
-    /// Whether standard input, output and error are terminals. Only then there is a status line or a line editor.
+    /// Whether standard input, output and error are terminals. Only then there is a status line or
+    /// a line editor.
     is_interactive: bool,
     stdout_has_colours: bool,
     stderr_has_colours: bool,
-    /// Writes standard error. Also writes standard output if that is a terminal, to keep the status line below both.
+    /// Writes standard error. Also writes standard output if that is a terminal, to keep the status
+    /// line below both.
     terminal: WriterThread,
     /// Writes standard output if it is not a terminal.
     stdout: Option<WriterThread>,
@@ -87,7 +90,8 @@ impl TerminalOutput {
         )));
     }
 
-    /// A supervisor that prints the failure of its task as an error. `job` completes the words "the task that".
+    /// A supervisor that prints the failure of its task as an error. `job` completes the words "the
+    /// task that".
     pub(crate) fn supervisor(&'static self, job: String) -> Supervisor {
         Supervisor::new(
             job,
@@ -102,15 +106,16 @@ impl TerminalOutput {
         self.is_interactive
     }
 
-    /// Sets the status line: the last line of the terminal, below all other output. Does nothing without a terminal, or while there is a
-    /// line editor.
+    /// Sets the status line: the last line of the terminal, below all other output. Does nothing
+    /// without a terminal, or while there is a line editor.
     pub fn set_status_line(&self, text: &str) {
         if self.is_interactive {
             self.terminal.write(OutputItem::StatusLine(text.to_owned()));
         }
     }
 
-    /// Prints all further output with the printer of a line editor, which keeps it above the line that the user edits.
+    /// Prints all further output with the printer of a line editor, which keeps it above the line
+    /// that the user edits.
     pub fn start_editor(&self, printer: Box<dyn ExternalPrinter + Send>) {
         self.terminal
             .write(OutputItem::StartEditor(EditorPrinter(printer)));

@@ -1,7 +1,9 @@
-//! The keys of other stores as keys of a table. They can have spaces, control characters, wildcards and empty parts.
+//! The keys of other stores as keys of a table. They can have spaces, control characters, wildcards
+//! and empty parts.
 //!
-//! A space or a control character becomes its symbol, such as `␠`. A part that is empty or a wildcard gets `∅` at its end.
-//! Escaping twice changes nothing, so a reader can also name a key as the table has it. `key-names.js` has these rules for the console.
+//! A space or a control character becomes its symbol, such as `␠`. A part that is empty or a
+//! wildcard gets `∅` at its end. Escaping twice changes nothing, so a reader can also name a key as
+//! the table has it. `key-names.js` has these rules for the console.
 
 use hivemind_records::internal::{ALL_KEYS, mark_of};
 use hivemind_records::later::PROTECTED;

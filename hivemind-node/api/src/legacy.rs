@@ -1,4 +1,5 @@
-//! The names that version 96024b3 had for JSON fields, their values, server-sent events and metrics.
+//! The names that version 96024b3 had for JSON fields, their values, server-sent events and
+//! metrics.
 
 use base64::Engine as _;
 use base64::prelude::BASE64_STANDARD;
@@ -170,7 +171,8 @@ fn add_to_object(object: &mut Map<String, Value>) {
     {
         added.extend(section_content(kind, object));
     }
-    // These were always present: a node that has never heard a leader, and a service outside the cluster.
+    // These were always present: a node that has never heard a leader, and a service outside the
+    // cluster.
     added.extend(
         object
             .contains_key("own_config_seq")

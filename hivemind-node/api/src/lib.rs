@@ -1,5 +1,5 @@
-//! What the server and the clients of the HTTP API share: the JSON types, and the entries of the registry.
-//! `docs/reference/http.md` describes the API.
+//! What the server and the clients of the HTTP API share: the JSON types, and the entries of the
+//! registry. `docs/reference/http.md` describes the API.
 
 mod anonymous;
 mod consul_switch;
@@ -18,7 +18,8 @@ pub use time_text::rfc3339;
 
 #[doc(hidden)]
 pub mod internal {
-    //! What only other crates of the workspace need. It is not offered to programs, and can change in any release.
+    //! What only other crates of the workspace need. It is not offered to programs, and can change
+    //! in any release.
 
     pub use crate::consul_switch::{
         CONSUL_INDEX_PATH, ConsulHost, ConsulHosts, ConsulSwitch, KeysAtSwitch, PortOwner,

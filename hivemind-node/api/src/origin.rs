@@ -1,4 +1,5 @@
-//! Tells which web page has made a request. The server and the proxy of the tool apply the same rules.
+//! Tells which web page has made a request. The server and the proxy of the tool apply the same
+//! rules.
 
 use hivemind_sections::Url;
 use http::{HeaderMap, header};

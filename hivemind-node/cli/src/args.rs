@@ -1,4 +1,5 @@
-//! The command line of `hivemind`: its commands and their help texts. The options of a command are beside its code.
+//! The command line of `hivemind`: its commands and their help texts. The options of a command are
+//! beside its code.
 
 use std::ffi::OsString;
 use std::path::PathBuf;
@@ -86,7 +87,8 @@ pub enum CliSubcommand {
     Init(InitArgs),
     /// Join a cluster with this host
     ///
-    /// Creates the settings file. If there is one, it stays as it is, and the data folder keeps the options that add to it.
+    /// Creates the settings file. If there is one, it stays as it is, and the data folder keeps the
+    /// options that add to it.
     #[command(after_help = "Example:\n  hivemind join --token-file token --name web1")]
     Join(JoinArgs),
     /// Move keys, services and tokens from Consul
@@ -146,7 +148,8 @@ pub enum CliSubcommand {
     /// List the problems of the whole cluster, and what to do about them
     #[command(after_help = "Example:\n  hivemind problems\n  hivemind problems --check")]
     Problems {
-        /// Tell the result by the exit status: 0 without problems, 1 with problems, 3 if that cannot be found out. Notices do not count
+        /// Tell the result by the exit status: 0 without problems, 1 with problems, 3 if that
+        /// cannot be found out. Notices do not count
         #[arg(long)]
         check: bool,
         /// Show all effects of each problem, not only the first five
@@ -205,8 +208,9 @@ pub enum CliSubcommand {
     Services(ServicesArgs),
     /// Show what hosts publish at a name, and try it as a client would
     ///
-    /// It asks the resolver of this machine, the DNS servers, the proxies and the ports of the instances, and names the first step that fails.
-    /// HIVEMIND_RESOLVER names another resolver, or is `off`.
+    /// It asks the resolver of this machine, the DNS servers, the proxies and the ports of the
+    /// instances, and names the first step that fails. HIVEMIND_RESOLVER names another resolver, or
+    /// is `off`.
     #[command(after_help = "Example:\n  hivemind explain web.service.hive")]
     Explain {
         /// The DNS name
@@ -217,7 +221,8 @@ pub enum CliSubcommand {
     },
     /// Render a file or run a command whenever keys, services or members change
     ///
-    /// Without --template and --exec, prints the changes as JSON lines. Runs until SIGTERM, and reconnects if the node restarts. SIGHUP reads the template again.
+    /// Without --template and --exec, prints the changes as JSON lines. Runs until SIGTERM, and
+    /// reconnects if the node restarts. SIGHUP reads the template again.
     #[command(after_help = "\
 Examples:
   hivemind watch services --exec 'jq . > services.json'
@@ -247,16 +252,18 @@ Example:
     },
     /// Run a command on only one machine at a time
     ///
-    /// If the lock is lost, for example because the voters cannot be reached, the command gets SIGTERM, and then SIGKILL before another machine
-    /// can get the lock. SIGINT, SIGTERM, SIGHUP and SIGQUIT are passed on to it. The exit status is that of the command.
+    /// If the lock is lost, for example because the voters cannot be reached, the command gets
+    /// SIGTERM, and then SIGKILL before another machine can get the lock. SIGINT, SIGTERM, SIGHUP
+    /// and SIGQUIT are passed on to it. The exit status is that of the command.
     #[command(
         after_help = "Example:\n  hivemind lock backup --wait 10m -- /usr/local/bin/backup --all"
     )]
     Lock(LockArgs),
     /// Run a command on other hosts
     ///
-    /// Prints the output of each host as it arrives, and then a summary. The run goes on if this tool or its node stops. Each host runs the
-    /// command at most once, and only if it allows your signing key.
+    /// Prints the output of each host as it arrives, and then a summary. The run goes on if this
+    /// tool or its node stops. Each host runs the command at most once, and only if it allows your
+    /// signing key.
     #[command(after_help = "\
 Exit status:
   0  all hosts ended with 0
@@ -275,7 +282,8 @@ Example:
     /// Run the command of `hivemind lock`
     #[command(hide = true)]
     RunLocked {
-        /// Supervise the command, and read the end of the lease from this file descriptor of the caller. Otherwise, become the command.
+        /// Supervise the command, and read the end of the lease from this file descriptor of the
+        /// caller. Otherwise, become the command.
         #[arg(long)]
         deadlines: Option<u32>,
         /// The process id of the caller.
@@ -357,7 +365,8 @@ Example:
         after_help = "Example:\n  hivemind voters --can-stop eu2"
     )]
     Voters {
-        /// Exit with status 0 only if the cluster and all regions certainly continue when this host stops now
+        /// Exit with status 0 only if the cluster and all regions certainly continue when this host
+        /// stops now
         #[arg(long, value_name = "NAME", value_parser = NodeName::new)]
         can_stop: Option<NodeName>,
         /// The subcommand. Default: `list`.
@@ -434,12 +443,14 @@ Example:
     },
     /// Continue with this voter alone, after the majority was lost for good
     ///
-    /// Do not use it if the other voters still run and only the connection to them is broken: their later changes would be undone.
+    /// Do not use it if the other voters still run and only the connection to them is broken: their
+    /// later changes would be undone.
     #[command(after_help = "Example:\n  hivemind recover --key-file recovery-key")]
     Recover(RecoverArgs),
     /// Save the state of the cluster to a file, or verify such a file
     ///
-    /// The file contains the members, join tokens, credentials and the records of all regions. Hosts publish their configs again.
+    /// The file contains the members, join tokens, credentials and the records of all regions.
+    /// Hosts publish their configs again.
     #[command(after_help = "Example:\n  hivemind backup --with-ca-key cluster.backup")]
     #[command(subcommand_negates_reqs = true, disable_help_subcommand = true)]
     #[command(
@@ -465,8 +476,8 @@ Example:
     Doctor,
     /// Check host files
     ///
-    /// Works without a node. If the settings file has a [roles.host] table, all files together describe one host, as in the daemon.
-    /// Otherwise each file describes its own host.
+    /// Works without a node. If the settings file has a [roles.host] table, all files together
+    /// describe one host, as in the daemon. Otherwise each file describes its own host.
     #[command(
         after_help = "Example:\n  hivemind check\n  hivemind check --host eu2 --zone hive. hosts/eu2"
     )]
@@ -480,13 +491,15 @@ Example:
         /// Shell that will use the script
         shell: clap_complete::Shell,
     },
-    /// Install the nginx configuration that the role `nginx` asks for. The service hivemind-nginx runs this as root
+    /// Install the nginx configuration that the role `nginx` asks for. The service hivemind-nginx
+    /// runs this as root
     #[command(
         hide = true,
         after_help = "Example:\n  hivemind install-nginx --certificates /etc/letsencrypt/live"
     )]
     InstallNginx(InstallNginxArgs),
-    /// Run the signed commands that the daemon receives. The service hivemind-commands runs this as root
+    /// Run the signed commands that the daemon receives. The service hivemind-commands runs this as
+    /// root
     #[command(
         hide = true,
         after_help = "Example:\n  hivemind serve-commands --socket /run/hivemind-commands.sock"

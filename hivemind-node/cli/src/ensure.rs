@@ -1,7 +1,8 @@
 //! The option `--ensure`: a command describes what should exist, and changes only what differs.
 //!
-//! Each command reads the latest state, and returns a [`Plan`]. It writes nothing itself, so a dry run cannot change anything. A request that
-//! creates something is conditional: if two runs race, one is refused, and plans again. After an interruption, the next plan has the rest.
+//! Each command reads the latest state, and returns a [`Plan`]. It writes nothing itself, so a dry
+//! run cannot change anything. A request that creates something is conditional: if two runs race,
+//! one is refused, and plans again. After an interruption, the next plan has the rest.
 
 use std::collections::BTreeSet;
 use std::fmt::Display;
@@ -28,7 +29,8 @@ pub struct EnsureArgs {
     /// With --ensure: only print what would change
     #[arg(long, requires = "ensure", help_heading = "Scripts")]
     pub(crate) dry_run: bool,
-    /// With --ensure: also make a change that deletes or skips records, or deletes copies of a region
+    /// With --ensure: also make a change that deletes or skips records, or deletes copies of a
+    /// region
     #[arg(long, requires = "ensure", help_heading = "Scripts")]
     force: bool,
 }
@@ -81,7 +83,8 @@ impl Plan {
         self.send(ApiRequest::new(Method::POST, path).json(body));
     }
 
-    /// Notes a change if the user has named an option, and it has another value. Returns whether it has.
+    /// Notes a change if the user has named an option, and it has another value. Returns whether it
+    /// has.
     pub(crate) fn compare<T: PartialEq>(
         &mut self,
         option: &str,

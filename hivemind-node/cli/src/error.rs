@@ -15,7 +15,8 @@ use hivemind_runtime::enroll::EnrollError;
 pub(crate) enum CliError {
     /// The request was refused, and nothing was changed.
     Refused(String),
-    /// Like [`Refused`](Self::Refused), if the node does not accept this client. That says nothing about what the cluster has or supports.
+    /// Like [`Refused`](Self::Refused), if the node does not accept this client. That says nothing
+    /// about what the cluster has or supports.
     Denied(String),
     /// Like [`Refused`](Self::Refused), if the output has explained it already.
     AlreadyReported,
@@ -45,7 +46,8 @@ impl CliError {
         }
     }
 
-    /// The error of a command that has `done` a part of its work. Its status must not say that nothing was changed.
+    /// The error of a command that has `done` a part of its work. Its status must not say that
+    /// nothing was changed.
     pub(crate) fn after(self, done: &str) -> Self {
         CliError::ResultUnknown(format!(
             "{}; {done}",

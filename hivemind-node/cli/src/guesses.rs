@@ -1,7 +1,8 @@
-//! Leads from a likely guess, such as `hosts` or a command of `consul`, `etcdctl` or `nats`, to the right command.
+//! Leads from a likely guess, such as `hosts` or a command of `consul`, `etcdctl` or `nats`, to the
+//! right command.
 //!
-//! A guess gets a tip if it fails or finds nothing. It never runs another command: the arguments of other tools have other meanings, and
-//! each alias would have to work in all later releases.
+//! A guess gets a tip if it fails or finds nothing. It never runs another command: the arguments of
+//! other tools have other meanings, and each alias would have to work in all later releases.
 
 use std::ffi::OsString;
 
@@ -17,7 +18,8 @@ const READ: &str = "`hivemind stream watch STREAM` prints the records. With --co
 
 /// What a user types, and the tip. The first row that matches counts.
 ///
-/// A pattern has the first words of the command line, with `|` between alternatives. An option matches at any place.
+/// A pattern has the first words of the command line, with `|` between alternatives. An option
+/// matches at any place.
 const GUESSES: &[(&str, &str)] = &[
     // Commands with similar names.
     (
@@ -182,7 +184,8 @@ const GUESSES: &[(&str, &str)] = &[
     ),
 ];
 
-/// The tip for a command line of the tool that has failed or found nothing. The words begin with the command.
+/// The tip for a command line of the tool that has failed or found nothing. The words begin with
+/// the command.
 pub fn tip_for(words: &[&str]) -> Option<&'static str> {
     GUESSES
         .iter()

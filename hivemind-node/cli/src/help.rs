@@ -9,7 +9,8 @@ use clap::{Command, CommandFactory as _, Error};
 use crate::args::Cli;
 use crate::guesses;
 
-/// The commands of daily work. Their help fits on a screen of 24 lines and 80 columns, together with the next prompt.
+/// The commands of daily work. Their help fits on a screen of 24 lines and 80 columns, together
+/// with the next prompt.
 const COMMON: (&str, &str) = (
     "Common commands",
     "init join token status members problems ui services explain drain resume run kv stream backup",
@@ -88,7 +89,8 @@ fn listing(groups: &[(&str, &str)], rest: &str) -> Command {
         )
 }
 
-/// What to print if the parser has not found a command to run: the complete help, or the parser's own text with a tip.
+/// What to print if the parser has not found a command to run: the complete help, or the parser's
+/// own text with a tip.
 pub(crate) fn explain(mut error: Error, arguments: &[OsString]) -> Error {
     if asks_for_all(&error, arguments) {
         return with_complete_help()
@@ -107,7 +109,8 @@ pub(crate) fn explain(mut error: Error, arguments: &[OsString]) -> Error {
     error
 }
 
-/// The parser's own command `help` cannot have an option. It takes `--all` for the name of a command.
+/// The parser's own command `help` cannot have an option. It takes `--all` for the name of a
+/// command.
 fn asks_for_all(error: &Error, arguments: &[OsString]) -> bool {
     let follows_command = matches!(error.get(ContextKind::InvalidSubcommand), Some(ContextValue::String(name)) if name == "--all");
     let follows_option = matches!(arguments, [_, help, all] if help == "--help" && all == "--all");

@@ -92,7 +92,8 @@ pub(crate) fn parse_command_line() -> Cli {
     cli
 }
 
-/// Without a further file, the word `verify` after `backup` is the file to create, as it was before that subcommand existed.
+/// Without a further file, the word `verify` after `backup` is the file to create, as it was before
+/// that subcommand existed.
 fn backup_named_verify(arguments: &[OsString]) -> Option<ArgMatches> {
     // No argument can have this name.
     let without_verify =

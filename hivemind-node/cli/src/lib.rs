@@ -1,6 +1,7 @@
 //! A part of `hivemind-node`, which chooses what is public: depend on that crate, not on this one.
 //!
-//! The command-line tool `hivemind`: manages a cluster over a node's HTTP API, and creates new nodes.
+//! The command-line tool `hivemind`: manages a cluster over a node's HTTP API, and creates new
+//! nodes.
 
 mod args;
 mod client_way;
@@ -55,7 +56,8 @@ pub mod lite {
 
 #[doc(hidden)]
 pub mod internal {
-    //! What only other crates of the workspace need. It is not offered to programs, and can change in any release.
+    //! What only other crates of the workspace need. It is not offered to programs, and can change
+    //! in any release.
 
     pub use crate::guesses::tip_for;
 }

@@ -1,4 +1,5 @@
-//! `hivemind man` and `hivemind completions`: manual pages and shell completions, generated from the command-line definitions.
+//! `hivemind man` and `hivemind completions`: manual pages and shell completions, generated from
+//! the command-line definitions.
 
 use std::path::Path;
 use std::{fs, io};

@@ -23,7 +23,8 @@ static IS_INTERRUPT_TYPED: AtomicBool = AtomicBool::new(false);
 /// False once the command handles the signals itself.
 static ENDS_AT_ONCE: LazyLock<Arc<AtomicBool>> = LazyLock::new(|| Arc::new(AtomicBool::new(true)));
 
-/// Lets SIGINT and SIGTERM end this process if it is the first one of a container. Linux drops the signals for which that one has no handler.
+/// Lets SIGINT and SIGTERM end this process if it is the first one of a container. Linux drops the
+/// signals for which that one has no handler.
 pub(crate) fn handle_as_first_process() -> Result<(), CliError> {
     if getpid().is_init() {
         for signal in [Signal::INT.as_raw(), Signal::TERM.as_raw()] {
@@ -48,7 +49,8 @@ pub(crate) fn has_arrived() -> bool {
     HAS_ARRIVED.load(Ordering::Acquire)
 }
 
-/// Ends this process by SIGINT if the user has pressed Ctrl-C. Only then does a shell also leave the loop that has started it.
+/// Ends this process by SIGINT if the user has pressed Ctrl-C. Only then does a shell also leave
+/// the loop that has started it.
 pub(crate) fn end_by_typed_interrupt() {
     // The first process of a container would survive the signal, and abort.
     if IS_INTERRUPT_TYPED.load(Ordering::Acquire) && !getpid().is_init() {
@@ -62,12 +64,14 @@ pub(crate) struct Stop {
     pub(crate) signal: Signal,
     /// The process that has sent it, if this process can see it.
     pub(crate) sender: Option<u32>,
-    /// Whether the user has pressed a key. Then each process of the terminal's job has got the signal.
+    /// Whether the user has pressed a key. Then each process of the terminal's job has got the
+    /// signal.
     is_typed: bool,
 }
 
 impl Stop {
-    /// Sends the signal to the processes that this one has started in its job, unless they have it already.
+    /// Sends the signal to the processes that this one has started in its job, unless they have it
+    /// already.
     pub(crate) fn pass_on(self, send: impl FnOnce(Signal)) {
         if !self.is_typed {
             send(self.signal);

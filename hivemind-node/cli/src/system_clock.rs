@@ -21,7 +21,8 @@ pub(crate) fn wall_time() -> Timestamp {
     Timestamp(u64::try_from(since_1970.as_millis()).unwrap_or(u64::MAX))
 }
 
-/// Whether the clock is earlier than this program, as on a machine without a battery before NTP sets the time.
+/// Whether the clock is earlier than this program, as on a machine without a battery before NTP
+/// sets the time.
 pub(crate) fn is_clock_unset() -> bool {
     wall_time() < START_OF_2026
 }

@@ -1,4 +1,5 @@
-//! Options that take a time. A time without an offset is in UTC, like all times that the tool prints.
+//! Options that take a time. A time without an offset is in UTC, like all times that the tool
+//! prints.
 
 use hivemind_core::duration_text;
 
@@ -20,7 +21,8 @@ const UTC_NAMES: [&str; 8] = [
     "Universal",
 ];
 
-/// Also takes `10 min ago`, `-10min`, `today`, `yesterday` and `12:00`, as journalctl does, but in UTC. The node checks a date.
+/// Also takes `10 min ago`, `-10min`, `today`, `yesterday` and `12:00`, as journalctl does, but in
+/// UTC. The node checks a date.
 pub(crate) fn parse_since(text: &str) -> Result<String, String> {
     let since = text.trim_start_matches('-').trim_end_matches(" ago");
     let has_at = |position, separator| {
@@ -31,7 +33,10 @@ pub(crate) fn parse_since(text: &str) -> Result<String, String> {
         "today" => Ok(date_after(0)),
         "yesterday" => Ok(date_after(-DAY_MS)),
         // Around midnight, today is another day in that zone.
-        _ if has_at(2, b':') => Ok(format!("{}T{since}", date_after(offset_ms(since).unwrap_or(0)))),
+        _ if has_at(2, b':') => Ok(format!(
+            "{}T{since}",
+            date_after(offset_ms(since).unwrap_or(0))
+        )),
         _ if has_at(4, b'-') || duration_text::parse(since).is_ok() => Ok(since.to_owned()),
         _ => Err("write an age such as 10min, or a time in UTC such as 18:00, yesterday or 2026-12-24T18:00".to_owned()),
     }
@@ -60,7 +65,8 @@ fn offset_ms(time: &str) -> Option<i64> {
     )
 }
 
-/// Says that a time without an offset is in UTC, if the clock of this user shows another time. Other values, such as ages, get no note.
+/// Says that a time without an offset is in UTC, if the clock of this user shows another time.
+/// Other values, such as ages, get no note.
 pub(crate) fn note_utc(option: &str, value: Option<&str>, printer: &Printer) {
     let Some((date, time)) = value.and_then(|value| value.split_at_checked(DATE_LENGTH)) else {
         return;
@@ -80,7 +86,8 @@ fn is_local_time_utc() -> bool {
     if let Some(zone) = std::env::var_os("TZ").filter(|zone| zone != ":/etc/localtime") {
         return UTC_NAMES.contains(&zone.to_string_lossy().trim_start_matches(':'));
     }
-    // The last line of a zone file has the rule for the present (RFC 8536, section 3.3). Without a file, the C library uses UTC.
+    // The last line of a zone file has the rule for the present (RFC 8536, section 3.3). Without a
+    // file, the C library uses UTC.
     let file = std::fs::read("/etc/localtime").unwrap_or_default();
     let rule = file
         .trim_ascii_end()

@@ -48,9 +48,11 @@ impl ConsumerReader {
         }
     }
 
-    /// Remembers the result for a record. The next [`ConsumerReader::next`] or [`ConsumerReader::flush`] tells the region.
+    /// Remembers the result for a record. The next [`ConsumerReader::next`] or
+    /// [`ConsumerReader::flush`] tells the region.
     ///
-    /// If a record fails, return the later ones of the same subject with [`Settlement::Returned`], so that they stay in order.
+    /// If a record fails, return the later ones of the same subject with [`Settlement::Returned`],
+    /// so that they stay in order.
     pub fn settle(&mut self, revision: Revision, settlement: Settlement) {
         self.settled.push((revision, settlement));
     }
@@ -161,7 +163,8 @@ impl ConsumerReader {
             stream: self.stream.clone(),
             revisions,
         };
-        // The nearest voter usually has them. Records never change, so its copy is as good as the leader's.
+        // The nearest voter usually has them. Records never change, so its copy is as good as the
+        // leader's.
         let mut found = self.client.page(&query, Consistency::Stale).await;
         if found
             .as_ref()
@@ -170,7 +173,8 @@ impl ConsumerReader {
             found = self.client.page(&query, Consistency::Latest).await;
         }
         if found.is_err() {
-            // The next request returns them, so that other readers do not have to wait for the timeout.
+            // The next request returns them, so that other readers do not have to wait for the
+            // timeout.
             deliveries
                 .iter()
                 .for_each(|delivery| self.settle(delivery.revision, Settlement::Returned));
@@ -178,7 +182,8 @@ impl ConsumerReader {
         found.map(|found| found.records)
     }
 
-    /// Like [`ConsumerReader::next`], but does not wait. It searches a limited number of records, so more may follow an empty result.
+    /// Like [`ConsumerReader::next`], but does not wait. It searches a limited number of records,
+    /// so more may follow an empty result.
     ///
     /// # Errors
     /// [`ClientError`].
@@ -220,13 +225,14 @@ impl ConsumerReader {
         Ok(records)
     }
 
-    /// Whether the limits of the stream have removed records since the last call of this method that no reader of the consumer got. They may not
-    /// match its filter.
+    /// Whether the limits of the stream have removed records since the last call of this method
+    /// that no reader of the consumer got. They may not match its filter.
     pub fn take_gap(&mut self) -> bool {
         std::mem::take(&mut self.has_gap)
     }
 
-    /// Whether the consumer has ever had a gap, according to the last [`ConsumerReader::ready`]. Another reader may have got it.
+    /// Whether the consumer has ever had a gap, according to the last [`ConsumerReader::ready`].
+    /// Another reader may have got it.
     pub fn had_gap(&self) -> bool {
         self.had_gap
     }
@@ -236,16 +242,19 @@ impl ConsumerReader {
         !self.settled.is_empty()
     }
 
-    /// Waits until there are records for a reader, but not for long. Returns whether there are any. Cancel safe.
+    /// Waits until there are records for a reader, but not for long. Returns whether there are any.
+    /// Cancel safe.
     ///
-    /// A record wakes all readers that wait with this method, but only one reader that waits with [`ConsumerReader::next`].
+    /// A record wakes all readers that wait with this method, but only one reader that waits with
+    /// [`ConsumerReader::next`].
     pub async fn ready(&mut self) -> Result<bool, ClientError> {
         self.ready_with_next()
             .await
             .map(|(has_records, _)| has_records)
     }
 
-    /// Like [`ConsumerReader::ready`]. Also returns the first record, if all earlier ones are settled. Another reader may get it too.
+    /// Like [`ConsumerReader::ready`]. Also returns the first record, if all earlier ones are
+    /// settled. Another reader may get it too.
     pub async fn ready_with_next(
         &mut self,
     ) -> Result<(bool, Option<(Revision, Subject)>), ClientError> {
@@ -282,7 +291,8 @@ impl ConsumerReader {
             if start.elapsed() < WAIT {
                 return Ok(());
             }
-            // A node that is cut off has no news either. There, this read fails, and the client goes to the next node.
+            // A node that is cut off has no news either. There, this read fails, and the client
+            // goes to the next node.
             self.client
                 .read(
                     requests::Consumers {
@@ -294,8 +304,9 @@ impl ConsumerReader {
         }
     }
 
-    /// Waits for the next records, at most `max`. Each must be settled before the consumer's timeout, otherwise another reader gets it. If this
-    /// future is dropped, records that it got are delivered again after the timeout.
+    /// Waits for the next records, at most `max`. Each must be settled before the consumer's
+    /// timeout, otherwise another reader gets it. If this future is dropped, records that it got
+    /// are delivered again after the timeout.
     ///
     /// # Errors
     /// [`ClientError`].
@@ -329,7 +340,8 @@ pub struct ReaderTurns(Waiter);
 impl ReaderTurns {
     /// It joins the line with its first wait.
     pub fn of(reader: &ConsumerReader) -> Self {
-        // All attempts of a request wake together, so the one whose client still listens gets the records too.
+        // All attempts of a request wake together, so the one whose client still listens gets the
+        // records too.
         let id = reader.client.retry().map_or_else(
             || reader.client.batches.next(),
             |retry| retry.key().digest(),
@@ -346,7 +358,8 @@ impl ReaderTurns {
         ReaderTurns(Waiter::resume(&reader.client, wanted, id, None))
     }
 
-    /// Like [`ConsumerReader::ready`], but a record wakes only one reader. That one must fetch at once. Cancel safe.
+    /// Like [`ConsumerReader::ready`], but a record wakes only one reader. That one must fetch at
+    /// once. Cancel safe.
     ///
     /// # Errors
     /// [`ClientError`].
@@ -368,7 +381,8 @@ impl ReaderTurns {
     }
 }
 
-/// Whether a request that may wait for records should fetch first. That is a write, which an idle reader must not cause.
+/// Whether a request that may wait for records should fetch first. That is a write, which an idle
+/// reader must not cause.
 ///
 /// # Errors
 /// [`ClientError`] if a request with an `Idempotency-Key` gets no answer from a quorum.
@@ -389,7 +403,8 @@ pub async fn is_fetch_useful(reader: &ConsumerReader, wait: Duration) -> Result<
             answer => Ok(answer.unwrap_or(true)),
         };
     }
-    // The line is at the leader, so a short wait could end before each of its answers. The nearest copy is quicker.
+    // The line is at the leader, so a short wait could end before each of its answers. The nearest
+    // copy is quicker.
     if wait < QUERY_WAIT && has_lines(client) {
         return Ok(matches!(
             timeout(wait, client.read(query, Consistency::Stale)).await,

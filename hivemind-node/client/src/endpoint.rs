@@ -73,7 +73,8 @@ impl Endpoint {
         }
     }
 
-    /// Sends the request on an open connection, or on a new one. A change reaches the node at most once.
+    /// Sends the request on an open connection, or on a new one. A change reaches the node at most
+    /// once.
     ///
     /// # Errors
     /// [`ExchangeError`].
@@ -106,7 +107,8 @@ impl Endpoint {
             let is_new = idle.is_none();
             let mut connection = match idle {
                 Some(connection) => connection,
-                // Boxed, because the state of a TLS handshake would make each request several times larger.
+                // Boxed, because the state of a TLS handshake would make each request several times
+                // larger.
                 None => Box::pin(self.connect(authorization.is_some(), limits.connect)).await?,
             };
             let sent = tokio::select! {
@@ -129,7 +131,8 @@ impl Endpoint {
                     });
                 }
                 Err(mut error) => match error.take_message() {
-                    // The node may have closed the open connection, even in this moment. Reads can be repeated.
+                    // The node may have closed the open connection, even in this moment. Reads can
+                    // be repeated.
                     unsent if !is_new && (unsent.is_some() || request.method == Method::GET) => {}
                     Some(_) => return Err(ExchangeError::Closed(error.into_error())),
                     None => return Err(ExchangeError::NoResponse(error.into_error().to_string())),
@@ -138,8 +141,9 @@ impl Endpoint {
         }
     }
 
-    /// Like [`Endpoint::send`], but waits up to five minutes longer while the node answers other requests. Behind a slow link, a node
-    /// needs that time for large records. It ends a request itself if that makes no progress.
+    /// Like [`Endpoint::send`], but waits up to five minutes longer while the node answers other
+    /// requests. Behind a slow link, a node needs that time for large records. It ends a request
+    /// itself if that makes no progress.
     ///
     /// # Errors
     /// [`ExchangeError`].
@@ -153,7 +157,8 @@ impl Endpoint {
             .await
     }
 
-    /// Ends when a request that is sent now must be given up. Returns the time for which it had to wait.
+    /// Ends when a request that is sent now must be given up. Returns the time for which it had to
+    /// wait.
     async fn give_up(
         &self,
         request: &ApiRequest,
@@ -175,7 +180,8 @@ impl Endpoint {
         limit
     }
 
-    /// `None` unless the node answers on a new connection. A refusal is an answer, but the error of a proxy is not.
+    /// `None` unless the node answers on a new connection. A refusal is an answer, but the error of
+    /// a proxy is not.
     async fn probe(&self, limit: Duration) -> Option<()> {
         let message = self
             .message(&ApiRequest::new(Method::GET, "/healthz".to_owned()), None)
@@ -268,7 +274,8 @@ impl Response<'_> {
         Ok(body.into())
     }
 
-    /// Reads the next bytes of the body. `None` at its end. The timeout applies to each call, and the size has no limit.
+    /// Reads the next bytes of the body. `None` at its end. The timeout applies to each call, and
+    /// the size has no limit.
     ///
     /// # Errors
     /// The reason why the body is not complete.

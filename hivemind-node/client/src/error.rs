@@ -9,7 +9,8 @@ use hivemind_records::internal::{FileRefusal, Refusal, released};
 use hivemind_records::{RegionError, RunError, StreamNameError, SubjectError};
 use thiserror::Error;
 
-/// Why a request to a region failed. [`ClientError::kind`] and [`ClientError::may_have_changed`] say how to react.
+/// Why a request to a region failed. [`ClientError::kind`] and [`ClientError::may_have_changed`]
+/// say how to react.
 #[derive(Clone, Debug, PartialEq, Eq, Error)]
 #[non_exhaustive]
 pub enum ClientError {
@@ -80,7 +81,8 @@ pub enum ClientError {
         "the region did not answer in time, so the change may have happened or not; read the record before you try again"
     )]
     OutcomeUnknown,
-    /// A transaction has succeeded, but the region does not have all the values any more that it has read.
+    /// A transaction has succeeded, but the region does not have all the values any more that it
+    /// has read.
     #[error(
         "the transaction was applied, but the region has dropped some of the values that it has read; do not send it again"
     )]
@@ -117,7 +119,8 @@ pub enum ClientError {
         /// Why the queue cannot be used.
         reason: String,
     },
-    /// No voter answers, and the read needs keys that the copy on this host leaves out. They may exist.
+    /// No voter answers, and the read needs keys that the copy on this host leaves out. They may
+    /// exist.
     #[error(
         "no voter answers, and this host has copied only the keys in {prefixes}; read within these, or change `copy_prefixes` while a voter answers"
     )]
@@ -163,7 +166,8 @@ pub enum ClientError {
     /// The HTTP API has no route for this request. Nothing was changed.
     #[error("the HTTP API does not have this request; send it through an embedded node")]
     NeedsNode,
-    /// A transaction requires a lock that has ended. Nothing was changed, and a repetition fails too.
+    /// A transaction requires a lock that has ended. Nothing was changed, and a repetition fails
+    /// too.
     #[error(
         "the lock {name} is not held with the token {token} in this region, so nothing was changed; stop the work that needs it"
     )]
@@ -177,7 +181,8 @@ pub enum ClientError {
 }
 
 impl ClientError {
-    /// The problem type that the HTTP API has for this error. It is the same through an embedded node.
+    /// The problem type that the HTTP API has for this error. It is the same through an embedded
+    /// node.
     ///
     /// ```no_run
     /// # use hivemind_client::{ApiErrorKind, RegionClient};
@@ -227,7 +232,8 @@ impl ClientError {
         }
     }
 
-    /// Whether the request may have had its effect, or may still have it. After all other errors, nothing was changed.
+    /// Whether the request may have had its effect, or may still have it. After all other errors,
+    /// nothing was changed.
     pub fn may_have_changed(&self) -> bool {
         self.kind() == ApiErrorKind::OutcomeUnknown
     }
@@ -261,7 +267,8 @@ impl ClientError {
         }))
     }
 
-    /// Whether the request needs records that no voter can read. The caller is not at fault, and it can succeed after their salvage.
+    /// Whether the request needs records that no voter can read. The caller is not at fault, and it
+    /// can succeed after their salvage.
     pub fn is_about_lost_records(&self) -> bool {
         match self {
             ClientError::Refused(error) => error.is_about_lost_records(),
@@ -308,7 +315,8 @@ impl From<Refusal> for ClientError {
     }
 }
 
-/// Tells why a region has refused a request. [`ClientError::Refused`] has only the released shape of that.
+/// Tells why a region has refused a request. [`ClientError::Refused`] has only the released shape
+/// of that.
 pub trait Refused {
     /// `None` if the error is not a [`ClientError::Refused`].
     fn refusal(&self) -> Option<Refusal>;

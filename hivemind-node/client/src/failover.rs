@@ -1,4 +1,5 @@
-//! Chooses the node for each request of an [`HttpClient`], and repeats changes whose answer is lost.
+//! Chooses the node for each request of an [`HttpClient`], and repeats changes whose answer is
+//! lost.
 
 use std::sync::atomic::Ordering;
 use std::time::Duration;
@@ -22,11 +23,13 @@ const LIMITS: Limits = Limits {
     bytes: MAX_RESPONSE_BYTES,
     idle_connections: 64,
 };
-/// The time between two checks of a node whose response is missing, and the time that it has for each.
+/// The time between two checks of a node whose response is missing, and the time that it has for
+/// each.
 const PROBE_TIME: Duration = Duration::from_secs(3);
 
 impl HttpClient {
-    /// Sends any request of the API, and parses the JSON of its response. A change is sent only once, unless it certainly did not arrive.
+    /// Sends any request of the API, and parses the JSON of its response. A change is sent only
+    /// once, unless it certainly did not arrive.
     ///
     /// # Errors
     /// [`ClientError`].
@@ -46,7 +49,8 @@ impl HttpClient {
         self.exchange(0, request).await
     }
 
-    /// Sends a change that all versions recognize by its `Idempotency-Key`, or whose repetition does no harm.
+    /// Sends a change that all versions recognize by its `Idempotency-Key`, or whose repetition
+    /// does no harm.
     pub(super) async fn send_until_decided(
         &self,
         request: &ApiRequest,
@@ -54,7 +58,8 @@ impl HttpClient {
         self.repeat(request, false).await
     }
 
-    /// The same for a change that only an upgraded cluster recognizes. Another one gets it only once.
+    /// The same for a change that only an upgraded cluster recognizes. Another one gets it only
+    /// once.
     pub(super) async fn send_until_decided_if_safe(
         &self,
         request: &ApiRequest,
@@ -88,7 +93,8 @@ impl HttpClient {
         result
     }
 
-    /// Whether all nodes take this client for the same one. Without a credential, a local client is a user of that node's host.
+    /// Whether all nodes take this client for the same one. Without a credential, a local client is
+    /// a user of that node's host.
     fn is_one_sender(&self) -> bool {
         let is_remote = |host: &str| {
             registry::Endpoint::parse(host).is_some_and(|endpoint| !endpoint.is_local())
@@ -193,7 +199,8 @@ impl HttpClient {
         }
     }
 
-    /// Ends when a node is silent while another one answers. If all are silent, the own link may only be slow.
+    /// Ends when a node is silent while another one answers. If all are silent, the own link may
+    /// only be slow.
     async fn until_silent(&self, number: usize) {
         loop {
             sleep(PROBE_TIME).await;
@@ -208,10 +215,12 @@ impl HttpClient {
         }
     }
 
-    /// The headers with which a node answers. A refusal is an answer, but the error of a proxy is not.
+    /// The headers with which a node answers. A refusal is an answer, but the error of a proxy is
+    /// not.
     async fn probe(&self, number: usize) -> Option<HeaderMap> {
         let exchange = async {
-            // Later requests use the connection, and it is checked only when it is opened for a credential.
+            // Later requests use the connection, and it is checked only when it is opened for a
+            // credential.
             let mut response = self.servers[number]
                 .send(&routes::health().get(), self.authorization.as_ref(), LIMITS)
                 .await
@@ -223,7 +232,8 @@ impl HttpClient {
         timeout(PROBE_TIME, exchange).await.ok()?
     }
 
-    /// Runs a call of this client. If it takes longer than `limit`, and there are other nodes, ends it and turns to the next node.
+    /// Runs a call of this client. If it takes longer than `limit`, and there are other nodes, ends
+    /// it and turns to the next node.
     pub(super) async fn or_next_node<T>(
         &self,
         limit: Duration,
@@ -254,7 +264,8 @@ impl HttpClient {
     }
 }
 
-/// Whether a reader has waited at a node that is cut off from the voters, so that no change can reach it there.
+/// Whether a reader has waited at a node that is cut off from the voters, so that no change can
+/// reach it there.
 fn waits_in_vain(request: &ApiRequest, headers: &HeaderMap) -> bool {
     let is_global = !request.path.contains("region=");
     let is_degraded = headers

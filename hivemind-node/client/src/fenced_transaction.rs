@@ -1,4 +1,5 @@
-//! A transaction with the locks that it requires, as the library and the server send it through a node.
+//! A transaction with the locks that it requires, as the library and the server send it through a
+//! node.
 
 use std::sync::Arc;
 

@@ -18,8 +18,9 @@ use super::{Access, ClientError, RegionClient};
 /// How an [`HttpClient`] reaches the cluster.
 #[derive(Clone)]
 pub struct HttpSettings {
-    /// The HTTP addresses of some nodes, such as `https://eu1.example.org:6553`, or the path of the daemon's Unix socket. If one does not answer,
-    /// the client uses the next. Default: the daemon on this machine.
+    /// The HTTP addresses of some nodes, such as `https://eu1.example.org:6553`, or the path of the
+    /// daemon's Unix socket. If one does not answer, the client uses the next. Default: the daemon
+    /// on this machine.
     pub endpoints: Vec<String>,
     /// The file with the cluster's CA certificate, which `hivemind ca` prints. Needed for `https`.
     pub ca_file: Option<PathBuf>,
@@ -129,7 +130,8 @@ impl HttpClient {
                         url: endpoint.clone(),
                     });
                 }
-                // Nodes can serve plain HTTP to containers and trusted networks, but a credential must not be sent there.
+                // Nodes can serve plain HTTP to containers and trusted networks, but a credential
+                // must not be sent there.
                 (false, _) => url.plain(authorization.is_none())?,
             })
         };
@@ -167,7 +169,8 @@ impl HttpClient {
 
     /// Access to the records of a region. The region `global` always exists.
     ///
-    /// It works like the client of a node, but most refusals are a [`ClientError::Rejected`]. [`ClientError::kind`] is the same for both.
+    /// It works like the client of a node, but most refusals are a [`ClientError::Rejected`].
+    /// [`ClientError::kind`] is the same for both.
     pub fn region(&self, region: &str) -> RegionClient {
         RegionClient::new(Access::Http(self.clone()), region, "".into())
     }

@@ -1,4 +1,5 @@
-//! Translates the operations and queries of a region into requests to the HTTP API, and the responses back.
+//! Translates the operations and queries of a region into requests to the HTTP API, and the
+//! responses back.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -236,7 +237,8 @@ impl HttpClient {
             .map(drop)
     }
 
-    /// The revision from which on the records have arrived at `time` or later. `None` if the node does not accept the time.
+    /// The revision from which on the records have arrived at `time` or later. `None` if the node
+    /// does not accept the time.
     pub(super) async fn first_since(
         &self,
         region: &str,
@@ -394,9 +396,11 @@ impl HttpClient {
         }
     }
 
-    /// Settles records of a consumer, and gets new ones. If `waits` is set, the node waits for them. Also returns whether there is a gap.
+    /// Settles records of a consumer, and gets new ones. If `waits` is set, the node waits for
+    /// them. Also returns whether there is a gap.
     ///
-    /// `key` lets it get a lost answer again. Otherwise its records would use up an attempt, and delay their subjects until the timeout.
+    /// `key` lets it get a lost answer again. Otherwise its records would use up an attempt, and
+    /// delay their subjects until the timeout.
     pub(super) async fn fetch(
         &self,
         region: &str,

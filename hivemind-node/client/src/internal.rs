@@ -1,4 +1,5 @@
-//! What only other crates of the workspace need. It is not offered to programs, and can change in any release.
+//! What only other crates of the workspace need. It is not offered to programs, and can change in
+//! any release.
 
 pub use hivemind_records::internal::{
     Fetched, Operation, OperationRetry, PROBLEM_HOOK_CONSUMERS, PROBLEM_HOOK_KEYS, Page, Piece,
@@ -19,8 +20,9 @@ pub use crate::retry_policy::{AttemptError, RetryPolicy, Verdict};
 pub use crate::sending::{DatedReply, Link, Pending, Requests, require_features};
 pub use crate::waiter::{Waiter, has_lines};
 
-/// The label of the credential that the import makes of Consul's anonymous token. It has no rights, and its secret is discarded. While it
-/// exists, all hosts answer the routes for which Consul never needs a token, also without a quorum.
+/// The label of the credential that the import makes of Consul's anonymous token. It has no rights,
+/// and its secret is discarded. While it exists, all hosts answer the routes for which Consul never
+/// needs a token, also without a quorum.
 pub const ANONYMOUS_TOKEN_LABEL: &str = "anonymous 00000000-0000-0000-0000-000000000002";
 
 /// A [`ClientError::Invalid`](crate::ClientError::Invalid).
@@ -44,7 +46,8 @@ pub fn rejection(kind: hivemind_api::model::ApiErrorKind, detail: String) -> cra
     crate::ClientError::rejected(kind, detail)
 }
 
-/// The grant for Consul's route `agent/self`, for a credential without the right read. No wildcard includes it.
+/// The grant for Consul's route `agent/self`, for a credential without the right read. No wildcard
+/// includes it.
 pub const AGENT_SELF_GRANT: &str = "read agent/self";
 
 /// The same for the services of the agent that the credential may register, with their checks.

@@ -20,7 +20,8 @@ use ring::rand::{SecureRandom as _, SystemRandom};
 use crate::retry::has_records_3;
 use crate::role_api::ApiNode;
 
-/// A client for what came with the feature `sessions`. Until the cluster has that, all calls fail with [`ClientError::Unsupported`].
+/// A client for what came with the feature `sessions`. Until the cluster has that, all calls fail
+/// with [`ClientError::Unsupported`].
 #[derive(Clone, Debug)]
 pub struct KeyClient<'a> {
     /// The node that sends the requests.
@@ -71,7 +72,8 @@ impl KeyClient<'_> {
         }
     }
 
-    /// What this client does not get in a list of the keys with a prefix. It also works without the feature.
+    /// What this client does not get in a list of the keys with a prefix. It also works without the
+    /// feature.
     pub async fn left_out(
         &self,
         table: &StreamName,
@@ -147,7 +149,8 @@ impl KeyClient<'_> {
         .await
     }
 
-    /// Creates a session, which belongs to the credential of this client. `None` if this node knows no running member with the name [`Session::host`].
+    /// Creates a session, which belongs to the credential of this client. `None` if this node knows
+    /// no running member with the name [`Session::host`].
     pub async fn create_session(&self, session: Session) -> Result<Option<SessionId>, ClientError> {
         // The report of a reboot ends all earlier sessions of this host.
         if session.host.is_some() && !self.node.until_boot_reported(self.region.region()).await {

@@ -40,7 +40,8 @@ impl RecordSelection {
         RecordSelection { after, ..self }
     }
 
-    /// The narrowest filter for all keys with a prefix. A query for changes has no prefix, so without it each write would wake the reader.
+    /// The narrowest filter for all keys with a prefix. A query for changes has no prefix, so
+    /// without it each write would wake the reader.
     pub fn filter_for_prefix(prefix: &str) -> SubjectFilter {
         const MAX_FOLDER_BYTES: usize = 512;
         // The part after the last slash may be incomplete.
@@ -74,7 +75,8 @@ impl RecordSelection {
     }
 }
 
-/// The progress of a list of keys. The caller sends each [query](KeyPages::query), and passes the answer to [`KeyPages::advance`].
+/// The progress of a list of keys. The caller sends each [query](KeyPages::query), and passes the
+/// answer to [`KeyPages::advance`].
 #[derive(Clone, Debug)]
 pub struct KeyPages {
     remaining: RecordSelection,

@@ -158,7 +158,8 @@ impl RegionClient {
         Ok(written.count > 0)
     }
 
-    /// The keys with a prefix that this client may read, sorted. A long list is read in pages, between which keys can change.
+    /// The keys with a prefix that this client may read, sorted. A long list is read in pages,
+    /// between which keys can change.
     ///
     /// ```no_run
     /// # use hivemind_client::{ClientError, RegionClient};

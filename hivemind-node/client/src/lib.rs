@@ -1,7 +1,8 @@
 //! The client of regions and of the HTTP API, for programs, for the tool and for the node itself.
 //!
-//! A [`RegionClient`] sends its requests with an [`HttpClient`], or through a node in the same process ([`NodeAccess`]).
-//! An [`Endpoint`] has the connections to one node, and [`routes`] the paths.
+//! A [`RegionClient`] sends its requests with an [`HttpClient`], or through a node in the same
+//! process ([`NodeAccess`]). An [`Endpoint`] has the connections to one node, and [`routes`] the
+//! paths.
 
 mod consumer_reader;
 mod endpoint;
@@ -105,8 +106,9 @@ pub enum Consistency {
     /// It must (linearizable).
     #[default]
     Latest,
-    /// It need not. The node answers from its own copy if it has one, otherwise a voter from its copy. Both may be slightly older. Works without
-    /// a majority. If the node copies the table, it also works without any voter: see [`Records::stale_since`].
+    /// It need not. The node answers from its own copy if it has one, otherwise a voter from its
+    /// copy. Both may be slightly older. Works without a majority. If the node copies the table, it
+    /// also works without any voter: see [`Records::stale_since`].
     Stale,
 }
 
@@ -133,7 +135,8 @@ pub struct RegionClient {
     retry: Option<Arc<Retry>>,
     /// The table of the methods for keys. `None`: the default one.
     table: Option<StreamName>,
-    /// Whether the node repeats transactions and changes of sessions while their outcome is unknown.
+    /// Whether the node repeats transactions and changes of sessions while their outcome is
+    /// unknown.
     is_patient: bool,
 }
 
@@ -203,13 +206,15 @@ pub struct Records {
     pub records: Vec<Arc<Record>>,
     /// Everything that matches up to this revision is included.
     pub through: Revision,
-    /// The limits of the stream have removed records that the reader may not have seen, or a recovery has undone some that it has seen. What
-    /// follows starts with the oldest existing record. A [`RecordWatcher`] of a table then returns all keys, until `has_more` is false: forget
-    /// those that are missing.
+    /// The limits of the stream have removed records that the reader may not have seen, or a
+    /// recovery has undone some that it has seen. What follows starts with the oldest existing
+    /// record. A [`RecordWatcher`] of a table then returns all keys, until `has_more` is false:
+    /// forget those that are missing.
     pub has_gap: bool,
     /// Whether there are further records.
     pub has_more: bool,
-    /// If no voter answers, the records are from this node's copy of the table, as they were at this time. `None`: they are up to date.
+    /// If no voter answers, the records are from this node's copy of the table, as they were at
+    /// this time. `None`: they are up to date.
     pub stale_since: Option<Timestamp>,
 }
 
@@ -265,14 +270,16 @@ impl RegionClient {
         })
     }
 
-    /// Whether a call that waits should try again after this error. Until a node `has_answered`, its address may be wrong.
+    /// Whether a call that waits should try again after this error. Until a node `has_answered`,
+    /// its address may be wrong.
     fn outlasts(&self, error: &ClientError, has_answered: bool) -> bool {
         error.is_temporary()
             && self.access.is_running()
             && (has_answered || !matches!(error, ClientError::Unreachable { .. }))
     }
 
-    /// The same client that writes in the name of a user or program of this host: `AUTHOR on HOST`. Over HTTP, the node sets the name.
+    /// The same client that writes in the name of a user or program of this host: `AUTHOR on HOST`.
+    /// Over HTTP, the node sets the name.
     #[must_use]
     pub fn with_author(self, author: &str) -> Self {
         RegionClient {
@@ -281,7 +288,8 @@ impl RegionClient {
         }
     }
 
-    /// The same client with the rights of a credential instead of those of the node. It writes in the name of the credential's label.
+    /// The same client with the rights of a credential instead of those of the node. It writes in
+    /// the name of the credential's label.
     #[must_use]
     pub fn with_credential(self, secret: &str) -> Self {
         let node = match self.access {
@@ -304,7 +312,8 @@ impl RegionClient {
         }
     }
 
-    /// For the server of a node: the same client for one request that may be a repetition. None of its commands has an effect twice.
+    /// For the server of a node: the same client for one request that may be a repetition. None of
+    /// its commands has an effect twice.
     #[must_use]
     pub fn with_retry(self, retry: Option<Arc<Retry>>) -> Self {
         RegionClient { retry, ..self }
@@ -423,7 +432,8 @@ impl RegionClient {
             .filter(|record| record.subject.as_str() == subject))
     }
 
-    /// The position from which a reader gets the records that arrived at `time` or later. It can take a few dozen reads.
+    /// The position from which a reader gets the records that arrived at `time` or later. It can
+    /// take a few dozen reads.
     ///
     /// # Errors
     /// [`ClientError`].
@@ -472,7 +482,8 @@ impl RegionClient {
             };
             self.page(&query, consistency).await
         };
-        // The times of records grow with their revisions. The last earlier record is from `low` to `high`.
+        // The times of records grow with their revisions. The last earlier record is from `low` to
+        // `high`.
         let (mut low, mut high) = (Revision(0), first(ReadStart::Newest).await?.through);
         while low < high {
             let middle = Revision(low.0.midpoint(high.0));
@@ -508,7 +519,8 @@ impl RegionClient {
         RecordWatcher::new(self.clone(), stream, filter, from)
     }
 
-    /// Reads with a consumer, which must exist. Several readers can share it: each record goes to one of them.
+    /// Reads with a consumer, which must exist. Several readers can share it: each record goes to
+    /// one of them.
     pub fn consumer(&self, stream: StreamName, consumer: StreamName) -> ConsumerReader {
         ConsumerReader::new(
             self.clone(),

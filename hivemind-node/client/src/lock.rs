@@ -16,10 +16,12 @@ use crate::{BoxFuture, ClientError, RETRY_DELAY, RegionClient, Revision};
 const POLL: Duration = Duration::from_secs(15);
 
 impl RegionClient {
-    /// Waits until this program has the lock with this name in the region. It also waits while the region has no quorum.
+    /// Waits until this program has the lock with this name in the region. It also waits while the
+    /// region has no quorum.
     ///
-    /// It is the lock of `hivemind lock`, and needs the grant `write REGION/registry`. Contenders get it in the order of their arrival.
-    /// A name has up to 128 characters, such as `backup`, `user:42` or `jobs/import`.
+    /// It is the lock of `hivemind lock`, and needs the grant `write REGION/registry`. Contenders
+    /// get it in the order of their arrival. A name has up to 128 characters, such as `backup`,
+    /// `user:42` or `jobs/import`.
     ///
     /// ```no_run
     /// # use hivemind_client::{ClientError, RegionClient};
@@ -69,7 +71,8 @@ impl RegionClient {
 
 /// The options of a lock. Await it to get the [`Lock`].
 ///
-/// If that future is dropped while a request is on its way, a task releases the lock that this request gets.
+/// If that future is dropped while a request is on its way, a task releases the lock that this
+/// request gets.
 #[derive(Clone, Debug)]
 #[must_use = "the lock is acquired only with `.await`"]
 pub struct LockRequest {
@@ -88,14 +91,17 @@ impl LockRequest {
         LockRequest { ttl, ..self }
     }
 
-    /// Gives up after this time, with [`ClientError::LockHeld`] or the last error. With zero, it makes one attempt. Default: no limit.
+    /// Gives up after this time, with [`ClientError::LockHeld`] or the last error. With zero, it
+    /// makes one attempt. Default: no limit.
     ///
-    /// The error is [`ClientError::OutcomeUnknown`] if an attempt without an answer may still have the lock.
+    /// The error is [`ClientError::OutcomeUnknown`] if an attempt without an answer may still have
+    /// the lock.
     pub fn wait(self, wait: Duration) -> Self {
         LockRequest { wait, ..self }
     }
 
-    /// The name under which others see this program. Default: the name of the embedded node, or else of the machine.
+    /// The name under which others see this program. Default: the name of the embedded node, or
+    /// else of the machine.
     pub fn holder(self, name: &str) -> Self {
         LockRequest {
             holder: Some(name.to_owned()),
@@ -103,8 +109,9 @@ impl LockRequest {
         }
     }
 
-    /// Takes part in the election of a leader. Whenever this program gets the lock, it runs `work` with the fencing token. If it loses the
-    /// lock, it drops that future, and waits again. When `work` ends, it releases the lock, and returns the result.
+    /// Takes part in the election of a leader. Whenever this program gets the lock, it runs `work`
+    /// with the fencing token. If it loses the lock, it drops that future, and waits again. When
+    /// `work` ends, it releases the lock, and returns the result.
     ///
     /// ```no_run
     /// # use hivemind_client::{ClientError, RegionClient};
@@ -127,9 +134,10 @@ impl LockRequest {
         Ok(output.expect("a leader without a stop ends only with its work"))
     }
 
-    /// Like [`lead`](Self::lead), and stops in order when `stop` completes. The work is not cancelled: it [learns of the
-    /// stop](Leadership::stopping), and keeps the lock until it has ended. Then another program leads at once. Returns `None` if the stop
-    /// finds this program without the lock. Stop an embedded node only after this has returned.
+    /// Like [`lead`](Self::lead), and stops in order when `stop` completes. The work is not
+    /// cancelled: it [learns of the stop](Leadership::stopping), and keeps the lock until it has
+    /// ended. Then another program leads at once. Returns `None` if the stop finds this program
+    /// without the lock. Stop an embedded node only after this has returned.
     ///
     /// ```no_run
     /// # use hivemind_client::{ClientError, Leadership, RegionClient};
@@ -146,7 +154,8 @@ impl LockRequest {
     /// ```
     ///
     /// # Errors
-    /// Those of `lead`, and [`ClientError::OutcomeUnknown`] if it stops while an attempt without an answer may have the lock.
+    /// Those of `lead`, and [`ClientError::OutcomeUnknown`] if it stops while an attempt without an
+    /// answer may have the lock.
     pub async fn lead_until<F: Future>(
         self,
         stop: impl Future,
@@ -204,7 +213,8 @@ impl LockRequest {
             .expect("only a stop ends the wait without a result"))
     }
 
-    /// `last_doubt`: when the last attempt of unknown outcome has ended. Returns `None` after the stop.
+    /// `last_doubt`: when the last attempt of unknown outcome has ended. Returns `None` after the
+    /// stop.
     async fn acquire_until(
         &self,
         stop: &Stop,
@@ -231,7 +241,8 @@ impl LockRequest {
         let remaining = || self.wait.saturating_sub(start.elapsed());
         let may_hold = |doubt: Option<Instant>| doubt.is_some_and(|time| time.elapsed() < self.ttl);
         while !stop.is_requested() {
-            // The lock is free if the earlier contenders have gone. A short wait must not do worse than none, so it ends with an attempt.
+            // The lock is free if the earlier contenders have gone. A short wait must not do worse
+            // than none, so it ends with an attempt.
             if !self.wait.is_zero() && remaining().is_zero() {
                 place = None;
             }
@@ -246,7 +257,8 @@ impl LockRequest {
                     }
                     sleep(RETRY_DELAY).await;
                 }
-                // Each attempt is a new request, so even a lock that is held may be the work of an earlier one, until its lifetime ends.
+                // Each attempt is a new request, so even a lock that is held may be the work of an
+                // earlier one, until its lifetime ends.
                 Err(_) if may_hold(last_doubt) => return Err(ClientError::OutcomeUnknown),
                 Err(error) => return Err(error),
             }
@@ -260,7 +272,8 @@ impl LockRequest {
     }
 }
 
-/// Over HTTP, all clones of the result share one place in the line. So a first attempt that does not wait overtakes no other contender.
+/// Over HTTP, all clones of the result share one place in the line. So a first attempt that does
+/// not wait overtakes no other contender.
 pub fn with_one_place(request: LockRequest) -> LockRequest {
     LockRequest {
         waiter: Some(request.client.batches.next()),
@@ -268,7 +281,8 @@ pub fn with_one_place(request: LockRequest) -> LockRequest {
     }
 }
 
-/// Waits for a lock after an attempt that has failed with this error. It also waits while the node restarts.
+/// Waits for a lock after an attempt that has failed with this error. It also waits while the node
+/// restarts.
 ///
 /// # Errors
 /// [`ClientError`].
@@ -397,12 +411,14 @@ impl Leadership {
 
 /// A lock that this program has. A task renews it, and releases it when this is dropped.
 ///
-/// The lock counts as lost when three quarters of its lifetime have passed since the last confirmed renewal was *sent*. The clock of this
-/// machine decides that, so it needs no answer from the cluster.
+/// The lock counts as lost when three quarters of its lifetime have passed since the last confirmed
+/// renewal was *sent*. The clock of this machine decides that, so it needs no answer from the
+/// cluster.
 ///
-/// A program can be paused right after it has checked the lock, and continue when another one has it. **Only fencing protects then**: give
-/// [the token](Lock::token) to the storage, and let that refuse all tokens below the highest one that it has seen. For the keys of this
-/// region, [`Transaction::check_lock`](crate::Transaction::check_lock) does that.
+/// A program can be paused right after it has checked the lock, and continue when another one has
+/// it. **Only fencing protects then**: give [the token](Lock::token) to the storage, and let that
+/// refuse all tokens below the highest one that it has seen. For the keys of this region,
+/// [`Transaction::check_lock`](crate::Transaction::check_lock) does that.
 #[derive(Debug)]
 #[must_use = "dropping it releases the lock"]
 pub struct Lock {
@@ -426,7 +442,8 @@ impl Lock {
         self.renewals.lost().await
     }
 
-    /// The time until the lock ends without a further renewal. After [`Lost::NotRenewed`], the work must stop within it.
+    /// The time until the lock ends without a further renewal. After [`Lost::NotRenewed`], the work
+    /// must stop within it.
     pub fn remaining(&self) -> Duration {
         self.renewals.remaining()
     }

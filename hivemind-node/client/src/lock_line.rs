@@ -1,4 +1,5 @@
-//! The place of a contender in the line for a lock. The line only says when an attempt is useful: the log decides which one gets the lock.
+//! The place of a contender in the line for a lock. The line only says when an attempt is useful:
+//! the log decides which one gets the lock.
 
 use std::time::Duration;
 
@@ -54,7 +55,8 @@ impl Place {
         }
     }
 
-    /// Waits for the turn, at most for `limit`. The first call only gets a ticket, with which the place outlasts a node. Cancel safe.
+    /// Waits for the turn, at most for `limit`. The first call only gets a ticket, with which the
+    /// place outlasts a node. Cancel safe.
     pub(crate) async fn wait(&mut self, limit: Duration) -> Result<Standing, ClientError> {
         match self.ask(limit).await {
             Ok(true) => Ok(Standing::Called),

@@ -1,4 +1,5 @@
-//! The requests behind a lock. It is a key of the registry with a lifetime, and its revision is the fencing token.
+//! The requests behind a lock. It is a key of the registry with a lifetime, and its revision is the
+//! fencing token.
 
 use std::time::Duration;
 
@@ -149,7 +150,8 @@ impl Contender {
             .await
     }
 
-    /// If the lock has the name of a registered service, only its holder is `master` from now on. A plain lock leaves no key behind.
+    /// If the lock has the name of a registered service, only its holder is `master` from now on. A
+    /// plain lock leaves no key behind.
     async fn mark_service(&self) -> Result<(), ClientError> {
         let Some(service) = self.name.service() else {
             return Ok(());

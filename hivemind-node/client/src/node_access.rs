@@ -24,7 +24,8 @@ pub trait NodeSide {
     /// A client with the rights of a node.
     fn of_node(node: Arc<dyn NodeAccess>, region: &str, author: Arc<str>) -> Self;
 
-    /// The same client with the rights of the node. It reads only from voters, and its reads create no copies of tables.
+    /// The same client with the rights of the node. It reads only from voters, and its reads create
+    /// no copies of tables.
     #[must_use]
     fn without_copies(self) -> Self;
 

@@ -1,4 +1,5 @@
-//! Sends requests to one node, and classifies their failures. An [`HttpClient`] adds the choice of a node, and the tool its messages.
+//! Sends requests to one node, and classifies their failures. An [`HttpClient`] adds the choice of
+//! a node, and the tool its messages.
 
 use std::sync::Arc;
 
@@ -63,7 +64,8 @@ impl AttemptError for SendError {
             SendError::Exchange(ExchangeError::Connect(_) | ExchangeError::ConnectTimeout(_)) => {
                 Verdict::Unavailable
             }
-            // If a node dies after it has accepted the connection, only timing decides between these two.
+            // If a node dies after it has accepted the connection, only timing decides between
+            // these two.
             SendError::Exchange(ExchangeError::Closed(_) | ExchangeError::NoResponse(_)) => {
                 Verdict::Unknown
             }
@@ -136,7 +138,8 @@ impl NodeClient {
         HttpClient::of_endpoint(Arc::clone(&self.endpoint), secret)
     }
 
-    /// Sends a request as often as the policy allows. All attempts have one credential, because an idempotency key counts only for that.
+    /// Sends a request as often as the policy allows. All attempts have one credential, because an
+    /// idempotency key counts only for that.
     ///
     /// # Errors
     /// See [`RetryPolicy::run`].

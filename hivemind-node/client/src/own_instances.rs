@@ -102,7 +102,8 @@ pub async fn put_own_instance(
         .await
 }
 
-/// Deletes an instance, unless another machine has registered it meanwhile. Returns a revision above all its former ones.
+/// Deletes an instance, unless another machine has registered it meanwhile. Returns a revision
+/// above all its former ones.
 pub async fn delete_own_instance(
     client: &RegionClient,
     key: &Subject,

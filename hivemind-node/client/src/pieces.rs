@@ -9,7 +9,8 @@ use tokio::time::Instant;
 use crate::sending::Requests as _;
 use crate::{ClientError, Consistency, Records, RegionClient};
 
-/// How many of the first items with these sizes fit in a piece. At least one does, so that a large item blocks no others.
+/// How many of the first items with these sizes fit in a piece. At least one does, so that a large
+/// item blocks no others.
 pub fn count_within(sizes: impl Iterator<Item = usize>, max_bytes: u64) -> usize {
     let mut bytes = 0;
     let fitting = sizes.take_while(|size| {
@@ -19,7 +20,8 @@ pub fn count_within(sizes: impl Iterator<Item = usize>, max_bytes: u64) -> usize
     fitting.count().max(1)
 }
 
-/// Awaits the transfer of a piece with this many bytes, and fits the size of the next one to its time.
+/// Awaits the transfer of a piece with this many bytes, and fits the size of the next one to its
+/// time.
 ///
 /// # Errors
 /// Returns the error of the transfer.
@@ -46,13 +48,15 @@ async fn measure<T, E>(
     result
 }
 
-/// Reads pages for the copy of a table. On a ship, a page is as large as one piece, and a larger record takes several.
+/// Reads pages for the copy of a table. On a ship, a page is as large as one piece, and a larger
+/// record takes several.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct PageReader {
     size: PieceSize,
     /// The page that has begun to arrive. It outlasts errors.
     unfinished: Option<UnfinishedPage>,
-    /// Whether further records follow the last page, so that a wait for them would only cost a round trip.
+    /// Whether further records follow the last page, so that a wait for them would only cost a
+    /// round trip.
     is_behind: bool,
 }
 
@@ -64,7 +68,8 @@ struct UnfinishedPage {
 }
 
 impl PageReader {
-    /// Like [`page`](crate::sending::Requests::page). After an error, the next query must ask for the same position. Cancel safe.
+    /// Like [`page`](crate::sending::Requests::page). After an error, the next query must ask for
+    /// the same position. Cancel safe.
     pub(crate) async fn read(
         &mut self,
         client: &RegionClient,

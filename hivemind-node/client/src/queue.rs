@@ -3,14 +3,17 @@
 use crate::{Access, ClientError, NewRecord, RegionClient, StreamName, WRITE_REPETITION};
 
 impl RegionClient {
-    /// Queues up to 1,000 events for a log, and returns when they are synced to the disk of the host. This needs no link to the voters.
+    /// Queues up to 1,000 events for a log, and returns when they are synced to the disk of the
+    /// host. This needs no link to the voters.
     ///
-    /// They reach the log exactly once, in order, with the present time, and with the rights of this client. The host sets aside events that
-    /// the region refuses, and reports a problem. An [`HttpClient`](crate::HttpClient) uses only its first endpoint, because each host has its
+    /// They reach the log exactly once, in order, with the present time, and with the rights of
+    /// this client. The host sets aside events that the region refuses, and reports a problem. An
+    /// [`HttpClient`](crate::HttpClient) uses only its first endpoint, because each host has its
     /// own queue.
     ///
     /// # Errors
-    /// [`ClientError::QueueFull`], [`ClientError::QueueUnusable`], and the refusals that the host can foresee, such as a missing grant.
+    /// [`ClientError::QueueFull`], [`ClientError::QueueUnusable`], and the refusals that the host
+    /// can foresee, such as a missing grant.
     pub async fn queue(
         &self,
         stream: &StreamName,
@@ -25,8 +28,9 @@ impl RegionClient {
         }
     }
 
-    /// Like [`RegionClient::queue`], but a call with the same idempotency key and events adds nothing, also after a crash. The host remembers
-    /// the last 16,384 keys for each region. Over HTTP, a key has 1 to 255 characters of ASCII.
+    /// Like [`RegionClient::queue`], but a call with the same idempotency key and events adds
+    /// nothing, also after a crash. The host remembers the last 16,384 keys for each region. Over
+    /// HTTP, a key has 1 to 255 characters of ASCII.
     ///
     /// # Errors
     /// See [`RegionClient::queue`].

@@ -19,9 +19,11 @@ pub(crate) const DEFAULT_TTL: Duration = Duration::from_secs(15);
 const MAX_TTL: Duration = Duration::from_hours(365 * 24);
 /// A wait looks at the clock this often, because timers do not run while the machine sleeps.
 const CLOCK_INTERVAL: Duration = Duration::from_millis(250);
-/// The time for the request that ends a lease, if its lifetime is over anyway. The region may count it from a later moment.
+/// The time for the request that ends a lease, if its lifetime is over anyway. The region may count
+/// it from a later moment.
 const MIN_RELEASE_TIME: Duration = Duration::from_secs(1);
-/// A release outlasts an election or the restart of a node, because others would wait for the whole lifetime.
+/// A release outlasts an election or the restart of a node, because others would wait for the whole
+/// lifetime.
 const MAX_RELEASE_REPETITION: Duration = Duration::from_secs(5);
 
 /// Why a lock or a session is lost. Stop the work that needs it.
@@ -31,7 +33,8 @@ pub enum Lost {
     /// No renewal was confirmed in time: the region did not answer, or this program was paused.
     #[error("the lease could not be renewed in time")]
     NotRenewed,
-    /// The region has refused a renewal, for example because an operator has ended the lease, or has revoked the credential.
+    /// The region has refused a renewal, for example because an operator has ended the lease, or
+    /// has revoked the credential.
     #[error(transparent)]
     Refused(ClientError),
 }

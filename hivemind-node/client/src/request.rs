@@ -61,7 +61,8 @@ impl ApiRequest {
         )
     }
 
-    /// Makes the change only if the object has this revision. 0: only if it does not exist. `None`: always.
+    /// Makes the change only if the object has this revision. 0: only if it does not exist. `None`:
+    /// always.
     #[must_use]
     pub fn if_revision(self, revision: Option<u64>) -> Self {
         match revision {
@@ -93,7 +94,8 @@ pub fn percent_encoded(text: &str) -> String {
     utf8_percent_encode(text, ENCODED).to_string()
 }
 
-/// Formats a duration for a URL. The API takes at most 9 digits, which in milliseconds are less than 12 days.
+/// Formats a duration for a URL. The API takes at most 9 digits, which in milliseconds are less
+/// than 12 days.
 pub fn duration_parameter(duration: Duration) -> String {
     hivemind_types::duration_text::format(duration).replace(' ', "")
 }

@@ -40,14 +40,16 @@ pub fn idempotency_key(headers: &HeaderMap) -> Result<Option<&str>, IdempotencyK
     key.map(Some).ok_or(IdempotencyKeyError)
 }
 
-/// Whether regions have the rules of `records-3`, or will in a moment. These build on two other features.
+/// Whether regions have the rules of `records-3`, or will in a moment. These build on two other
+/// features.
 pub(crate) fn has_records_3(view: &View) -> bool {
     [RECORDS_3, SESSIONS, RECORDS_2]
         .into_iter()
         .all(|feature| view.cluster_state.has_feature(feature))
 }
 
-/// Makes each command of a request a step that the region applies only once. See [`RegionClient::with_retry`](crate::RegionClient::with_retry).
+/// Makes each command of a request a step that the region applies only once. See
+/// [`RegionClient::with_retry`](crate::RegionClient::with_retry).
 #[derive(Debug)]
 pub struct Retry {
     key: RequestKey,
@@ -56,7 +58,8 @@ pub struct Retry {
 
 #[derive(Debug, Default)]
 struct Progress {
-    /// The next step of each kind of command. Most requests have only one, for which a map would allocate a kilobyte.
+    /// The next step of each kind of command. Most requests have only one, for which a map would
+    /// allocate a kilobyte.
     steps: Vec<(u16, RequestStep)>,
     /// The answer that goes with the next command.
     answer: Option<Bytes>,
@@ -78,7 +81,8 @@ impl Retry {
         has_records_3(view)
     }
 
-    /// `None` without a key, or if the cluster lacks the feature. The same key with another `user`, path, condition or body is another request.
+    /// `None` without a key, or if the cluster lacks the feature. The same key with another `user`,
+    /// path, condition or body is another request.
     ///
     /// # Errors
     /// [`IdempotencyKeyError`].
@@ -153,7 +157,8 @@ impl Retry {
         )
     }
 
-    /// Notes that the region has decided the step of this command. Returns the result of the command itself.
+    /// Notes that the region has decided the step of this command. Returns the result of the
+    /// command itself.
     pub fn finish(&self, command: &[u8], result: Bytes) -> Bytes {
         let first = wire::first_result(&result).map(|first| result.slice_ref(first));
         let mut progress = self.progress();

@@ -1,8 +1,9 @@
 //! The rule by which all clients and the tool send a request again.
 //!
-//! A request is *in doubt* from its first attempt of unknown outcome. Only a success, or the region's answer to that same request, ends the
-//! doubt. Any other error describes only its own attempt: the credential may have been deleted after the first one was applied. So a
-//! request that ends in doubt reports the unknown outcome, and never a later refusal.
+//! A request is *in doubt* from its first attempt of unknown outcome. Only a success, or the
+//! region's answer to that same request, ends the doubt. Any other error describes only its own
+//! attempt: the credential may have been deleted after the first one was applied. So a request that
+//! ends in doubt reports the unknown outcome, and never a later refusal.
 
 use std::time::Duration;
 
@@ -22,7 +23,8 @@ pub enum Verdict {
     Unavailable,
     /// The attempt has changed nothing, and the cause lasts.
     Refused,
-    /// A condition has failed, so no attempt has changed anything. A region recognizes a repeated request before it checks conditions.
+    /// A condition has failed, so no attempt has changed anything. A region recognizes a repeated
+    /// request before it checks conditions.
     ConditionFailed,
 }
 
@@ -59,7 +61,8 @@ impl AttemptError for ClientError {
     }
 }
 
-/// How often and how long a request is sent. Only a request whose repetition does no harm may have several attempts.
+/// How often and how long a request is sent. Only a request whose repetition does no harm may have
+/// several attempts.
 #[derive(Clone, Copy, Debug)]
 pub struct RetryPolicy {
     max_attempts: u32,
@@ -148,7 +151,8 @@ impl<E: AttemptError> Attempts<E> {
         }
     }
 
-    /// Waits until the next attempt is due. If there is none, returns the error of the whole request.
+    /// Waits until the next attempt is due. If there is none, returns the error of the whole
+    /// request.
     pub(crate) async fn retry_after(&mut self, error: E) -> Result<(), E> {
         self.failures = self.failures.saturating_add(1);
         let elapsed = self

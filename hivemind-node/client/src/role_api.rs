@@ -20,8 +20,9 @@ use crate::later::{LaterAnswer, LaterQuery};
 use crate::sending::Link;
 use crate::{BoxFuture, ClientError, Consistency, RegionClient};
 
-/// The HTTP server of the node serves this, if a role has a `Box<dyn RoleApi>` as its handle. The limits of the server apply, and its rules
-/// for TLS, `Host` and `Origin`. The role checks credentials itself.
+/// The HTTP server of the node serves this, if a role has a `Box<dyn RoleApi>` as its handle. The
+/// limits of the server apply, and its rules for TLS, `Host` and `Origin`. The role checks
+/// credentials itself.
 pub trait RoleApi: Send + Sync {
     /// The addresses to listen on, and the name of their setting.
     fn addresses(&self) -> (&[SocketAddr], &'static str);
@@ -32,7 +33,8 @@ pub trait RoleApi: Send + Sync {
         None
     }
 
-    /// Whether the addresses belong to Consul's agent until the operator switches. It is not offered to programs.
+    /// Whether the addresses belong to Consul's agent until the operator switches. It is not
+    /// offered to programs.
     #[doc(hidden)]
     fn has_standby(&self) -> bool {
         false
@@ -41,13 +43,15 @@ pub trait RoleApi: Send + Sync {
     /// Whether a request may wait for a change. It then counts as a stream, and has no time limit.
     fn may_wait(&self, head: &Parts) -> bool;
 
-    /// The secret that a request presents. The server logs the name of its credential, notes the use, refuses a credential for monitoring,
-    /// and withholds an answer if the secret has ended meanwhile. With the default, the server looks at `Authorization: Bearer`.
+    /// The secret that a request presents. The server logs the name of its credential, notes the
+    /// use, refuses a credential for monitoring, and withholds an answer if the secret has ended
+    /// meanwhile. With the default, the server looks at `Authorization: Bearer`.
     fn secret(&self, _head: &Parts) -> Option<String> {
         None
     }
 
-    /// Whether a request changes the cluster itself, and not only records or services. The log keeps these apart.
+    /// Whether a request changes the cluster itself, and not only records or services. The log
+    /// keeps these apart.
     fn changes_cluster(&self, _head: &Parts) -> bool {
         false
     }
@@ -63,8 +67,9 @@ pub trait RoleApi: Send + Sync {
 pub struct ApiCall<'a> {
     /// The node that has the role.
     pub node: &'a dyn ApiNode,
-    /// The method, the path and the headers. The extension [`std::time::Instant`] is the arrival of the request. A wait should count from
-    /// there, because the server repeats a read if it has no memory for the answer.
+    /// The method, the path and the headers. The extension [`std::time::Instant`] is the arrival of
+    /// the request. A wait should count from there, because the server repeats a read if it has no
+    /// memory for the answer.
     pub head: &'a Parts,
     /// At most 1 MiB.
     pub body: Bytes,
@@ -72,12 +77,14 @@ pub struct ApiCall<'a> {
     pub anonymous: Option<Right>,
 }
 
-/// What a [`RoleApi`] can do with its node. So the crate of the role does not depend on the runtime.
+/// What a [`RoleApi`] can do with its node. So the crate of the role does not depend on the
+/// runtime.
 pub trait ApiNode: std::fmt::Debug + Send + Sync {
     /// Its view. `None` until it is a member.
     fn view(&self) -> Option<Arc<View>>;
 
-    /// Waits until the view is complete and recent, and the voters have a quorum. False if the node stops.
+    /// Waits until the view is complete and recent, and the voters have a quorum. False if the node
+    /// stops.
     fn until_current(&self) -> BoxFuture<'_, bool>;
 
     /// Waits until the view has all committed events. False without a quorum.
@@ -100,7 +107,8 @@ pub trait ApiNode: std::fmt::Debug + Send + Sync {
     /// The credential with this secret, and its right.
     fn right_of(&self, secret: &str) -> Option<(CredentialId, Option<Right>)>;
 
-    /// The grants that say which services a credential may register. `None`: all, because it has the right `admin`.
+    /// The grants that say which services a credential may register. `None`: all, because it has
+    /// the right `admin`.
     fn registration_grants(&self, secret: &str) -> Option<Grants>;
 
     /// Changes the services of its host, if a role publishes them.
@@ -125,7 +133,8 @@ pub trait ApiNode: std::fmt::Debug + Send + Sync {
         command: Vec<u8>,
     ) -> BoxFuture<'a, Result<Bytes, ClientError>>;
 
-    /// Like [`ApiNode::propose_encoded`], but repeats the command for some time while its outcome is unknown. It is applied at most once.
+    /// Like [`ApiNode::propose_encoded`], but repeats the command for some time while its outcome
+    /// is unknown. It is applied at most once.
     fn propose_patiently<'a>(
         &'a self,
         client: &'a RegionClient,

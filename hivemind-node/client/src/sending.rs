@@ -1,7 +1,8 @@
-//! The one path of all requests to a region: from a declared request over a [`Link`] to its typed reply.
+//! The one path of all requests to a region: from a declared request over a [`Link`] to its typed
+//! reply.
 //!
-//! The functions that do the work are not generic, and return boxed futures. So a caller neither compiles their code again, nor holds
-//! their state.
+//! The functions that do the work are not generic, and return boxed futures. So a caller neither
+//! compiles their code again, nor holds their state.
 
 use std::pin::Pin;
 use std::task::{Context, Poll, ready};
@@ -32,9 +33,11 @@ impl From<Reply> for DatedReply {
     }
 }
 
-/// Carries requests to a region: over HTTP, or through a node in this process. A refusal is an error.
+/// Carries requests to a region: over HTTP, or through a node in this process. A refusal is an
+/// error.
 pub trait Link: Sync {
-    /// Proposes an operation. If `is_patient`, a node repeats it for some time while its outcome is unknown, and applies it at most once.
+    /// Proposes an operation. If `is_patient`, a node repeats it for some time while its outcome is
+    /// unknown, and applies it at most once.
     fn send_operation<'a>(
         &'a self,
         client: &'a RegionClient,
@@ -55,7 +58,8 @@ pub trait Link: Sync {
         false
     }
 
-    /// Writes or deletes an instance of a service by `with_quorum`. A node in a site that is cut off announces the record instead.
+    /// Writes or deletes an instance of a service by `with_quorum`. A node in a site that is cut
+    /// off announces the record instead.
     fn change_instance<'a>(
         &'a self,
         _client: &'a RegionClient,
@@ -66,10 +70,12 @@ pub trait Link: Sync {
     }
 }
 
-/// Checks that the cluster has the features of a request. An older voter would take it for a violation of the protocol.
+/// Checks that the cluster has the features of a request. An older voter would take it for a
+/// violation of the protocol.
 ///
 /// # Errors
-/// [`ClientError::Unsupported`] if one is missing, and [`ClientError::Unavailable`] until the node is a member.
+/// [`ClientError::Unsupported`] if one is missing, and [`ClientError::Unavailable`] until the node
+/// is a member.
 pub fn require_features(node: &dyn ApiNode, features: &[&str]) -> Result<(), ClientError> {
     if features.is_empty() {
         return Ok(());
@@ -90,7 +96,8 @@ pub trait Requests {
     /// The client that has the region and the rights, and the link to that region.
     fn sender(&self) -> (&RegionClient, &dyn Link);
 
-    /// Changes the region. The first write to the stream `events` of the region `global` creates it.
+    /// Changes the region. The first write to the stream `events` of the region `global` creates
+    /// it.
     fn propose<R: Request + Into<Operation>>(&self, request: R) -> Pending<'_, R::Reply> {
         let (client, link) = self.sender();
         Pending::of_operation(client, link, request, client.is_patient)
@@ -132,7 +139,8 @@ impl Requests for RegionClient {
 }
 
 impl RegionClient {
-    /// Like [`Requests::propose`]. A node repeats the operation for some time while its outcome is unknown.
+    /// Like [`Requests::propose`]. A node repeats the operation for some time while its outcome is
+    /// unknown.
     pub(crate) fn propose_patiently<R: Request + Into<Operation>>(
         &self,
         request: R,
@@ -163,7 +171,8 @@ impl<'a, T> Pending<'a, T> {
         Pending {
             features: operation.features(),
             reply: send_operation(client, link, operation, is_patient),
-            // The region has not refused the operation, so the error must not say that nothing was changed.
+            // The region has not refused the operation, so the error must not say that nothing was
+            // changed.
             typed: |found| R::typed_reply(found.reply).ok_or(ClientError::OutcomeUnknown),
         }
     }

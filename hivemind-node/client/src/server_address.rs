@@ -146,7 +146,8 @@ impl NodeUrl {
         }
     }
 
-    /// The address for HTTPS. `node`: the name of the node, if the host of the URL does not name it.
+    /// The address for HTTPS. `node`: the name of the node, if the host of the URL does not name
+    /// it.
     pub fn tls(
         self,
         ca_certificates: &[CertificateDer<'static>],
@@ -181,7 +182,8 @@ impl ServerAddress {
         }
     }
 
-    /// Connects to the node. If `sends_credential` is set, checks first that the server may receive a credential.
+    /// Connects to the node. If `sends_credential` is set, checks first that the server may receive
+    /// a credential.
     pub(crate) async fn connect(
         &self,
         sends_credential: bool,
@@ -213,8 +215,9 @@ impl ServerAddress {
     }
 }
 
-/// Checks that the server of a loopback connection runs as root, as the daemon's user, or as this user (for example an SSH tunnel). Any
-/// other user could listen on the port while the daemon is down, and steal the credential.
+/// Checks that the server of a loopback connection runs as root, as the daemon's user, or as this
+/// user (for example an SSH tunnel). Any other user could listen on the port while the daemon is
+/// down, and steal the credential.
 fn check_server_user(stream: &TcpStream) -> Result<(), String> {
     let addresses = stream
         .local_addr()

@@ -40,11 +40,13 @@ pub struct Instance {
 }
 
 impl RegionClient {
-    /// Registers an instance of a service for as long as the result lives. If the program fails, the instance disappears after 15 s.
+    /// Registers an instance of a service for as long as the result lives. If the program fails,
+    /// the instance disappears after 15 s.
     ///
-    /// The endpoint is a URL, or an address with a port. Services are in no region, and this needs the grant `write global/registry`.
-    /// Over HTTP, an endpoint on `localhost` is registered only at the client's first node, which must run on this machine.
-    /// An instance on the host of that node can also be registered while its site is cut off.
+    /// The endpoint is a URL, or an address with a port. Services are in no region, and this needs
+    /// the grant `write global/registry`. Over HTTP, an endpoint on `localhost` is registered only
+    /// at the client's first node, which must run on this machine. An instance on the host of that
+    /// node can also be registered while its site is cut off.
     ///
     /// ```no_run
     /// # use hivemind_client::{ClientError, RegionClient};
@@ -86,7 +88,8 @@ impl RegionClient {
 
     /// The instances of a service that DNS would return, sorted by address. This needs no quorum.
     ///
-    /// An embedded node needs a role that reads services, such as `Services`. Over HTTP, a credential needs the right `read`.
+    /// An embedded node needs a role that reads services, such as `Services`. Over HTTP, a
+    /// credential needs the right `read`.
     ///
     /// ```no_run
     /// # use hivemind_client::{ClientError, RegionClient};
@@ -191,7 +194,8 @@ fn served(listed: &ListedInstance) -> Option<Instance> {
     })
 }
 
-/// A registered instance. A task renews it, registers it again after an outage, and removes it when this is dropped.
+/// A registered instance. A task renews it, registers it again after an outage, and removes it when
+/// this is dropped.
 #[derive(Debug)]
 #[must_use = "dropping it removes the instance"]
 pub struct Registration {

@@ -121,7 +121,8 @@ impl IntoFuture for SessionRequest {
     }
 }
 
-/// A session of this program. A task renews it, and ends it when this is dropped. It is lost by the same rule as a [`Lock`](crate::Lock).
+/// A session of this program. A task renews it, and ends it when this is dropped. It is lost by the
+/// same rule as a [`Lock`](crate::Lock).
 #[derive(Debug)]
 #[must_use = "dropping it ends the session"]
 pub struct Session {

@@ -1,7 +1,9 @@
-//! Bounds the memory and the work of a node with many readers: equal reads share an answer, and large reads take turns.
+//! Bounds the memory and the work of a node with many readers: equal reads share an answer, and
+//! large reads take turns.
 //!
-//! A read joins only a *round* that has not asked the region yet. So its answer includes every write that was acknowledged before the call.
-//! The size of an answer is not known in advance. The last answer to the same query decides in which queue a round waits.
+//! A read joins only a *round* that has not asked the region yet. So its answer includes every
+//! write that was acknowledged before the call. The size of an answer is not known in advance. The
+//! last answer to the same query decides in which queue a round waits.
 
 use std::collections::HashMap;
 use std::hash::{BuildHasher as _, Hash, RandomState};
@@ -16,11 +18,13 @@ use crate::{Access, ClientError, Consistency, NodeSide as _, RegionClient};
 
 /// An answer above this size in bytes is large.
 const LARGE_BYTES: usize = 64 << 10;
-/// The number of rounds that can run at once, by their expected size. A page has about 1 MiB at most.
+/// The number of rounds that can run at once, by their expected size. A page has about 1 MiB at
+/// most.
 const SMALL_TURNS: usize = 256;
 const UNKNOWN_TURNS: usize = 16;
 const LARGE_TURNS: usize = 4;
-/// The number of small rounds of one query that can run at once. With one, each read would wait for the round before it.
+/// The number of small rounds of one query that can run at once. With one, each read would wait for
+/// the round before it.
 const ROUNDS_PER_QUERY: u32 = 8;
 /// All sizes are forgotten when this many are known.
 const MAX_KNOWN_SIZES: usize = 50_000;
@@ -40,7 +44,8 @@ pub struct ReadKey {
     default_size: Size,
 }
 
-/// Each source has its own queues, so that a region without a quorum delays neither other regions nor local reads.
+/// Each source has its own queues, so that a region without a quorum delays neither other regions
+/// nor local reads.
 #[derive(Clone, PartialEq, Eq, Hash)]
 struct Source {
     region: Arc<str>,
@@ -48,7 +53,8 @@ struct Source {
 }
 
 impl ReadKey {
-    /// `query` must have all that the answer depends on, apart from the region and the rights of `client`. `is_list`: it can have many records.
+    /// `query` must have all that the answer depends on, apart from the region and the rights of
+    /// `client`. `is_list`: it can have many records.
     pub fn new(
         client: &RegionClient,
         query: &impl Serialize,
@@ -75,7 +81,8 @@ impl ReadKey {
     }
 }
 
-/// The answer of a round. A large one keeps its turn until all readers have dropped it. Drop it before the next read.
+/// The answer of a round. A large one keeps its turn until all readers have dropped it. Drop it
+/// before the next read.
 pub struct SharedAnswer<T> {
     value: T,
     turn: Option<Turn<T>>,
@@ -171,10 +178,12 @@ impl<T> SharedReads<T> {
         }
     }
 
-    /// Waits for a turn. Then it calls `read`, or takes the answer of an equal read that starts after this call. Cancel safe.
+    /// Waits for a turn. Then it calls `read`, or takes the answer of an equal read that starts
+    /// after this call. Cancel safe.
     ///
     /// # Errors
-    /// The error of that read. [`ClientError::Unavailable`] also if another read of the region finds no quorum while this one waits.
+    /// The error of that read. [`ClientError::Unavailable`] also if another read of the region
+    /// finds no quorum while this one waits.
     pub async fn read<F>(
         &self,
         key: ReadKey,
@@ -195,7 +204,8 @@ impl<T> SharedReads<T> {
             };
             *lock(&query.open_round) = Weak::new();
             let turn = turn.ok_or(ClientError::Unavailable)?;
-            // Boxed, because thousands of readers would keep the room for its state while they wait.
+            // Boxed, because thousands of readers would keep the room for its state while they
+            // wait.
             let result = Box::pin(read()).await;
             if matches!(result, Err(ClientError::Unavailable)) {
                 query.queues.failed.notify_waiters();
@@ -245,7 +255,8 @@ fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
     mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
-/// The value that is in use for a key, or a new one. Unused entries are removed before the map grows.
+/// The value that is in use for a key, or a new one. Unused entries are removed before the map
+/// grows.
 fn find_or_add<K: Eq + Hash, V>(
     map: &Mutex<HashMap<K, Weak<V>>>,
     key: K,

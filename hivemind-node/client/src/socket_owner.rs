@@ -11,7 +11,8 @@ use hivemind_net::tcp_table::{TcpSocketEntry, canonical, parse_entry};
 const ESTABLISHED: &str = "01";
 const LISTEN: &str = "0A";
 
-/// The user ids at the server's end of a loopback connection: of the listener, and of the accepted connection.
+/// The user ids at the server's end of a loopback connection: of the listener, and of the accepted
+/// connection.
 ///
 /// # Errors
 /// The kernel's tables cannot be read, or have no listener.
@@ -46,7 +47,8 @@ fn find_user_and_group(passwd: &str) -> Option<(u32, u32)> {
     }
 }
 
-/// Returns both users, because a different process may listen now. In the tables, a connection belongs to root until it is accepted.
+/// Returns both users, because a different process may listen now. In the tables, a connection
+/// belongs to root until it is accepted.
 fn find_users(
     sockets: &[TcpSocketEntry<'_>],
     client: SocketAddr,
@@ -85,7 +87,8 @@ mod tests {
 
     use super::*;
 
-    /// User 998 runs the node on 127.0.0.1:6553. User 65534 listens on [::1]:6553, and on port 80 of all IPv6 addresses.
+    /// User 998 runs the node on 127.0.0.1:6553. User 65534 listens on [::1]:6553, and on port 80
+    /// of all IPv6 addresses.
     const TABLE: &str = "\
   sl  local_address rem_address   st tx_queue rx_queue tr tm->when retrnsmt   uid  timeout inode
    0: 0100007F:1999 00000000:0000 0A 00000000:00000000 00:00000000 00000000   998        0 1 1 0 100 0 0 10 0

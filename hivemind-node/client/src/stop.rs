@@ -5,7 +5,8 @@ use std::future::pending;
 
 use tokio::sync::watch;
 
-/// Tells any task whether the program wants a call to stop. A call that has ended or was dropped counts as stopped.
+/// Tells any task whether the program wants a call to stop. A call that has ended or was dropped
+/// counts as stopped.
 #[derive(Clone, Debug)]
 pub(crate) struct Stop(watch::Receiver<bool>);
 

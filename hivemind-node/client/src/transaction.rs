@@ -17,7 +17,8 @@ use crate::{
     ClientError, Consistency, HttpClient, Record, RegionClient, Revision, Session, Subject, routes,
 };
 
-/// Up to 128 steps on the keys of one table. Each sees the earlier ones. If one fails, nothing is written.
+/// Up to 128 steps on the keys of one table. Each sees the earlier ones. If one fails, nothing is
+/// written.
 #[derive(Clone, Debug)]
 #[must_use = "a transaction runs only with `commit`"]
 pub struct Transaction {
@@ -82,8 +83,9 @@ impl Transaction {
         self.step(key, Step::Check(Condition::Holder(Some(session.id()))))
     }
 
-    /// Fails with [`ClientError::LockLost`] unless a lock of this region is held with this [token](crate::Lock::token). So a former holder
-    /// cannot write, however long it was paused. The cluster needs the feature `v0-1-3`.
+    /// Fails with [`ClientError::LockLost`] unless a lock of this region is held with this
+    /// [token](crate::Lock::token). So a former holder cannot write, however long it was paused.
+    /// The cluster needs the feature `v0-1-3`.
     pub fn check_lock(mut self, name: &str, token: u64) -> Self {
         match lock_name(name) {
             Ok(name) => self.steps.check_lock(name, Revision(token)),
@@ -128,10 +130,12 @@ impl Transaction {
         self.step(prefix, Step::DeleteAll)
     }
 
-    /// Runs the steps. Returns their keys in order, except those that are deleted or missing. Only `get` and `list` return values.
+    /// Runs the steps. Returns their keys in order, except those that are deleted or missing. Only
+    /// `get` and `list` return values.
     ///
     /// # Errors
-    /// [`ClientError::StepFailed`], [`ClientError::LockLost`], and the other [errors](ClientError) of a request.
+    /// [`ClientError::StepFailed`], [`ClientError::LockLost`], and the other [errors](ClientError)
+    /// of a request.
     pub async fn commit(self) -> Result<Vec<Arc<Record>>, ClientError> {
         let Transaction {
             client,

@@ -9,7 +9,8 @@ use crate::retry::has_records_3;
 use crate::sending::Requests as _;
 use crate::{ClientError, Consistency, RegionClient};
 
-/// Whether this client can stand in a line. Otherwise it must watch for changes, and wakes at each one.
+/// Whether this client can stand in a line. Otherwise it must watch for changes, and wakes at each
+/// one.
 pub fn has_lines(client: &RegionClient) -> bool {
     let Some(view) = client.node().ok().and_then(|node| node.view()) else {
         return false;
@@ -44,7 +45,8 @@ impl Waiter {
         Waiter::resume(client, wanted, client.batches.next(), None)
     }
 
-    /// Continues the wait of an earlier request. Waiters with the same `id` share one place, and get their turn together.
+    /// Continues the wait of an earlier request. Waiters with the same `id` share one place, and
+    /// get their turn together.
     pub fn resume(client: &RegionClient, wanted: Wanted, id: u128, ticket: Option<Ticket>) -> Self {
         Waiter {
             client: client.clone(),
@@ -59,7 +61,8 @@ impl Waiter {
     /// If its attempt fails, it asks again from the same place. Cancel safe.
     ///
     /// # Errors
-    /// [`ClientError::Unsupported`] unless the client [has lines](has_lines), or the error of the query.
+    /// [`ClientError::Unsupported`] unless the client [has lines](has_lines), or the error of the
+    /// query.
     pub async fn ask(&mut self, wait: bool) -> Result<bool, ClientError> {
         if !has_lines(&self.client) {
             return Err(ClientError::Unsupported);

@@ -14,8 +14,9 @@ const SALVAGE_DELAY: Duration = Duration::from_secs(1);
 
 /// The position of a reader: in a list of keys, or in the changes after it.
 ///
-/// The caller sends each [query](WatchCursor::query), and passes the answer to [`WatchCursor::advance`]. So a server can read within its
-/// limits for memory. Most programs want a [`RecordWatcher`](crate::RecordWatcher), which does both.
+/// The caller sends each [query](WatchCursor::query), and passes the answer to
+/// [`WatchCursor::advance`]. So a server can read within its limits for memory. Most programs want
+/// a [`RecordWatcher`](crate::RecordWatcher), which does both.
 #[derive(Clone, Debug)]
 pub struct WatchCursor {
     selection: RecordSelection,
@@ -45,13 +46,15 @@ impl WatchCursor {
         }
     }
 
-    /// Starts again with all keys. The changes since the oldest page follow, so a record can arrive twice.
+    /// Starts again with all keys. The changes since the oldest page follow, so a record can arrive
+    /// twice.
     pub fn list(&mut self, consistency: Consistency) {
         self.begin_list(consistency, None);
     }
 
-    /// Starts again with the keys that have not changed since a revision. The changes after it follow, so no record arrives twice.
-    /// The reader has all keys when it [is synced](WatchCursor::is_synced).
+    /// Starts again with the keys that have not changed since a revision. The changes after it
+    /// follow, so no record arrives twice. The reader has all keys when it
+    /// [is synced](WatchCursor::is_synced).
     pub fn list_at(&mut self, revision: Revision) {
         self.begin_list(Consistency::Stale, Some(revision));
     }
@@ -66,7 +69,8 @@ impl WatchCursor {
         self.newest_page = Revision(0);
     }
 
-    /// The next query, for at most `limit` records. With `may_wait`, a query for changes waits a while for the first one.
+    /// The next query, for at most `limit` records. With `may_wait`, a query for changes waits a
+    /// while for the first one.
     pub(crate) fn next_query(&self, limit: u32, may_wait: bool) -> Query {
         match &self.listing {
             Some(listing) => listing.pages.next_query(limit),
@@ -85,8 +89,9 @@ impl WatchCursor {
             .map_or(Consistency::Stale, |listing| listing.consistency)
     }
 
-    /// Moves past an answer, and returns what the reader gets of it. The first page of a list has a gap, because it replaces all keys.
-    /// `None`: the page is too old for [`WatchCursor::list_at`], and the next query asks for it again.
+    /// Moves past an answer, and returns what the reader gets of it. The first page of a list has a
+    /// gap, because it replaces all keys. `None`: the page is too old for [`WatchCursor::list_at`],
+    /// and the next query asks for it again.
     pub fn advance(&mut self, mut answer: Records) -> Option<Records> {
         let Some(listing) = &mut self.listing else {
             self.from = ReadStart::After(answer.through);
@@ -119,7 +124,8 @@ impl WatchCursor {
         self.listing.is_some()
     }
 
-    /// The revision up to which the reader has all changes. `None` during a list, and while the start is not a revision.
+    /// The revision up to which the reader has all changes. `None` during a list, and while the
+    /// start is not a revision.
     pub fn position(&self) -> Option<Revision> {
         match self.from {
             ReadStart::After(revision) if !self.is_listing() => Some(revision),
@@ -133,7 +139,8 @@ impl WatchCursor {
             .is_some_and(|position| position >= self.newest_page)
     }
 
-    /// The time after which the same query may succeed. `None` if waiting for the region does not help.
+    /// The time after which the same query may succeed. `None` if waiting for the region does not
+    /// help.
     pub fn retry_delay(error: &ClientError) -> Option<Duration> {
         match error {
             ClientError::Unavailable | ClientError::Busy | ClientError::NotCopied { .. } => {

@@ -15,12 +15,14 @@ use super::{ClientError, Consistency, RETRY_DELAY, Records, RegionClient};
 
 /// The maximum number of records in one batch.
 const WATCH_BATCH: u32 = 1_000;
-/// A copy starts with pages of this many records, and returns to them after a failure. A link that breaks often may never carry a larger one.
+/// A copy starts with pages of this many records, and returns to them after a failure. A link that
+/// breaks often may never carry a larger one.
 const FIRST_PAGE: u32 = 16;
 
 impl RegionClient {
-    /// Whether the region has reached a revision. If not, that is from elsewhere, and a wait for later records would miss changes.
-    /// `stream` and `filter` select records that the client may read.
+    /// Whether the region has reached a revision. If not, that is from elsewhere, and a wait for
+    /// later records would miss changes. `stream` and `filter` select records that the client may
+    /// read.
     ///
     /// # Errors
     /// [`ClientError`]. It needs a quorum only if the nearest copy has not reached the revision.
@@ -49,9 +51,11 @@ impl RegionClient {
         Ok(false)
     }
 
-    /// Follows the keys with a prefix: first all that exist, and then each change. It continues after a failure, and misses no change.
+    /// Follows the keys with a prefix: first all that exist, and then each change. It continues
+    /// after a failure, and misses no change.
     ///
-    /// If the table has dropped changes meanwhile, all keys come again. Like the first ones, they begin with [`Records::has_gap`].
+    /// If the table has dropped changes meanwhile, all keys come again. Like the first ones, they
+    /// begin with [`Records::has_gap`].
     ///
     /// ```no_run
     /// # use hivemind_client::{ClientError, RegionClient};
@@ -81,7 +85,8 @@ impl RegionClient {
         }
     }
 
-    /// Reads the selected keys of a table with a quorum. Returns them, and a watcher for their changes.
+    /// Reads the selected keys of a table with a quorum. Returns them, and a watcher for their
+    /// changes.
     ///
     /// # Errors
     /// [`ClientError`].
@@ -107,7 +112,8 @@ impl RegionClient {
 pub struct RecordWatcher {
     client: RegionClient,
     cursor: WatchCursor,
-    /// Whether a node has answered. Before, an unreachable one is reported, since its address may be wrong.
+    /// Whether a node has answered. Before, an unreachable one is reported, since its address may
+    /// be wrong.
     has_started: bool,
     /// Whether the region is known to have reached the position of the cursor.
     is_position_known: bool,
@@ -137,8 +143,9 @@ impl RecordWatcher {
     /// Waits for the next records. Cancel safe.
     ///
     /// # Errors
-    /// [`ClientError`] if the request can never succeed, for example because the stream was deleted. Also if the first records are
-    /// [lost](ClientError::is_about_lost_records); at later ones, it waits for the salvage.
+    /// [`ClientError`] if the request can never succeed, for example because the stream was
+    /// deleted. Also if the first records are [lost](ClientError::is_about_lost_records); at later
+    /// ones, it waits for the salvage.
     pub async fn next(&mut self) -> Result<Records, ClientError> {
         loop {
             let polled = self.poll().await;

@@ -1,7 +1,9 @@
-//! A worker: it calls a function for each record of a consumer, and settles the record by the result.
+//! A worker: it calls a function for each record of a consumer, and settles the record by the
+//! result.
 //!
-//! A task talks to the region, and the caller runs the function. The task never waits for a record and takes it in the same request. A stop
-//! cancels only the wait, so the worker knows each record that it has, and can return it.
+//! A task talks to the region, and the caller runs the function. The task never waits for a record
+//! and takes it in the same request. A stop cancels only the wait, so the worker knows each record
+//! that it has, and can return it.
 
 use std::convert::Infallible;
 use std::fmt::Display;
@@ -22,7 +24,8 @@ use crate::{
     RegionClient, Revision, Settlement, StreamName, WRITE_REPETITION, milliseconds,
 };
 
-/// The time before a record is delivered again whose attempt with this number has failed: 1 s, and then twice as long, up to a minute.
+/// The time before a record is delivered again whose attempt with this number has failed: 1 s, and
+/// then twice as long, up to a minute.
 pub fn retry_delay(attempt: u32) -> Duration {
     Backoff::new(Duration::from_secs(1), Duration::from_mins(1)).delay_after(attempt)
 }
@@ -40,11 +43,13 @@ pub struct Job {
 }
 
 impl RegionClient {
-    /// Calls `work` for each record of a consumer, one at a time. It creates the consumer if that is missing, and outlasts failures of the
-    /// cluster. Several workers can share a consumer. Each record reaches one of them at least once, in the order of its subject.
+    /// Calls `work` for each record of a consumer, one at a time. It creates the consumer if that
+    /// is missing, and outlasts failures of the cluster. Several workers can share a consumer. Each
+    /// record reaches one of them at least once, in the order of its subject.
     ///
-    /// `work` may take any time, but must not block its thread. If it fails, the record comes again [after a growing delay](retry_delay),
-    /// until the consumer lists it as failed. If the future is dropped, a task returns the current record without the loss of an attempt.
+    /// `work` may take any time, but must not block its thread. If it fails, the record comes again
+    /// [after a growing delay](retry_delay), until the consumer lists it as failed. If the future
+    /// is dropped, a task returns the current record without the loss of an attempt.
     /// [`consume_until`](Self::consume_until) finishes that record first.
     ///
     /// ```no_run
@@ -57,7 +62,8 @@ impl RegionClient {
     /// ```
     ///
     /// # Errors
-    /// It returns only with a [`ClientError`] that waiting does not end, for example because the stream was deleted.
+    /// It returns only with a [`ClientError`] that waiting does not end, for example because the
+    /// stream was deleted.
     pub async fn consume<F, E>(
         &self,
         stream: &str,
@@ -73,8 +79,9 @@ impl RegionClient {
         unreachable!("a worker without a stop ends only with an error")
     }
 
-    /// Like [`consume`](Self::consume), and stops in order when `stop` completes: `work` finishes its record, and the region gets the result.
-    /// A record that was not begun goes back at once, and loses no attempt. Stop an embedded node only after this has returned.
+    /// Like [`consume`](Self::consume), and stops in order when `stop` completes: `work` finishes
+    /// its record, and the region gets the result. A record that was not begun goes back at once,
+    /// and loses no attempt. Stop an embedded node only after this has returned.
     ///
     /// ```no_run
     /// # use hivemind_client::{ClientError, RegionClient};
@@ -87,7 +94,8 @@ impl RegionClient {
     /// ```
     ///
     /// # Errors
-    /// Those of `consume`, and the last error if the region does not confirm the last result for 15 s. That record may then come again.
+    /// Those of `consume`, and the last error if the region does not confirm the last result for 15
+    /// s. That record may then come again.
     pub async fn consume_until<F, E>(
         &self,
         stream: &str,
@@ -131,8 +139,8 @@ impl RegionClient {
         .await
     }
 
-    /// Gives records on the consumer's list of failed ones new attempts: those with these revisions, or else all. Returns their revisions.
-    /// No other record is delivered again.
+    /// Gives records on the consumer's list of failed ones new attempts: those with these
+    /// revisions, or else all. Returns their revisions. No other record is delivered again.
     ///
     /// # Errors
     /// [`ClientError`], also if one of the revisions is not on the list.
@@ -209,14 +217,16 @@ impl Attempt<'_> {
                 }
             }
         };
-        // There is room, because the task waits for this result. If it has ended, the call reports that.
+        // There is room, because the task waits for this result. If it has ended, the call reports
+        // that.
         let _ = self.results.try_send(settlement);
     }
 }
 
 impl Drop for Attempt<'_> {
     fn drop(&mut self) {
-        // A panic must use up an attempt. Otherwise its record would end one worker after the other for ever.
+        // A panic must use up an attempt. Otherwise its record would end one worker after the other
+        // for ever.
         if std::thread::panicking() {
             self.report(Err("the function has panicked".to_owned()));
         }
@@ -284,7 +294,8 @@ impl Worker {
         self.send_last_result().await
     }
 
-    /// Sends the last result, and takes a record. If there is none, it waits until another call is useful.
+    /// Sends the last result, and takes a record. If there is none, it waits until another call is
+    /// useful.
     async fn take_or_wait(&mut self, stop: &Stop) -> Result<Option<Job>, ClientError> {
         if let Some((delivery, record)) = self.reader.fetch(1).await?.pop() {
             return Ok(Some(Job {

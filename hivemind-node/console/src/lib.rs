@@ -1,6 +1,7 @@
 //! A part of `hivemind-node`, which chooses what is public: depend on that crate, not on this one.
 //!
-//! The web console: the files in `web`, as they are. They have no data, and use the public HTTP API with the rights of the user.
+//! The web console: the files in `web`, as they are. They have no data, and use the public HTTP API
+//! with the rights of the user.
 
 use http::{Method, Response, header};
 
@@ -51,7 +52,8 @@ const FILES: &[(&str, &str)] = files![
     "pages/timeline.js",
 ];
 
-/// The response to a request for a file of the console. `None` for other requests. Only a client that asks for HTML gets the console at `/`.
+/// The response to a request for a file of the console. `None` for other requests. Only a client
+/// that asks for HTML gets the console at `/`.
 pub fn respond(method: &Method, path: &str, wants_html: bool) -> Option<Response<&'static str>> {
     let content = match path {
         _ if !matches!(*method, Method::GET | Method::HEAD) => return None,

@@ -1,4 +1,5 @@
-//! Notices that the addresses which a running host has found itself are out of date. The daemon then starts its node again.
+//! Notices that the addresses which a running host has found itself are out of date. The daemon
+//! then starts its node again.
 
 use std::future::pending;
 use std::net::SocketAddr;
@@ -11,7 +12,8 @@ use tokio::time::sleep;
 /// The time between two looks at the machine. A change counts at the second look.
 const INTERVAL: Duration = Duration::from_secs(1);
 
-/// Returns when the node must not continue with the addresses `in_use`. `find` is its `EffectiveSettings::address_finder`.
+/// Returns when the node must not continue with the addresses `in_use`. `find` is its
+/// `EffectiveSettings::address_finder`.
 pub(super) async fn changed(
     find: Option<impl Fn() -> Vec<SocketAddr>>,
     in_use: &[SocketAddr],
@@ -39,7 +41,8 @@ pub(super) async fn changed(
     }
 }
 
-/// Whether the node could stay a member with a lost address. A node that is cut off goes down anyway, and still serves its own machine.
+/// Whether the node could stay a member with a lost address. A node that is cut off goes down
+/// anyway, and still serves its own machine.
 fn misleads_others(in_use: &[SocketAddr], node: &NodeHandle) -> bool {
     if in_use.iter().all(|address| is_local_address(address.ip())) {
         return false;

@@ -16,7 +16,8 @@ pub const VERSION: &str = concat!(
 
 /// Run a node of a hivemind cluster
 ///
-/// Run `hivemind init` or `hivemind join` first, or put a join token into the file join-token beside the settings file. SIGTERM stops the daemon. SIGHUP reloads the settings.
+/// Run `hivemind init` or `hivemind join` first, or put a join token into the file join-token
+/// beside the settings file. SIGTERM stops the daemon. SIGHUP reloads the settings.
 #[derive(Clone, Debug, Parser)]
 #[command(name = "hivemind-node", version = VERSION)]
 #[command(after_help = "\

@@ -1,4 +1,5 @@
-//! Notices if files of the data folder disappear while the daemon runs. It would go on with its open files, and lose them at its next start.
+//! Notices if files of the data folder disappear while the daemon runs. It would go on with its
+//! open files, and lose them at its next start.
 
 use std::collections::BTreeSet;
 use std::fs;
@@ -42,7 +43,8 @@ fn exists(folder: &Path, pattern: &str) -> bool {
     }
 }
 
-/// Whether the member `id` needs a file now. A node that gives up its votes or its id removes their files itself.
+/// Whether the member `id` needs a file now. A node that gives up its votes or its id removes their
+/// files itself.
 fn is_needed(pattern: &str, id: NodeId, view: Option<&View>) -> bool {
     match pattern {
         CONTROL_LOG | SNAPSHOTS | CA_KEY => {

@@ -51,15 +51,18 @@ pub enum DaemonError {
     },
 }
 
-/// The exit status of a daemon that failed. The statuses 3 and 4 have another meaning for the tool `hivemind`.
+/// The exit status of a daemon that failed. The statuses 3 and 4 have another meaning for the tool
+/// `hivemind`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[repr(u8)]
 pub enum ExitStatus {
-    /// The node cannot start or continue now. A restart helps as soon as the cause is gone, for example a full disk.
+    /// The node cannot start or continue now. A restart helps as soon as the cause is gone, for
+    /// example a full disk.
     Failure = 1,
     /// The settings are invalid.
     InvalidSettings = 2,
-    /// The host is not a member of a cluster: it has not joined, left, was evicted, or the cluster refuses it.
+    /// The host is not a member of a cluster: it has not joined, left, was evicted, or the cluster
+    /// refuses it.
     NotAMember = 5,
     /// Another process runs with a copy of the data folder.
     DuplicateIdentity = 6,

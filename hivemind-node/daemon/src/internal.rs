@@ -1,3 +1,4 @@
-//! What only other crates of hivemind need. It is not offered to programs, and may change with any version.
+//! What only other crates of hivemind need. It is not offered to programs, and may change with any
+//! version.
 
 pub use crate::settings_file::interfaces::lasting_addresses;

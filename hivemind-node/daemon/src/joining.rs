@@ -42,7 +42,8 @@ impl Contacts {
                 .iter()
                 .all(|voter| voter.is_ipv4() != seed.is_ipv4())
         });
-        // A seed can be the name of this machine, which /etc/hosts often maps to a loopback address.
+        // A seed can be the name of this machine, which /etc/hosts often maps to a loopback
+        // address.
         let peers = addresses
             .iter()
             .filter(|seed| !seed.ip().is_loopback())
@@ -57,7 +58,8 @@ impl Contacts {
     }
 }
 
-/// Whether the token lacks the default role of voters. A voter that has not asked for that role then joins without it.
+/// Whether the token lacks the default role of voters. A voter that has not asked for that role
+/// then joins without it.
 pub fn lacks_voter_role(error: &EnrollError) -> bool {
     matches!(error, EnrollError::Refused(Refusal::RoleNotAdmitted { role }) if role.as_str() == VOTER_ROLE)
 }

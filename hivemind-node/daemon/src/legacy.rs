@@ -1,4 +1,5 @@
-//! The settings of version 96024b3 that have another form today, and the setting `http.former_names`.
+//! The settings of version 96024b3 that have another form today, and the setting
+//! `http.former_names`.
 
 use std::path::Path;
 
@@ -16,8 +17,8 @@ fn table<'a, 'i>(document: &'a mut DeTable<'i>, name: &str) -> Option<&'a mut De
     }
 }
 
-/// Replaces former settings with today's, and takes `http.former_names` out. The file itself is never changed: it may be read-only, or
-/// managed by another program.
+/// Replaces former settings with today's, and takes `http.former_names` out. The file itself is
+/// never changed: it may be read-only, or managed by another program.
 pub(crate) fn translate(document: &mut DeTable<'_>) -> Vec<Invalid> {
     let mut invalid = Vec::new();
     if let Some(http) = table(document, "http") {
@@ -57,7 +58,8 @@ pub(crate) fn translate(document: &mut DeTable<'_>) -> Vec<Invalid> {
     invalid
 }
 
-/// Whether the daemon also serves the former names of JSON fields and metrics. By default it does if the cluster comes from the old version.
+/// Whether the daemon also serves the former names of JSON fields and metrics. By default it does
+/// if the cluster comes from the old version.
 pub(crate) fn serves_former_names(config: &Path, data_folder: &Path) -> bool {
     let text = hivemind_atomic_file::read_text(config).unwrap_or_default();
     let mut document = DeTable::parse_recoverable(&text).0.into_inner();

@@ -62,7 +62,8 @@ use hivemind_storage::remove_setup_marker;
 
 /// The timeout for stopping all tasks. Longer than the timeout of a disk write.
 const STOP_TIMEOUT: Duration = Duration::from_secs(35);
-/// If the node is not a member after this time, it is ready all the same: neither a boot nor an upgrade may wait for the cluster.
+/// If the node is not a member after this time, it is ready all the same: neither a boot nor an
+/// upgrade may wait for the cluster.
 const MEMBER_TIMEOUT: Duration = Duration::from_secs(3);
 
 /// The main function of `hivemind-node`.
@@ -92,7 +93,8 @@ pub fn main() -> ExitCode {
     }
 }
 
-/// A builder for the node that the settings describe, with its roles. The caller adds the [site](EffectiveSettings::site).
+/// A builder for the node that the settings describe, with its roles. The caller adds the
+/// [site](EffectiveSettings::site).
 pub fn node_builder(settings: &NodeSettings) -> NodeBuilder {
     let mut machine_settings = Settings::default();
     machine_settings.regions.min_free_bytes = settings.min_free_bytes;
@@ -118,7 +120,8 @@ pub fn node_builder(settings: &NodeSettings) -> NodeBuilder {
         .fold(builder, NodeBuilder::region)
 }
 
-/// Runs a node until SIGTERM or SIGINT, or until the node stops. Call it within a tokio runtime with all features enabled.
+/// Runs a node until SIGTERM or SIGINT, or until the node stops. Call it within a tokio runtime
+/// with all features enabled.
 ///
 /// # Errors
 /// [`DaemonError`].
@@ -225,7 +228,8 @@ async fn run_node(
         signal = daemon.handle_signals(signals, &mut requested, node.handle()) => Ok(signal),
         reason = node.handle().stopped() => Err(reason),
         never = site_notices => match never {},
-        // No restart is announced, because the cluster would keep the old address in its answers meanwhile.
+        // No restart is announced, because the cluster would keep the old address in its answers
+        // meanwhile.
         () = address_change => {
             has_moved = true;
             Err(StopReason::Requested)
@@ -287,7 +291,8 @@ fn warn_of_queued_events(node: &NodeHandle) {
     }
 }
 
-/// Returns when a signal requests a stop. Until the node runs, the settings are read again and again, so a reload needs nothing.
+/// Returns when a signal requests a stop. Until the node runs, the settings are read again and
+/// again, so a reload needs nothing.
 async fn wait_for_stop(signals: &mut Signals, notifier: &ServiceNotifier) {
     let mut watchdog_timer = notifier.watchdog_timer();
     let mut late = std::pin::pin!(sleep(MEMBER_TIMEOUT));
@@ -394,7 +399,8 @@ impl Daemon<'_> {
         handle: &NodeHandle,
     ) -> StopSignal {
         let member = async {
-            // A script that restarts one DNS server after the other must not go on before this one answers.
+            // A script that restarts one DNS server after the other must not go on before this one
+            // answers.
             drop(
                 timeout(
                     MEMBER_TIMEOUT,
@@ -444,7 +450,8 @@ impl Daemon<'_> {
                     self.notifier.send("STATUS=Member of the cluster.\nREADY=1");
                 }
                 () = watchdog_timer.tick() => {
-                    // Wait for an answer of the node first: a node that hangs must miss the watchdog timeout.
+                    // Wait for an answer of the node first: a node that hangs must miss the
+                    // watchdog timeout.
                     let _ = handle.tokens().await;
                     self.notifier.send("WATCHDOG=1");
                 }
@@ -452,7 +459,8 @@ impl Daemon<'_> {
         }
     }
 
-    /// Reloads the settings. Notifies the service manager only after the first `READY=1`, because `READY=1` also ends a reload.
+    /// Reloads the settings. Notifies the service manager only after the first `READY=1`, because
+    /// `READY=1` also ends a reload.
     async fn reload(&mut self, is_ready: bool, handle: &NodeHandle) -> Result<Reloaded, String> {
         if is_ready {
             self.notifier.send_reloading();

@@ -25,7 +25,8 @@ use super::log_rate_limit::{LogRateLimit, WINDOW};
 use super::log_writer::LogWriter;
 use crate::settings_file::{LogFormat, LogLevel, LogTable};
 
-/// Messages of crates whose names begin with this are logged at the configured level. The crates of all roles do.
+/// Messages of crates whose names begin with this are logged at the configured level. The crates of
+/// all roles do.
 const HIVEMIND_CRATES: &str = "hivemind";
 /// How long the process waits at its end until its log is written.
 const FLUSH_TIMEOUT: Duration = Duration::from_secs(1);
@@ -39,8 +40,8 @@ pub struct LogHandle {
 }
 
 impl LogHandle {
-    /// Starts to log, also the panics of all threads. If the process has a log already, for example because it runs several nodes, that
-    /// log stays in use.
+    /// Starts to log, also the panics of all threads. If the process has a log already, for example
+    /// because it runs several nodes, that log stays in use.
     ///
     /// # Errors
     /// The system does not start another thread.
@@ -140,7 +141,8 @@ impl LogHandle {
     }
 }
 
-/// Writes the last message of the process to standard error, but does not wait long if nothing reads it.
+/// Writes the last message of the process to standard error, but does not wait long if nothing
+/// reads it.
 pub(super) fn write_last_message(text: &str) {
     // Without another thread, the message is lost. The exit status remains.
     if let Ok(writer) = LogWriter::start(stderr()) {
@@ -159,7 +161,8 @@ fn log_panic(panic: &PanicHookInfo<'_>) {
     tracing::error!(backtrace, "a thread panicked, which is a bug: {panic}");
 }
 
-/// Writes a field of a log line. Control characters are escaped: text from another node must not forge log lines.
+/// Writes a field of a log line. Control characters are escaped: text from another node must not
+/// forge log lines.
 fn write_field(line: &mut Writer<'_>, field: &Field, value: &dyn Debug) -> fmt::Result {
     let value = Printable(format_args!("{value:?}"));
     match field.name() {

@@ -1,4 +1,5 @@
-//! Tells the journal of systemd the priority of each line, with the prefixes of sd-daemon(3). Otherwise, all lines have the priority `info`.
+//! Tells the journal of systemd the priority of each line, with the prefixes of sd-daemon(3).
+//! Otherwise, all lines have the priority `info`.
 
 use std::fs::File;
 use std::io::{self, Write, stderr};
@@ -24,7 +25,8 @@ pub(super) struct PrefixWriter {
 
 impl LogOutput {
     pub(super) fn new(writer: LogWriter) -> Self {
-        // Other programs inherit the variable, so it may describe another stream: see systemd.exec(5).
+        // Other programs inherit the variable, so it may describe another stream: see
+        // systemd.exec(5).
         let is_journal = std::env::var("JOURNAL_STREAM")
             .is_ok_and(|journal| stderr_id().is_ok_and(|own| own == journal));
         LogOutput { writer, is_journal }

@@ -1,4 +1,5 @@
-//! Limits how many lines each source line of the program may log, so that a repeated message cannot fill the disk.
+//! Limits how many lines each source line of the program may log, so that a repeated message cannot
+//! fill the disk.
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -15,7 +16,8 @@ const MAX_LINES: u64 = 200;
 /// The time window of the limit. Dropped lines are reported at the same interval.
 pub(super) const WINDOW: Duration = Duration::from_secs(10);
 
-/// A `tracing` layer that drops log lines over the limit, and counts them. Clones share their state.
+/// A `tracing` layer that drops log lines over the limit, and counts them. Clones share their
+/// state.
 #[derive(Clone, Debug, Default)]
 pub(super) struct LogRateLimit {
     /// Bounded by the number of log statements in the program.

@@ -1,4 +1,5 @@
-//! Writes the log on a thread of its own, so that a reader that hangs (a stopped journald, a terminal after Ctrl-S) never blocks the node.
+//! Writes the log on a thread of its own, so that a reader that hangs (a stopped journald, a
+//! terminal after Ctrl-S) never blocks the node.
 
 use std::any::Any;
 use std::io::{self, Write};
@@ -13,7 +14,8 @@ use tokio::sync::Notify;
 /// The maximum size in bytes of the lines that wait for the thread. Lines above it are dropped.
 const MAX_WAITING: usize = 1 << 20;
 
-/// Queues log lines for the thread. Each call of `write` must pass complete lines. Clones share the queue.
+/// Queues log lines for the thread. Each call of `write` must pass complete lines. Clones share the
+/// queue.
 #[derive(Clone, Debug, Default)]
 pub(super) struct LogWriter {
     queue: Arc<Queue>,
@@ -73,12 +75,14 @@ impl LogWriter {
         }
     }
 
-    /// The number of lines that were dropped since the start, because the reader was too slow or is gone.
+    /// The number of lines that were dropped since the start, because the reader was too slow or is
+    /// gone.
     pub(super) fn dropped(&self) -> u64 {
         self.queue.state().dropped
     }
 
-    /// Returns how many lines were dropped since the last call. Returns 0 while lines wait, because a report would be dropped too.
+    /// Returns how many lines were dropped since the last call. Returns 0 while lines wait, because
+    /// a report would be dropped too.
     pub(super) fn take_dropped(&self) -> u64 {
         let mut state = self.queue.state();
         if !state.is_idle() {
@@ -123,7 +127,8 @@ impl Queue {
         self.state.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// The thread: writes all lines that are queued. If the reader is gone, the lines count as dropped.
+    /// The thread: writes all lines that are queued. If the reader is gone, the lines count as
+    /// dropped.
     fn write_lines(&self, mut output: impl Write) {
         loop {
             let waited = self
@@ -140,7 +145,8 @@ impl Queue {
                 state.dropped += count_lines(&lines);
             }
             if let Err(panic) = result {
-                // The panic has queued a line about itself. Writing it could cause the next panic, without an end.
+                // The panic has queued a line about itself. Writing it could cause the next panic,
+                // without an end.
                 state.dropped += count_lines(&take(&mut state.waiting));
                 state.panic = Some(panic);
                 self.panicked.notify_one();

@@ -1,6 +1,8 @@
-//! What happens before the node starts: the daemon finds its name and addresses, and joins the cluster if it has a token.
+//! What happens before the node starts: the daemon finds its name and addresses, and joins the
+//! cluster if it has a token.
 //!
-//! It waits for all that a boot or a provisioning tool may bring later: the network, a host name, a valid token, the voters.
+//! It waits for all that a boot or a provisioning tool may bring later: the network, a host name, a
+//! valid token, the voters.
 
 use std::path::Path;
 use std::time::Duration;
@@ -22,9 +24,11 @@ use crate::settings_reload::RunningSettings;
 
 /// The time between two looks at the machine and its files.
 const INTERVAL: Duration = Duration::from_millis(500);
-/// A token that the cluster has refused is tried again after this time. An operator may have freed the name meanwhile.
+/// A token that the cluster has refused is tried again after this time. An operator may have freed
+/// the name meanwhile.
 const REFUSAL_DELAY: Duration = Duration::from_secs(30);
-/// The same for an ephemeral host that waits for a name or a use of its token. The cluster frees both by itself.
+/// The same for an ephemeral host that waits for a name or a use of its token. The cluster frees
+/// both by itself.
 const VACANCY_DELAY: Duration = Duration::from_secs(3);
 
 /// The result of one attempt.
@@ -43,7 +47,8 @@ struct Refused {
     retry_at: Instant,
 }
 
-/// Returns when the node can start with the settings. `former` are those of its last run in this process. Cancel safe.
+/// Returns when the node can start with the settings. `former` are those of its last run in this
+/// process. Cancel safe.
 pub(super) async fn prepare(
     config: &Path,
     former: Option<&RunningSettings>,
@@ -77,7 +82,8 @@ async fn attempt(
     let (data_dir, token_file) = (&loaded.settings.data_dir, &loaded.token_file);
     let has_token = sources.origin_of("token_file").is_some() || token_file.exists();
     let identity = hivemind_storage::read_identity(data_dir);
-    // A crash may have come between the certificate and the options. A repeated join does not use the token up.
+    // A crash may have come between the certificate and the options. A repeated join does not use
+    // the token up.
     let is_admitted = has_certificate(data_dir) && loaded.is_kept();
     // An ephemeral host loses its certificate when it leaves or is forgotten.
     let is_returning = is_ephemeral(data_dir) && !has_certificate(data_dir);
@@ -188,7 +194,8 @@ async fn attempt(
         return Ok(Attempt::Waiting(reason));
     }
     if !sources.has_config() && !sources.keeps_options_in_data_dir() {
-        // With it, the daemon also starts after the token file is deleted. The folder may be read-only.
+        // With it, the daemon also starts after the token file is deleted. The folder may be
+        // read-only.
         let _ = hivemind_atomic_file::replace_with_mode(
             config,
             settings_template::<&str>(&[]).as_bytes(),

@@ -1,4 +1,5 @@
-//! The roles of the daemon. To add one, add its crate to `Cargo.toml`, and its descriptor to [`ROLES`].
+//! The roles of the daemon. To add one, add its crate to `Cargo.toml`, and its descriptor to
+//! [`ROLES`].
 
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
@@ -37,15 +38,17 @@ const PROXY_ROLE: &str = "nginx";
 pub(super) const PUBLISHERS: &str = "publishers";
 /// The port of a DNS server for other hosts, in the commands that the tool suggests.
 pub const DNS_PORT: u16 = 5300;
-/// The roles that a join token admits, unless the operator chooses others. A program that embeds a node has them too: it may publish the
-/// services of its machine, and read those of others.
+/// The roles that a join token admits, unless the operator chooses others. A program that embeds a
+/// node has them too: it may publish the services of its machine, and read those of others.
 pub const DEFAULT_TOKEN_ROLES: [&str; 2] = [HOST_ROLE, FIRST_NODE_ROLE];
-/// The role of a voter, unless the operator chooses others. With it, the services stay known while any voter runs.
+/// The role of a voter, unless the operator chooses others. With it, the services stay known while
+/// any voter runs.
 pub const VOTER_ROLE: &str = "observer";
 /// The role of the first node of a cluster, unless the operator chooses others.
 pub const FIRST_NODE_ROLE: &str = VOTER_ROLE;
 
-/// The settings of the role `host` for host files that may publish into `zones`, or by default into the cluster's zone.
+/// The settings of the role `host` for host files that may publish into `zones`, or by default into
+/// the cluster's zone.
 pub fn host_settings(zones: &[String]) -> RoleSettings {
     let mut settings = RoleSettings::defaults(&(hivemind_host::ROLE.settings)());
     if !zones.is_empty() {

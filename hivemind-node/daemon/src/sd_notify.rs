@@ -50,7 +50,8 @@ impl ServiceNotifier {
         }
     }
 
-    /// Sends lines such as `READY=1`. Errors are only logged: the daemon works without a service manager.
+    /// Sends lines such as `READY=1`. Errors are only logged: the daemon works without a service
+    /// manager.
     pub fn send(&self, lines: &str) {
         if let Some((socket, address)) = &self.socket
             && let Err(error) = socket.send_to_addr(lines.as_bytes(), address)

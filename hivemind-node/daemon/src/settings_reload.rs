@@ -102,7 +102,8 @@ impl RunningSettings {
         Ok(new)
     }
 
-    /// The texts with which the node starts again by itself. An edit that a reload would refuse must not end the daemon.
+    /// The texts with which the node starts again by itself. An edit that a reload would refuse
+    /// must not end the daemon.
     pub(super) fn sources_for_next_start(&self) -> SettingsSources {
         match EffectiveSettings::load(&self.config) {
             Ok(new)
@@ -184,7 +185,8 @@ impl RunningSettings {
         }
     }
 
-    /// Gives the roles their changed `publishers`. For a role that has not started, the change waits for a restart or the next reload.
+    /// Gives the roles their changed `publishers`. For a role that has not started, the change
+    /// waits for a restart or the next reload.
     async fn reload_publishers(&mut self, new: &NodeSettings, node: &NodeHandle) {
         for (role, running) in &mut self.settings.roles {
             let Some(value) = new

@@ -1,4 +1,5 @@
-//! Tells the operator that a host has changed its site, or is alone in it. A site exists as soon as a host names it, even by a typing error.
+//! Tells the operator that a host has changed its site, or is alone in it. A site exists as soon as
+//! a host names it, even by a typing error.
 
 use std::collections::BTreeSet;
 use std::convert::Infallible;
@@ -14,7 +15,8 @@ use hivemind_sections::spelling::closest_match;
 /// The number of sites that a message names.
 const MAX_NAMED: usize = 10;
 
-/// A site that the other hosts do not have. It displays as the list of their sites, with the most similar one.
+/// A site that the other hosts do not have. It displays as the list of their sites, with the most
+/// similar one.
 #[derive(Debug)]
 pub struct UnknownSite<'a> {
     known: BTreeSet<&'a str>,

@@ -1,4 +1,5 @@
-//! A certificate for browsers. They verify neither the certificate of a node nor its CA, because both have Ed25519 keys.
+//! A certificate for browsers. They verify neither the certificate of a node nor its CA, because
+//! both have Ed25519 keys.
 
 use rcgen::{
     CertificateParams, DnType, ExtendedKeyUsagePurpose, IsCa, KeyPair, KeyUsagePurpose,
@@ -9,7 +10,8 @@ use crate::certificate_authority::CaError;
 
 /// A self-signed certificate with an ECDSA key.
 ///
-/// It is not a CA, so a browser that trusts it accepts it only for its own names. It does not expire, because each user imports it by hand.
+/// It is not a CA, so a browser that trusts it accepts it only for its own names. It does not
+/// expire, because each user imports it by hand.
 #[non_exhaustive]
 pub struct BrowserCertificate {
     /// The certificate in PEM.

@@ -1,4 +1,5 @@
-//! Saves a CA to a folder and loads it again: the certificate in `ca.pem`, and the private key in `ca.key` with mode 0600.
+//! Saves a CA to a folder and loads it again: the certificate in `ca.pem`, and the private key in
+//! `ca.key` with mode 0600.
 
 use std::path::{Path, PathBuf};
 use std::{fs, io};
@@ -104,7 +105,8 @@ impl CertificateAuthority {
             .collect()
     }
 
-    /// Encodes the certificates and the private key as PEM, to send them to another voter. Must never be logged.
+    /// Encodes the certificates and the private key as PEM, to send them to another voter. Must
+    /// never be logged.
     pub fn to_pem_with_key(&self) -> String {
         self.certificates_pem() + &self.issuer.key().serialize_pem()
     }

@@ -30,12 +30,14 @@ pub struct CertificateAuthority {
     pub(super) cluster: ClusterId,
     pub(super) issuer: Issuer<'static, KeyPair>,
     pub(super) certificate: CertificateDer<'static>,
-    /// Certificate for the same key, signed by the previous CA. Nodes that trust only the previous CA use it to verify this one.
+    /// Certificate for the same key, signed by the previous CA. Nodes that trust only the previous
+    /// CA use it to verify this one.
     pub(super) cross_certificate: Option<CertificateDer<'static>>,
     pub(super) lifetime: Duration,
 }
 
-/// SHA-256 of a CA's public key. A join token contains it, so that a new node can verify that it talks to the right cluster.
+/// SHA-256 of a CA's public key. A join token contains it, so that a new node can verify that it
+/// talks to the right cluster.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub struct Fingerprint(pub [u8; 32]);
 
@@ -76,7 +78,8 @@ impl CertificateAuthority {
         })
     }
 
-    /// Creates the CA that replaces this one, with a new key and a cross certificate signed by this CA.
+    /// Creates the CA that replaces this one, with a new key and a cross certificate signed by this
+    /// CA.
     pub fn successor(&self) -> Result<Self, CaError> {
         let next = CertificateAuthority::new(self.cluster)?;
         let cross_certificate = next.cross_certificate_from(&self.issuer)?;
@@ -99,7 +102,8 @@ impl CertificateAuthority {
         )
     }
 
-    /// Sets the lifetime of issued certificates, instead of [`CERTIFICATE_LIFETIME`]. The minimum is one second.
+    /// Sets the lifetime of issued certificates, instead of [`CERTIFICATE_LIFETIME`]. The minimum
+    /// is one second.
     #[must_use]
     pub fn with_lifetime(self, lifetime: Duration) -> Self {
         CertificateAuthority {
@@ -119,7 +123,8 @@ impl CertificateAuthority {
         &self.certificate
     }
 
-    /// Returns the certificate that the previous CA signed for this CA's key, if there was a previous CA.
+    /// Returns the certificate that the previous CA signed for this CA's key, if there was a
+    /// previous CA.
     pub fn cross_certificate(&self) -> Option<&CertificateDer<'static>> {
         self.cross_certificate.as_ref()
     }
@@ -156,10 +161,11 @@ impl CertificateAuthority {
         self.issue_at(keys, name, addresses, SystemTime::now())
     }
 
-    /// Issues a certificate for the key of a verified certificate request. Returns the certificate, followed by the cross certificate if
-    /// there is one.
+    /// Issues a certificate for the key of a verified certificate request. Returns the certificate,
+    /// followed by the cross certificate if there is one.
     ///
-    /// The caller must check that the key is admitted under `name`, and that the node has these IP addresses.
+    /// The caller must check that the key is admitted under `name`, and that the node has these IP
+    /// addresses.
     #[expect(clippy::disallowed_methods, reason = "a certificate has dates")]
     pub fn issue_for_request(
         &self,
@@ -234,7 +240,8 @@ impl std::fmt::Debug for CertificateAuthority {
     }
 }
 
-/// Signs a certificate that is not self-signed. Strict clients refuse it unless it names the key of its issuer (RFC 5280 section 4.2.1.1).
+/// Signs a certificate that is not self-signed. Strict clients refuse it unless it names the key of
+/// its issuer (RFC 5280 section 4.2.1.1).
 fn sign(
     mut params: CertificateParams,
     key: &impl PublicKeyData,
@@ -255,7 +262,8 @@ pub(super) const ROOT_PATH_LENGTH: u8 = 1;
 
 /// Returns the parameters of a CA certificate.
 ///
-/// The name contains a part of the key's hash, so that programs can distinguish two CAs of one cluster.
+/// The name contains a part of the key's hash, so that programs can distinguish two CAs of one
+/// cluster.
 fn ca_params(
     cluster: ClusterId,
     key: &KeyPair,

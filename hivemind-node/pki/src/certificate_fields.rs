@@ -1,4 +1,5 @@
-//! Reads the cluster, the key, the addresses and the dates from a certificate, without verifying it.
+//! Reads the cluster, the key, the addresses and the dates from a certificate, without verifying
+//! it.
 
 use std::net::IpAddr;
 use std::time::{Duration, SystemTime};
@@ -50,7 +51,8 @@ pub fn is_self_signed(certificate: &CertificateDer<'_>) -> bool {
     EndEntityCert::try_from(certificate).is_ok_and(|parsed| parsed.issuer() == parsed.subject())
 }
 
-/// Whether a certificate has an Authority Key Identifier, which strict clients need. Versions up to 0.1.2 issue certificates without one.
+/// Whether a certificate has an Authority Key Identifier, which strict clients need. Versions up to
+/// 0.1.2 issue certificates without one.
 pub fn has_authority_key_id(certificate: &CertificateDer<'_>) -> bool {
     let Ok((_, parsed)) = parse_x509_certificate(certificate) else {
         return false;
@@ -76,7 +78,8 @@ pub fn certificate_key(certificate: &CertificateDer<'_>) -> Option<PublicKey> {
     public_key_from_spki(&parsed.subject_public_key_info())
 }
 
-/// Returns the period in which any X.509 certificate is valid, or `None` if it cannot be read. A time before 1970 counts as 1970.
+/// Returns the period in which any X.509 certificate is valid, or `None` if it cannot be read. A
+/// time before 1970 counts as 1970.
 pub fn certificate_validity(certificate: &CertificateDer<'_>) -> Option<Validity> {
     let (_, parsed) = parse_x509_certificate(certificate).ok()?;
     let moment = |time: ASN1Time| {

@@ -1,4 +1,5 @@
-//! Certificate requests (PKCS#10, RFC 2986). A node sends one to the CA, and keeps its private key to itself.
+//! Certificate requests (PKCS#10, RFC 2986). A node sends one to the CA, and keeps its private key
+//! to itself.
 
 use hivemind_types::ids::{NodeName, PublicKey};
 use rcgen::{
@@ -33,8 +34,8 @@ pub fn certificate_request(keys: &Ed25519Keys, name: &NodeName) -> Result<Vec<u8
     Ok(params.serialize_request(&pair)?.der().to_vec())
 }
 
-/// Verifies the signature of a request and returns its key. The name and other attributes in the request are ignored, because the
-/// CA decides them.
+/// Verifies the signature of a request and returns its key. The name and other attributes in the
+/// request are ignored, because the CA decides them.
 pub fn verify_certificate_request(
     request: &[u8],
 ) -> Result<(PublicKey, rcgen::PublicKey), RequestError> {

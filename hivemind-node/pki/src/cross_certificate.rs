@@ -1,12 +1,13 @@
-//! Cross certificates (RFC 5280 section 3.2): the key of a new CA, signed by the previous CA. Nodes that trust only the previous CA use
-//! them to verify the new one.
+//! Cross certificates (RFC 5280 section 3.2): the key of a new CA, signed by the previous CA. Nodes
+//! that trust only the previous CA use them to verify the new one.
 
 use rustls::pki_types::CertificateDer;
 use x509_parser::parse_x509_certificate;
 
 use super::certificate_fields::{ca_cluster, certificate_key, is_self_signed};
 
-/// Returns whether `cross_certificate` proves that the CA `from` trusts the CA `to` of the same cluster.
+/// Returns whether `cross_certificate` proves that the CA `from` trusts the CA `to` of the same
+/// cluster.
 pub fn is_cross_certificate(
     cross_certificate: &CertificateDer<'static>,
     from: &CertificateDer<'static>,

@@ -1,4 +1,5 @@
-//! Verifies that an HTTPS server is one specific node. A credential must not be sent to any other node.
+//! Verifies that an HTTPS server is one specific node. A credential must not be sent to any other
+//! node.
 
 use std::net::IpAddr;
 
@@ -25,8 +26,8 @@ pub struct ExpectedNodeVerifier {
 }
 
 impl ExpectedNodeVerifier {
-    /// Creates a verifier that trusts these CA certificates. Returns `None` if there is none, or if one of them is not the CA of
-    /// a hivemind cluster.
+    /// Creates a verifier that trusts these CA certificates. Returns `None` if there is none, or if
+    /// one of them is not the CA of a hivemind cluster.
     pub fn new(
         roots: &[CertificateDer<'static>],
         algorithms: WebPkiSupportedAlgorithms,

@@ -1,11 +1,14 @@
 //! A part of `hivemind-node`, which chooses what is public: depend on that crate, not on this one.
 //!
-//! Certificates of nodes: the certificate authority (CA) that issues them, and the checks of a peer's certificate.
+//! Certificates of nodes: the certificate authority (CA) that issues them, and the checks of a
+//! peer's certificate.
 //!
-//! A certificate binds a node's key to a name in the cluster, as the SPIFFE id `spiffe://<cluster>/node/<name>`. HTTPS clients use the
-//! DNS name and the IP addresses that it also contains.
+//! A certificate binds a node's key to a name in the cluster, as the SPIFFE id
+//! `spiffe://<cluster>/node/<name>`. HTTPS clients use the DNS name and the IP addresses that it
+//! also contains.
 //!
-//! A valid certificate only allows a connection. The cluster state decides whether the key belongs to a member, and under which name.
+//! A valid certificate only allows a connection. The cluster state decides whether the key belongs
+//! to a member, and under which name.
 
 mod browser_certificate;
 mod ca_files;

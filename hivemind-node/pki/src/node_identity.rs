@@ -18,8 +18,8 @@ pub struct NodeIdentity {
 }
 
 impl NodeIdentity {
-    /// Creates an identity from existing parts. `chain` is the node's certificate, followed by cross certificates. `roots` are the
-    /// certificates of the trusted CAs.
+    /// Creates an identity from existing parts. `chain` is the node's certificate, followed by
+    /// cross certificates. `roots` are the certificates of the trusted CAs.
     ///
     /// Whether the parts match is checked when a node starts with them.
     pub fn from_parts(
@@ -58,7 +58,8 @@ impl NodeIdentity {
         self.roots.iter().find_map(super::ca_cluster)
     }
 
-    /// Returns the validity period of the certificate, or `None` if none of the trusted CAs issued it.
+    /// Returns the validity period of the certificate, or `None` if none of the trusted CAs issued
+    /// it.
     pub fn validity(&self) -> Option<super::Validity> {
         let algorithms = rustls::crypto::ring::default_provider().signature_verification_algorithms;
         super::PeerVerifier::new(&self.roots, algorithms)?.validity(&self.chain)

@@ -6,8 +6,8 @@ use ring::rand::SystemRandom;
 use ring::signature::{ED25519, Ed25519KeyPair, KeyPair, UnparsedPublicKey};
 use thiserror::Error;
 
-/// Prefix of the 32 key bytes in the `SubjectPublicKeyInfo` of an Ed25519 key (RFC 8410 section 4): a sequence of the algorithm 1.3.101.112
-/// and a bit string.
+/// Prefix of the 32 key bytes in the `SubjectPublicKeyInfo` of an Ed25519 key (RFC 8410 section 4):
+/// a sequence of the algorithm 1.3.101.112 and a bit string.
 const ED25519_SPKI_PREFIX: [u8; 12] = [
     0x30, 0x2a, 0x30, 0x05, 0x06, 0x03, 0x2b, 0x65, 0x70, 0x03, 0x21, 0x00,
 ];
@@ -23,12 +23,14 @@ pub enum KeyError {
     /// The operating system has no randomness.
     #[error("cannot generate a key: the operating system has no randomness")]
     NoRandomness,
-    /// The bytes are not an Ed25519 key in PKCS#8 encoding. Their file is damaged, or has other content.
+    /// The bytes are not an Ed25519 key in PKCS#8 encoding. Their file is damaged, or has other
+    /// content.
     #[error("not an Ed25519 private key in PKCS#8")]
     Malformed,
 }
 
-/// A node's Ed25519 key pair (RFC 8032). Signs with its own key, and verifies signatures of any key.
+/// A node's Ed25519 key pair (RFC 8032). Signs with its own key, and verifies signatures of any
+/// key.
 pub struct Ed25519Keys {
     pair: Ed25519KeyPair,
     public: PublicKey,
@@ -106,7 +108,8 @@ impl Keys for Ed25519Keys {
     }
 }
 
-/// Encodes a key as `SubjectPublicKeyInfo`, without the outermost tag and length, as trust anchors need it.
+/// Encodes a key as `SubjectPublicKeyInfo`, without the outermost tag and length, as trust anchors
+/// need it.
 pub(crate) fn spki_content(key: &PublicKey) -> Vec<u8> {
     [&ED25519_SPKI_PREFIX[2..], &key.0].concat()
 }

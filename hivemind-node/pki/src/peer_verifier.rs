@@ -50,7 +50,8 @@ impl From<CertificateRejection> for rustls::Error {
 
 /// Decides whether a client accepts the certificate of a server.
 pub trait ServerCertificateCheck: Debug + Send + Sync {
-    /// Verifies a server's certificate. `intermediates` are the certificates that the server sent after its own.
+    /// Verifies a server's certificate. `intermediates` are the certificates that the server sent
+    /// after its own.
     ///
     /// # Errors
     /// The reason for the rejection. It ends the handshake.
@@ -65,8 +66,8 @@ pub trait ServerCertificateCheck: Debug + Send + Sync {
 /// A time after the expiry of any certificate, relative to 1970. X.509 dates end in the year 9999.
 const FAR_FUTURE: Duration = Duration::from_secs(1 << 40);
 
-/// Verifies the certificates of peers: the CA's signature, the validity period with the grace period, the SPIFFE id, and the type
-/// of the key.
+/// Verifies the certificates of peers: the CA's signature, the validity period with the grace
+/// period, the SPIFFE id, and the type of the key.
 #[derive(Debug)]
 pub struct PeerVerifier {
     anchors: Vec<TrustAnchor<'static>>,
@@ -75,8 +76,8 @@ pub struct PeerVerifier {
 }
 
 impl PeerVerifier {
-    /// Creates a verifier that trusts these CA certificates. Returns `None` if there is none, or if one of them is not the CA of
-    /// a hivemind cluster.
+    /// Creates a verifier that trusts these CA certificates. Returns `None` if there is none, or if
+    /// one of them is not the CA of a hivemind cluster.
     pub fn new(
         roots: &[CertificateDer<'static>],
         algorithms: WebPkiSupportedAlgorithms,
@@ -94,15 +95,15 @@ impl PeerVerifier {
         })
     }
 
-    /// Also accepts certificates of CAs that the cluster's recovery key signed. So members accept the voter of a restored cluster whose CA is
-    /// new, and can learn about the recovery from it.
+    /// Also accepts certificates of CAs that the cluster's recovery key signed. So members accept
+    /// the voter of a restored cluster whose CA is new, and can learn about the recovery from it.
     pub(crate) fn with_recovery_key(mut self, key: Option<PublicKey>) -> Self {
         self.anchors.extend(key.map(|key| recovery_anchor(&key)));
         self
     }
 
-    /// Returns the validity period of a certificate, or `None` if no trusted CA issued it. `chain` is the certificate, followed
-    /// by cross certificates.
+    /// Returns the validity period of a certificate, or `None` if no trusted CA issued it. `chain`
+    /// is the certificate, followed by cross certificates.
     pub fn validity(&self, chain: &[CertificateDer<'_>]) -> Option<Validity> {
         let (certificate, intermediates) = chain.split_first()?;
         let parsed = EndEntityCert::try_from(certificate).ok()?;
@@ -131,7 +132,8 @@ impl PeerVerifier {
         else {
             return None;
         };
-        // webpki checks dates before signatures. Only a check at a valid time proves who issued the certificate.
+        // webpki checks dates before signatures. Only a check at a valid time proves who issued the
+        // certificate.
         if at(not_before).is_some() {
             return None;
         }
@@ -209,8 +211,8 @@ impl PeerVerifier {
         }
     }
 
-    /// Verifies the certificate without the grace period, and returns the node's name. So the certificate of an evicted node is rejected
-    /// after at most a day.
+    /// Verifies the certificate without the grace period, and returns the node's name. So the
+    /// certificate of an evicted node is rejected after at most a day.
     pub(super) fn current_node_name(
         &self,
         certificate: &CertificateDer<'_>,
@@ -257,7 +259,8 @@ fn recovery_anchor(key: &PublicKey) -> TrustAnchor<'static> {
     }
 }
 
-/// Encodes a name with only a common name (RFC 5280 section 4.1.2.4), without the outermost tag and length, as trust anchors need it.
+/// Encodes a name with only a common name (RFC 5280 section 4.1.2.4), without the outermost tag and
+/// length, as trust anchors need it.
 fn common_name_der(name: &str) -> Vec<u8> {
     const SET: u8 = 0x31;
     const SEQUENCE: u8 = 0x30;

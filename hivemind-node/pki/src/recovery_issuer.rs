@@ -1,4 +1,5 @@
-//! The recovery key as the issuer of a cross certificate. It vouches for the new CA of a restored cluster whose CA key was lost.
+//! The recovery key as the issuer of a cross certificate. It vouches for the new CA of a restored
+//! cluster whose CA key was lost.
 
 use rcgen::{CertificateParams, Issuer, KeyPair};
 
@@ -7,7 +8,8 @@ use crate::node_keys::Ed25519Keys;
 use crate::peer_verifier::RECOVERY_KEY_NAME;
 
 impl CertificateAuthority {
-    /// Adds a cross certificate that the cluster's recovery key signs, because the key of the former CA was lost.
+    /// Adds a cross certificate that the cluster's recovery key signs, because the key of the
+    /// former CA was lost.
     ///
     /// # Errors
     /// [`CaError`].

@@ -17,8 +17,8 @@ pub struct ReloadablePeerVerifier {
 }
 
 impl ReloadablePeerVerifier {
-    /// Creates a verifier that trusts these CA certificates. Returns `None` if there is none, or if one of them is not the CA of
-    /// a hivemind cluster.
+    /// Creates a verifier that trusts these CA certificates. Returns `None` if there is none, or if
+    /// one of them is not the CA of a hivemind cluster.
     pub fn new(
         roots: &[CertificateDer<'static>],
         algorithms: WebPkiSupportedAlgorithms,
@@ -31,8 +31,8 @@ impl ReloadablePeerVerifier {
         })
     }
 
-    /// Replaces the trusted CA certificates and the recovery key for new connections. Returns `None` and changes nothing if the list is invalid,
-    /// as in [`new`](Self::new).
+    /// Replaces the trusted CA certificates and the recovery key for new connections. Returns
+    /// `None` and changes nothing if the list is invalid, as in [`new`](Self::new).
     pub fn set_roots(
         &self,
         roots: &[CertificateDer<'static>],

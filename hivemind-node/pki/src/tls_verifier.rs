@@ -1,4 +1,5 @@
-//! Connects certificate checks with rustls. Verifies that the peer has the private key of its certificate.
+//! Connects certificate checks with rustls. Verifies that the peer has the private key of its
+//! certificate.
 
 use rustls::client::danger::{HandshakeSignatureValid, ServerCertVerified, ServerCertVerifier};
 use rustls::crypto::{WebPkiSupportedAlgorithms, verify_tls12_signature, verify_tls13_signature};
@@ -8,8 +9,8 @@ use rustls::{DigitallySignedStruct, DistinguishedName, SignatureScheme};
 
 use super::{ReloadablePeerVerifier, ServerCertificateCheck};
 
-/// A rustls verifier that accepts the certificates that `C` accepts. The peer must prove that it has the certificate's key, which must be
-/// an Ed25519 key.
+/// A rustls verifier that accepts the certificates that `C` accepts. The peer must prove that it
+/// has the certificate's key, which must be an Ed25519 key.
 #[derive(Debug)]
 pub struct TlsVerifier<C> {
     certificates: C,

@@ -4,16 +4,20 @@ use std::time::{Duration, SystemTime};
 
 use rustls::pki_types::UnixTime;
 
-/// Time from the issue of a certificate to its expiry: 24 hours. Nodes renew their certificates after half of it.
+/// Time from the issue of a certificate to its expiry: 24 hours. Nodes renew their certificates
+/// after half of it.
 pub const CERTIFICATE_LIFETIME: Duration = Duration::from_secs(24 * 3600);
 
-/// Time for which peers still accept an expired certificate: 90 days. So a cluster that was off for a month recovers without help.
+/// Time for which peers still accept an expired certificate: 90 days. So a cluster that was off for
+/// a month recovers without help.
 ///
-/// A certificate that is not valid yet is always accepted, because a board without a battery boots in 1970. The signature of the CA and the
-/// proof of the key are always checked. The cluster state decides whether the key belongs to a member and was not revoked.
+/// A certificate that is not valid yet is always accepted, because a board without a battery boots
+/// in 1970. The signature of the CA and the proof of the key are always checked. The cluster state
+/// decides whether the key belongs to a member and was not revoked.
 pub const CERTIFICATE_GRACE: Duration = Duration::from_secs(90 * 24 * 3600);
 
-/// Time between the start of the validity period and the issue, for machines whose clocks are behind.
+/// Time between the start of the validity period and the issue, for machines whose clocks are
+/// behind.
 pub const CLOCK_TOLERANCE: Duration = Duration::from_secs(3600);
 
 /// Validity period of a certificate.
@@ -44,9 +48,11 @@ impl Validity {
         self.from + CLOCK_TOLERANCE + self.lifetime() / 2
     }
 
-    /// The time at which the holder of this certificate checks those of its peers: `now`, but at most the end of the period.
+    /// The time at which the holder of this certificate checks those of its peers: `now`, but at
+    /// most the end of the period.
     ///
-    /// No voter has confirmed a later time. The clock may be wrong, or the peers may have been without a voter for just as long.
+    /// No voter has confirmed a later time. The clock may be wrong, or the peers may have been
+    /// without a voter for just as long.
     pub fn time_for_peers(&self, now: UnixTime) -> UnixTime {
         let end = UnixTime::since_unix_epoch(
             self.until

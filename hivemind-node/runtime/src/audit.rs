@@ -1,7 +1,9 @@
-//! The targets of the lines in the audit log: `tracing::info!(target: audit::READ, credential = label, key, "…")`.
+//! The targets of the lines in the audit log:
+//! `tracing::info!(target: audit::READ, credential = label, key, "…")`.
 //!
-//! The daemon limits the lines of each log statement separately, and reports the number of dropped lines under these names. It escapes
-//! control characters. Pass the text of a user as a string and not with `%`, so that it is quoted and cannot look like another field.
+//! The daemon limits the lines of each log statement separately, and reports the number of dropped
+//! lines under these names. It escapes control characters. Pass the text of a user as a string and
+//! not with `%`, so that it is quoted and cannot look like another field.
 
 /// All these targets begin with this.
 pub const PREFIX: &str = "hivemind::audit::";

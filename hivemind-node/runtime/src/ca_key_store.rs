@@ -1,4 +1,5 @@
-//! Stores the CAs that this node can issue certificates with. During a CA rotation these are the current and the next one.
+//! Stores the CAs that this node can issue certificates with. During a CA rotation these are the
+//! current and the next one.
 
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError, RwLock};
@@ -21,7 +22,8 @@ pub(crate) struct CaKeyStore {
     /// Whether the embedding program provided the CA. Such a CA is never changed or rotated.
     is_external: bool,
     file_lock: Mutex<()>,
-    /// Held during a rotation request, so that two concurrent requests do not overwrite each other's new CA.
+    /// Held during a rotation request, so that two concurrent requests do not overwrite each
+    /// other's new CA.
     pub(crate) rotation_lock: tokio::sync::Mutex<()>,
 }
 
@@ -164,7 +166,8 @@ impl CaKeyStore {
 
 /// Loads the CAs from disk and completes a change that a crash interrupted.
 ///
-/// The next CA is deleted only after the current one is written completely. A CA without its key was about to be deleted.
+/// The next CA is deleted only after the current one is written completely. A CA without its key
+/// was about to be deleted.
 fn load_stored(folder: &Path) -> Result<Held, CertificateFileError> {
     let load = |folder: &Path| {
         if CertificateAuthority::key_file(folder).exists() {
@@ -186,7 +189,8 @@ fn load_stored(folder: &Path) -> Result<Held, CertificateFileError> {
                 next: None,
             })
         }
-        // The crash interrupted the creation of the next CA, which was not announced yet: delete it.
+        // The crash interrupted the creation of the next CA, which was not announced yet: delete
+        // it.
         (Ok(current), Err(CertificateFileError::Damaged { .. })) => {
             remove(&folder.join(NEXT))?;
             Ok(Held {
@@ -198,7 +202,8 @@ fn load_stored(folder: &Path) -> Result<Held, CertificateFileError> {
     }
 }
 
-/// Deletes a folder with its content. Deletes the keys first, so that an interruption never leaves a key behind.
+/// Deletes a folder with its content. Deletes the keys first, so that an interruption never leaves
+/// a key behind.
 fn remove(folder: &Path) -> Result<(), CertificateFileError> {
     for key in [
         CertificateAuthority::key_file(&folder.join(NEXT)),

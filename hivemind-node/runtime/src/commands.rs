@@ -66,7 +66,8 @@ pub(crate) enum Method {
 }
 
 impl Commands {
-    /// Allows a signing key to use a method. `shellcommand` lets it run any program as the user of this process.
+    /// Allows a signing key to use a method. `shellcommand` lets it run any program as the user of
+    /// this process.
     #[must_use]
     pub fn allow(mut self, rule: AllowRule) -> Self {
         self.allow.push(rule);
@@ -80,7 +81,8 @@ impl Commands {
         self
     }
 
-    /// Makes each executable in this folder a method with its name. No other user than root and this one may be able to change them.
+    /// Makes each executable in this folder a method with its name. No other user than root and
+    /// this one may be able to change them.
     #[must_use]
     pub fn methods_in(self, folder: impl Into<PathBuf>) -> Self {
         Commands {
@@ -89,7 +91,8 @@ impl Commands {
         }
     }
 
-    /// Adds a method. The handler returns the exit status. Its future is dropped if the run is cancelled, or reaches its timeout.
+    /// Adds a method. The handler returns the exit status. Its future is dropped if the run is
+    /// cancelled, or reaches its timeout.
     ///
     /// # Panics
     /// The name is not a valid [`MethodName`].

@@ -1,4 +1,5 @@
-//! A bounded broadcast of a node's events and reports to subscribers. A subscriber that is too slow learns how many items it missed.
+//! A bounded broadcast of a node's events and reports to subscribers. A subscriber that is too slow
+//! learns how many items it missed.
 
 use tokio::sync::broadcast::{self, error::RecvError};
 
@@ -11,7 +12,8 @@ const CAPACITY: usize = 1024;
 pub enum FeedItem<T> {
     /// An event or a report.
     New(T),
-    /// This many items are missing before the next one: the subscriber was too slow, or the node skipped them in a resync.
+    /// This many items are missing before the next one: the subscriber was too slow, or the node
+    /// skipped them in a resync.
     Missed(u64),
 }
 
@@ -22,7 +24,8 @@ pub struct Feed<T> {
 }
 
 impl<T: Clone> Feed<T> {
-    /// Waits for the next item. Returns `None` when the node has stopped. Cancel safe: no item is lost if the future is dropped.
+    /// Waits for the next item. Returns `None` when the node has stopped. Cancel safe: no item is
+    /// lost if the future is dropped.
     pub async fn next(&mut self) -> Option<FeedItem<T>> {
         match self.receiver.recv().await {
             Ok(item) => Some(item),

@@ -7,7 +7,8 @@ use hivemind_storage::legacy::{ORIGINAL, remove_folder};
 
 use crate::handle::NodeHandle;
 
-/// Removes the original when the node hears the leader of the upgraded cluster. The original may have the key of the CA.
+/// Removes the original when the node hears the leader of the upgraded cluster. The original may
+/// have the key of the CA.
 pub(crate) async fn remove_original_when_running(handle: NodeHandle, folder: PathBuf) {
     let original = folder.join(ORIGINAL);
     if !original.exists() {

@@ -2,7 +2,8 @@
 //!
 //! Runs one node: the machine of `hivemind-core`, with tokio, QUIC and a disk.
 //!
-//! [`Node`] starts it, and all other parts use it through a [`NodeHandle`]. It knows no rule of the protocol, and no concrete role.
+//! [`Node`] starts it, and all other parts use it through a [`NodeHandle`]. It knows no rule of the
+//! protocol, and no concrete role.
 
 mod api_node;
 pub mod audit;
@@ -51,7 +52,8 @@ pub use state_machine::{
     Replicated, StateMachine, StateMachineError, StateMachineVersion, StateWatch,
 };
 
-/// What only other crates of hivemind need. It is not offered to programs, and may change with any version.
+/// What only other crates of hivemind need. It is not offered to programs, and may change with any
+/// version.
 #[doc(hidden)]
 pub mod internal {
     pub use crate::backup::offline::{backup_stream, sealed_ca_key, stored_trusted_cas};
@@ -66,7 +68,8 @@ pub mod internal {
     pub use crate::runs::upload::Upload;
     pub use hivemind_storage::internal::{DiskBudget, DiskUse};
 
-    /// Like [`NodeBuilder::protocol_runtime`](crate::NodeBuilder::protocol_runtime), and the runtime's thread also does short work of regions.
+    /// Like [`NodeBuilder::protocol_runtime`](crate::NodeBuilder::protocol_runtime), and the
+    /// runtime's thread also does short work of regions.
     pub fn with_protocol_runtime(
         mut builder: crate::NodeBuilder,
         runtime: &ProtocolRuntime,
@@ -92,7 +95,8 @@ pub mod internal {
         node.disk_budget.folder()
     }
 
-    /// Lets the roles of a node compute their desired states again, after a change of their settings.
+    /// Lets the roles of a node compute their desired states again, after a change of their
+    /// settings.
     pub async fn update_roles(node: &crate::NodeHandle) {
         node.send_input(hivemind_core::machine::MachineInput::RoleSettingsChanged)
             .await;

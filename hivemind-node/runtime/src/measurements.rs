@@ -1,4 +1,5 @@
-//! What a node measures for its metrics: the latencies of commits and syncs, and the room on its disk.
+//! What a node measures for its metrics: the latencies of commits and syncs, and the room on its
+//! disk.
 
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Mutex, PoisonError};
@@ -28,7 +29,8 @@ impl Histogram {
         self.sum_micros.fetch_add(micros, Ordering::Relaxed);
     }
 
-    /// The inclusive upper bound of each bucket, and the number of durations in that bucket alone. The last one has no bound.
+    /// The inclusive upper bound of each bucket, and the number of durations in that bucket alone.
+    /// The last one has no bound.
     pub fn buckets(&self) -> impl Iterator<Item = (Option<Duration>, u64)> {
         let bounds = BOUNDS
             .into_iter()

@@ -1,4 +1,5 @@
-//! Collects the problems that the outer halves of the roles and the node's own tasks find. The state machine shows them with its own.
+//! Collects the problems that the outer halves of the roles and the node's own tasks find. The
+//! state machine shows them with its own.
 
 use std::collections::BTreeMap;
 
@@ -85,8 +86,8 @@ impl ProblemBoard {
 pub(crate) struct ProblemSubscriber(watch::Receiver<ProblemsBySource>);
 
 impl ProblemSubscriber {
-    /// Waits for a change, and returns all current problems. The sources take turns, because short lists omit the last ones. `None` if the board is
-    /// gone. Cancel safe.
+    /// Waits for a change, and returns all current problems. The sources take turns, because short
+    /// lists omit the last ones. `None` if the board is gone. Cancel safe.
     pub(crate) async fn next(&mut self) -> Option<Vec<Symptom>> {
         self.0.changed().await.ok()?;
         let problems = self.0.borrow_and_update();

@@ -1,5 +1,6 @@
-//! Applies the desired state of a role to the outside world, and retries until it succeeds. Each role has its own task, so a failing role
-//! does not affect the others. A role that could not start is started here too, before its first state is applied.
+//! Applies the desired state of a role to the outside world, and retries until it succeeds. Each
+//! role has its own task, so a failing role does not affect the others. A role that could not start
+//! is started here too, before its first state is applied.
 
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
@@ -49,7 +50,8 @@ pub(crate) struct ReconcilerChannels {
     pub(crate) dependent: Option<watch::Receiver<ApplyStatus>>,
 }
 
-/// Spawns the task that applies each value of `desired`. When the sender of `desired` is dropped, the task stops the role and ends.
+/// Spawns the task that applies each value of `desired`. When the sender of `desired` is dropped,
+/// the task stops the role and ends.
 pub(crate) fn spawn_reconciler(
     mut apply: Box<dyn AnyApply>,
     mut late_start: Option<LateStart>,
@@ -127,7 +129,8 @@ async fn reconcile(
         status.send_modify(|status| {
             (status.failures, status.error) = (status.failures + 1, Some(error))
         });
-        // A new desired state does not make the outside world work again, so it waits for the retry too.
+        // A new desired state does not make the outside world work again, so it waits for the retry
+        // too.
         tokio::select! {
             () = tokio::time::sleep(backoff.next_delay()) => {}
             () = closed(desired.clone()) => return,
@@ -233,7 +236,8 @@ mod tests {
     #[error("injected failure of {0}")]
     struct InjectedFailure(u32);
 
-    /// Fails twice for odd numbers and panics once for multiples of ten, then succeeds. Sends what it applied.
+    /// Fails twice for odd numbers and panics once for multiples of ten, then succeeds. Sends what
+    /// it applied.
     struct FlakyApply {
         tries: u32,
         applied: mpsc::Sender<u32>,
@@ -364,7 +368,8 @@ mod tests {
         tasks.wait_until_empty().await;
     }
 
-    /// Applies old states slowly, as the delayed enactor did in the DynamoDB outage of October 2025.
+    /// Applies old states slowly, as the delayed enactor did in the DynamoDB outage of
+    /// October 2025.
     struct SlowApply {
         world: mpsc::Sender<(&'static str, u32)>,
     }

@@ -38,7 +38,8 @@ pub enum RecoveryTextError {
     Statement,
 }
 
-/// The private half of a cluster's recovery key. `Debug` hides it; use [`RecoveryKey::line`] to show it.
+/// The private half of a cluster's recovery key. `Debug` hides it; use [`RecoveryKey::line`] to
+/// show it.
 #[derive(Clone, PartialEq, Eq)]
 pub struct RecoveryKey([u8; 32]);
 
@@ -129,7 +130,8 @@ impl FromStr for RecoveryStatement {
 
 #[doc(hidden)]
 impl NodeHandle {
-    /// The statement with which this voter would continue the cluster alone, after `last_generation` or its own. `None` if the node has stopped.
+    /// The statement with which this voter would continue the cluster alone, after
+    /// `last_generation` or its own. `None` if the node has stopped.
     pub async fn plan_recovery(
         &self,
         last_generation: u16,
@@ -154,7 +156,8 @@ impl NodeHandle {
         }
     }
 
-    /// What this node knows about the cluster, for an operator who wants to recover it. `None` if the node has stopped, or never was a member.
+    /// What this node knows about the cluster, for an operator who wants to recover it. `None` if
+    /// the node has stopped, or never was a member.
     pub async fn cluster_status(&self) -> Option<ClusterStatus> {
         let view = self.view()?;
         let status = self.status().machine;
@@ -185,10 +188,11 @@ impl NodeHandle {
         })
     }
 
-    /// Continues the cluster with this voter, or follows another voter that does. `None` if the node has stopped.
+    /// Continues the cluster with this voter, or follows another voter that does. `None` if the
+    /// node has stopped.
     ///
-    /// A node that hears its leader does not follow: [`RecoveryError::HearsLeader`]. A voter does not continue with a copy that has
-    /// differed from the others: [`RecoveryError::Outvoted`].
+    /// A node that hears its leader does not follow: [`RecoveryError::HearsLeader`]. A voter does
+    /// not continue with a copy that has differed from the others: [`RecoveryError::Outvoted`].
     pub async fn recover(&self, statement: RecoveryStatement) -> Option<Result<(), RecoveryError>> {
         let recovery = statement.0.recovery.clone();
         if self
@@ -209,7 +213,8 @@ impl NodeHandle {
         self.force_recovery(statement).await
     }
 
-    /// Like [`recover`](Self::recover), without these two checks. The cluster that the node leaves may lose its majority.
+    /// Like [`recover`](Self::recover), without these two checks. The cluster that the node leaves
+    /// may lose its majority.
     pub async fn force_recovery(
         &self,
         statement: RecoveryStatement,

@@ -1,4 +1,5 @@
-//! What the executor asks the daemon during a rollout. A request may be lost, and does no harm if it arrives twice.
+//! What the executor asks the daemon during a rollout. A request may be lost, and does no harm if
+//! it arrives twice.
 
 use hivemind_core::wire::run::RunId;
 use serde::{Deserialize, Serialize};
@@ -53,11 +54,13 @@ pub(crate) struct ServiceState {
     pub(crate) readers: Vec<ReaderState>,
     /// After a survey: the names of the other readers that were asked.
     pub(crate) silent_readers: Vec<String>,
-    /// After a survey: the number of open TCP connections to the instances, or [`UNKNOWN_CONNECTIONS`].
+    /// After a survey: the number of open TCP connections to the instances, or
+    /// [`UNKNOWN_CONNECTIONS`].
     pub(crate) connections: usize,
 }
 
-/// The daemon cannot count the connections. This is a number, so that an executor of an older version decodes it, and waits too.
+/// The daemon cannot count the connections. This is a number, so that an executor of an older
+/// version decodes it, and waits too.
 pub(crate) const UNKNOWN_CONNECTIONS: usize = usize::MAX;
 
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -89,7 +92,8 @@ pub(crate) struct ReaderState {
     pub(crate) awaits_host: bool,
     /// Its clients can reach this host, and it has no healthy instance on another one.
     pub(crate) needs_host: bool,
-    /// A proxy that accepts clients, but lacks changes of the service: the reader itself, or one with a silent daemon.
+    /// A proxy that accepts clients, but lacks changes of the service: the reader itself, or one
+    /// with a silent daemon.
     pub(crate) outdated_proxy: Option<String>,
     /// The DNS servers with which it has no contact.
     #[serde(default)]

@@ -1,4 +1,5 @@
-//! Seeds: addresses of members that a node contacts to join the cluster. DNS names are resolved when they are needed.
+//! Seeds: addresses of members that a node contacts to join the cluster. DNS names are resolved
+//! when they are needed.
 
 use std::net::{IpAddr, SocketAddr};
 use std::str::FromStr;
@@ -18,7 +19,8 @@ const MAX_ADDRESSES: usize = 16;
 
 /// The address of a possible member: an IP address or a DNS name, with a UDP port.
 ///
-/// Examples: `192.0.2.1:6550`, `[2001:db8::1]:6550`, `eu1.example.org:6550`. The default port is [`DEFAULT_PORT`].
+/// Examples: `192.0.2.1:6550`, `[2001:db8::1]:6550`, `eu1.example.org:6550`. The default port is
+/// [`DEFAULT_PORT`].
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Seed(SeedAddress);
 
@@ -161,8 +163,9 @@ impl fmt::Display for Seed {
     }
 }
 
-/// Returns whether the text is a host name (RFC 1123 section 2.1). Also allows `_`, which many networks use. The last label must not
-/// consist of digits, because that would be a mistyped IP address.
+/// Returns whether the text is a host name (RFC 1123 section 2.1). Also allows `_`, which many
+/// networks use. The last label must not consist of digits, because that would be a mistyped IP
+/// address.
 fn is_host_name(text: &str) -> bool {
     let is_label = |label: &str| {
         let has_valid_characters = label

@@ -7,8 +7,9 @@ use hivemind_core::view::{View, ViewChanges};
 use hivemind_sections::{HostSection, Section, ServiceInstance, ServiceInstances, ServiceSection};
 use thiserror::Error;
 
-/// A role that calls a function with all [instances](ServiceInstance) that are served now, sorted by service and host: first when the node
-/// has the data of all hosts, and then after each change. If the function fails, the node reports the error and calls it again.
+/// A role that calls a function with all [instances](ServiceInstance) that are served now, sorted
+/// by service and host: first when the node has the data of all hosts, and then after each change.
+/// If the function fails, the node reports the error and calls it again.
 ///
 /// The function may block. It is only called again when it has returned.
 ///
@@ -50,8 +51,8 @@ where
     }
 }
 
-/// Lists the instances of all hosts. It has the name of the role `observer`, which reads the same data, so that a join token for observers
-/// admits it.
+/// Lists the instances of all hosts. It has the name of the role `observer`, which reads the same
+/// data, so that a join token for observers admits it.
 struct ServiceList;
 
 impl Role for ServiceList {

@@ -1,4 +1,5 @@
-//! Accepts connections from a TCP listener, the Unix socket or other members, with a limit on open connections.
+//! Accepts connections from a TCP listener, the Unix socket or other members, with a limit on open
+//! connections.
 
 use std::io;
 use std::sync::Arc;
@@ -21,7 +22,8 @@ use super::request_pipeline::{Api, RequestPipeline};
 use super::tls::TlsHandshaker;
 use super::unix_socket::UnixSocket;
 
-/// One client network may have an eighth of all connections. A trusted client of a role must leave that much to others.
+/// One client network may have an eighth of all connections. A trusted client of a role must leave
+/// that much to others.
 const NETWORK_SHARE: usize = 8;
 /// When the server stops, open requests get this long to finish. Event streams end at once.
 const STOP_GRACE: Duration = Duration::from_secs(2);
@@ -80,8 +82,8 @@ impl Listener {
     }
 }
 
-/// Accepts connections until the server stops, and serves each one in a task. If other computers can connect, each network gets
-/// only a part of the connections.
+/// Accepts connections until the server stops, and serves each one in a task. If other computers
+/// can connect, each network gets only a part of the connections.
 pub(super) async fn accept_connections(mut listener: Listener, app: Arc<AppState>, api: Api) {
     let all = app.settings.limits.connections;
     let per_network = match (&listener, &api) {

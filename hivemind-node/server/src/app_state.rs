@@ -1,4 +1,5 @@
-//! The state that all requests of an HTTP server share: node handle, settings, history, counters and limits.
+//! The state that all requests of an HTTP server share: node handle, settings, history, counters
+//! and limits.
 
 use std::collections::HashMap;
 use std::net::{IpAddr, Ipv4Addr};
@@ -44,10 +45,12 @@ use super::stuck_templates::StuckTemplates;
 const RESERVED_FILES: u64 = 2_048;
 /// The number of streams that is possible with any limit of open files.
 const MIN_STREAMS: u64 = 192;
-/// The number of calls that streams and waiting requests can have at once, apart from their waits and their [`RecordReads`].
+/// The number of calls that streams and waiting requests can have at once, apart from their waits
+/// and their [`RecordReads`].
 const WATCHER_READS: usize = 256;
 
-/// Lets this process open as many files as the system allows it, up to 65,536. Each stream needs one, and shells begin with 1,024.
+/// Lets this process open as many files as the system allows it, up to 65,536. Each stream needs
+/// one, and shells begin with 1,024.
 pub fn raise_file_limit() {
     let Rlimit { current, maximum } = getrlimit(Resource::Nofile);
     let wanted = maximum.unwrap_or(u64::MAX).min(65_536);
@@ -79,7 +82,8 @@ impl ShutdownSignal {
 pub(super) struct AppState {
     pub(super) handle: NodeHandle,
     pub(super) settings: HttpSettings,
-    /// The names of this computer besides `localhost` and loopback addresses, as clients can write them in URLs.
+    /// The names of this computer besides `localhost` and loopback addresses, as clients can write
+    /// them in URLs.
     pub(super) own_hosts: Vec<String>,
     pub(super) history: Arc<History>,
     pub(super) counters: HttpCounters,
@@ -121,8 +125,9 @@ pub(super) struct AppState {
     rate_limiter: Mutex<RateLimiter>,
 }
 
-/// Limits the open event streams. Clients of the Unix socket, of loopback and of other computers have separate limits, so that they cannot
-/// block each other. A remote network may have an eighth of its limit.
+/// Limits the open event streams. Clients of the Unix socket, of loopback and of other computers
+/// have separate limits, so that they cannot block each other. A remote network may have an eighth
+/// of its limit.
 pub(super) struct StreamLimiter {
     socket: FairSlotPool<IpAddr>,
     loopback: FairSlotPool<IpAddr>,

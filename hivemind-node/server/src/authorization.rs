@@ -13,7 +13,8 @@ use hivemind_runtime::{CredentialSecret, NodeHandle};
 
 use super::api_error::ApiError;
 
-/// The credential whose secret a request presents, as the node knew it at one moment. The secret may have ended.
+/// The credential whose secret a request presents, as the node knew it at one moment. The secret
+/// may have ended.
 #[derive(Clone)]
 pub(super) struct PresentedCredential {
     pub(super) id: CredentialId,
@@ -82,9 +83,11 @@ impl PresentedCredential {
         let PresentedCredential { id, label, .. } = self;
         if !self.status.is_valid() {
             let detail = match self.status {
-                SecretStatus::Replaced => format!(
-                    "the credential {label} was rotated, and this secret has ended; use the new one"
-                ),
+                SecretStatus::Replaced => {
+                    format!(
+                        "the credential {label} was rotated, and this secret has ended; use the new one"
+                    )
+                }
                 _ => format!(
                     "the credential {label} has expired; for a new secret, run on a voter: hivemind credential rotate {id}"
                 ),
@@ -112,7 +115,8 @@ impl PresentedCredential {
 }
 
 impl AuthorizedCredential {
-    /// Checks that the credential also has a right on the cluster, if the router has left the decision to a region.
+    /// Checks that the credential also has a right on the cluster, if the router has left the
+    /// decision to a region.
     pub(super) fn check_cluster_right(
         &self,
         node: &NodeHandle,
@@ -147,9 +151,10 @@ fn unknown_credential() -> ApiError {
     )
 }
 
-/// Checks that a request has the right `needed`. Returns the credential, or `None` if `anonymous` is enough. `find` looks up the
-/// credential of a secret. It runs for every request, so that a revoked credential stops working at once. It fails if the node has no view.
-/// `setting` is the name of the setting for `anonymous`.
+/// Checks that a request has the right `needed`. Returns the credential, or `None` if `anonymous`
+/// is enough. `find` looks up the credential of a secret. It runs for every request, so that a
+/// revoked credential stops working at once. It fails if the node has no view. `setting` is the
+/// name of the setting for `anonymous`.
 pub(super) fn check(
     find: impl FnOnce(&str) -> Result<Option<PresentedCredential>, ApiError>,
     (anonymous, setting): (Anonymous, &str),

@@ -42,7 +42,8 @@ pub(super) fn check_length(headers: &HeaderMap, limit: usize) -> Result<(), ApiE
     }
 }
 
-/// Whether the body of a request was read to its end. Otherwise no further request can follow on its connection.
+/// Whether the body of a request was read to its end. Otherwise no further request can follow on
+/// its connection.
 pub(super) struct Upload(AtomicBool);
 
 impl Upload {
@@ -59,7 +60,8 @@ impl Upload {
     }
 }
 
-/// Reads the whole body. The client may pause for `patience`, or fall behind [`MIN_UPLOAD_RATE`] by that time.
+/// Reads the whole body. The client may pause for `patience`, or fall behind [`MIN_UPLOAD_RATE`] by
+/// that time.
 pub(super) async fn read(
     mut body: Incoming,
     limit: usize,
@@ -140,7 +142,8 @@ pub(super) fn count_until_sent(response: Response, reservation: Arc<Reservation>
     })
 }
 
-/// A large body. hyper gets copies of its pieces, because the last slice would keep all its memory after the reservation has ended.
+/// A large body. hyper gets copies of its pieces, because the last slice would keep all its memory
+/// after the reservation has ended.
 struct CountedBody {
     source: Body,
     /// What was taken from the source, and is not sent yet.

@@ -7,9 +7,11 @@ use std::net::SocketAddr;
 pub(super) enum ClientAddr {
     /// A TCP connection.
     Tcp(SocketAddr),
-    /// A TCP connection to an address in [`HttpSettings::plaintext`](super::settings::HttpSettings::plaintext), without TLS.
+    /// A TCP connection to an address in
+    /// [`HttpSettings::plaintext`](super::settings::HttpSettings::plaintext), without TLS.
     Plaintext(SocketAddr),
-    /// The Unix socket. Only root, the node's user and the socket's group can open it, so its clients have all rights.
+    /// The Unix socket. Only root, the node's user and the socket's group can open it, so its
+    /// clients have all rights.
     Unix(UnixPeer),
     /// Another member, which passes a request on. It has no rights of its own.
     Member(SocketAddr),

@@ -1,6 +1,7 @@
 //! Conditional requests: the headers `If-Match` and `If-None-Match` (RFC 9110, section 13).
 //!
-//! A region checks one expected revision, atomically with the write. A condition that several revisions meet takes several attempts.
+//! A region checks one expected revision, atomically with the write. A condition that several
+//! revisions meet takes several attempts.
 
 use axum::http::header;
 use axum::response::Response;

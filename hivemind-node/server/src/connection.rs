@@ -23,9 +23,11 @@ use super::request_pipeline::{IDLE_TIMEOUT, RequestPipeline};
 use super::tls::{Negotiated, TlsHandshakeError, TlsHandshaker, begins_handshake};
 use super::write_timeout::WriteTimeout;
 
-/// The bytes that the kernel keeps for a client that does not read. By default, it would keep megabytes for each connection.
+/// The bytes that the kernel keeps for a client that does not read. By default, it would keep
+/// megabytes for each connection.
 const MAX_UNSENT_BYTES: u32 = 128 << 10;
-/// After the last response, the longest pause in what a client still sends, and the longest time for all of it.
+/// After the last response, the longest pause in what a client still sends, and the longest time
+/// for all of it.
 const LINGER: (Duration, Duration) = (Duration::from_secs(5), Duration::from_secs(30));
 
 /// Sets the options of a socket. It also works without them.
@@ -151,7 +153,8 @@ async fn serve_tcp(
     }
 }
 
-/// Performs the TLS handshake. It counts as a request for the rate limit, because it costs more than one.
+/// Performs the TLS handshake. It counts as a request for the rate limit, because it costs more
+/// than one.
 async fn negotiate(
     stream: TcpStream,
     client: SocketAddr,
@@ -169,7 +172,8 @@ async fn negotiate(
 
 /// Serves a connection of the Unix socket.
 async fn serve_socket(stream: UnixStream, pipeline: RequestPipeline, shutdown: ShutdownSignal) {
-    // The log names the user of each change, so a connection without peer credentials is not served.
+    // The log names the user of each change, so a connection without peer credentials is not
+    // served.
     match stream.peer_cred() {
         Ok(credentials) => {
             let peer = UnixPeer {
@@ -184,7 +188,8 @@ async fn serve_socket(stream: UnixStream, pipeline: RequestPipeline, shutdown: S
     }
 }
 
-/// A TCP, TLS or Unix stream. As a trait object, it lets the compiler generate hyper's server only once.
+/// A TCP, TLS or Unix stream. As a trait object, it lets the compiler generate hyper's server only
+/// once.
 trait Stream: AsyncRead + AsyncWrite + Unpin + Send {}
 
 impl<S: AsyncRead + AsyncWrite + Unpin + Send> Stream for S {}
@@ -236,7 +241,8 @@ async fn serve_http(
     }
 }
 
-/// Reads until the client closes too. Unread bytes would reset the connection, and a client that still sends would lose the response.
+/// Reads until the client closes too. Unread bytes would reset the connection, and a client that
+/// still sends would lose the response.
 async fn discard_rest(stream: &mut impl Stream) {
     let mut buffer = vec![0; 16 << 10];
     while let Ok(Ok(1..)) = timeout(LINGER.0, stream.read(&mut buffer)).await {}

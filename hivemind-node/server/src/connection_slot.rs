@@ -1,5 +1,5 @@
-//! Limits the open connections. A connection that waits or streams has a slot for streams instead of one for connections, so thousands of
-//! watchers leave room for other clients.
+//! Limits the open connections. A connection that waits or streams has a slot for streams instead
+//! of one for connections, so thousands of watchers leave room for other clients.
 
 use std::net::IpAddr;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -15,7 +15,8 @@ use super::client_addr::ClientAddr;
 use super::open_connections::{OpenConnection, OpenConnections, STALL_POLL};
 use super::region_clients::LastRegion;
 
-/// Limits the open connections of one listener. The limits are separate, so remote clients cannot block operators on the Unix socket.
+/// Limits the open connections of one listener. The limits are separate, so remote clients cannot
+/// block operators on the Unix socket.
 pub(super) struct ConnectionLimiter {
     /// See [`OpenConnection::listener`].
     listener: usize,
@@ -39,7 +40,8 @@ enum Permit {
 }
 
 impl ConnectionLimiter {
-    /// `per_network`: the connections that one client network may have, if other computers can connect.
+    /// `per_network`: the connections that one client network may have, if other computers can
+    /// connect.
     pub(super) fn new(app: &AppState, per_network: Option<usize>) -> Arc<Self> {
         let (max, connections) = (
             app.settings.limits.connections.max(1),
@@ -55,7 +57,8 @@ impl ConnectionLimiter {
         })
     }
 
-    /// Waits until one more connection may be open. Returns `None` if the client's network has as many connections as it may.
+    /// Waits until one more connection may be open. Returns `None` if the client's network has as
+    /// many connections as it may.
     pub(super) async fn admit(
         self: &Arc<Self>,
         network: Option<IpAddr>,
@@ -169,7 +172,8 @@ impl ConnectionSlot {
         Ok(())
     }
 
-    /// Gives the slot of a stream back if one for a connection is free. Otherwise it stays for the next request, which probably waits too.
+    /// Gives the slot of a stream back if one for a connection is free. Otherwise it stays for the
+    /// next request, which probably waits too.
     pub(super) fn end_stream(&self) {
         if let Some(permit) = self
             .is_stream()

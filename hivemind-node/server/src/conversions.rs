@@ -55,7 +55,8 @@ pub(super) fn json_body<T: Serialize>(value: &T) -> Bytes {
     encoded.into()
 }
 
-/// The value of a header that consists of a few numbers. Each response has several, and `format!` would allocate each of them again.
+/// The value of a header that consists of a few numbers. Each response has several, and `format!`
+/// would allocate each of them again.
 pub(super) fn short_header(text: fmt::Arguments<'_>) -> HeaderValue {
     let mut buffer = Cursor::new([0_u8; 96]);
     buffer.write_fmt(text).expect("a few numbers fit");

@@ -1,4 +1,5 @@
-//! The last use of each secret, as far as this node knows. It is for people, and decides no request. `use_reports.rs` spreads it.
+//! The last use of each secret, as far as this node knows. It is for people, and decides no
+//! request. `use_reports.rs` spreads it.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
@@ -25,7 +26,8 @@ pub(super) struct Use {
     pub(super) host: NodeName,
 }
 
-/// The last uses by the first bytes of the secret's hash. The file and the reports have this as JSON.
+/// The last uses by the first bytes of the secret's hash. The file and the reports have this as
+/// JSON.
 pub(super) type Uses = BTreeMap<u64, Use>;
 
 /// What has happened since some moment.
@@ -64,7 +66,8 @@ impl State {
 }
 
 impl CredentialUses {
-    /// Continues with the file in this data folder. A damaged one counts as empty: the voters have the uses too.
+    /// Continues with the file in this data folder. A damaged one counts as empty: the voters have
+    /// the uses too.
     pub(super) fn open(folder: &Path) -> Self {
         let path = folder.join(FILE);
         let uses: Uses = std::fs::read(&path)
@@ -122,7 +125,8 @@ impl CredentialUses {
         self.lock().uses.clone()
     }
 
-    /// Adds what another node knows, and forgets the secrets that the cluster does not know. That limits the size.
+    /// Adds what another node knows, and forgets the secrets that the cluster does not know. That
+    /// limits the size.
     pub(super) fn merge(&self, other: Uses, credentials: &CredentialTable, now: Timestamp) {
         let known: BTreeSet<u64> = credentials
             .iter()

@@ -1,7 +1,9 @@
-//! The list of everything that has an end date. The problems and the metric of the node both come from it.
+//! The list of everything that has an end date. The problems and the metric of the node both come
+//! from it.
 //!
-//! Sessions, leases, keys with a lifetime and runs are not in it: their end is what their owner has asked for. The role `nginx` reports
-//! the certificates of its routes itself, because only root can read them.
+//! Sessions, leases, keys with a lifetime and runs are not in it: their end is what their owner has
+//! asked for. The role `nginx` reports the certificates of its routes itself, because only root can
+//! read them.
 
 use std::time::{Duration, SystemTime};
 
@@ -62,7 +64,8 @@ impl Kind {
         }
     }
 
-    /// Whether all nodes have the same ones. Only voters have their metric, and only the leader has their problems.
+    /// Whether all nodes have the same ones. Only voters have their metric, and only the leader has
+    /// their problems.
     fn is_of_cluster(self) -> bool {
         !matches!(self, Kind::NodeCertificate | Kind::HttpsCertificate)
     }

@@ -1,4 +1,5 @@
-//! Reads the revisions in the headers `ETag`, `If-Match` and `If-None-Match` (RFC 9110, section 8.8.3).
+//! Reads the revisions in the headers `ETag`, `If-Match` and `If-None-Match` (RFC 9110, section
+//! 8.8.3).
 
 use axum::http::{HeaderMap, HeaderName, header};
 use axum::response::Response;

@@ -23,7 +23,8 @@ use super::response_budget::Reservation;
 
 /// Chunks that may wait for a slow client.
 const BUFFERED_CHUNKS: usize = 16;
-/// The maximum size of a chunk. A larger event is split. The budget does not count the chunks that wait, and there may be 10,000 streams.
+/// The maximum size of a chunk. A larger event is split. The budget does not count the chunks that
+/// wait, and there may be 10,000 streams.
 const CHUNK_BYTES: usize = 1 << 10;
 
 /// The stream must end: the client disconnected, its credential has ended, or the server stops.
@@ -83,8 +84,9 @@ impl EventStreamWriter {
         Ok(())
     }
 
-    /// Sends the current position without an event, so that a client that disconnects before the first event can resume here. By the HTML
-    /// standard, an event without data only sets the last event id.
+    /// Sends the current position without an event, so that a client that disconnects before the
+    /// first event can resume here. By the HTML standard, an event without data only sets the last
+    /// event id.
     pub(super) async fn send_position(&self, id: &str) -> Result<(), Closed> {
         self.send_chunk(format!("id: {id}\n\n").into()).await
     }
@@ -105,8 +107,8 @@ impl EventStreamWriter {
         Ok(())
     }
 
-    /// Gets the data of the next events from `read`, and counts its `size` in the budget. If that has no room, waits and reads again. The
-    /// caller must have dropped the data of earlier events.
+    /// Gets the data of the next events from `read`, and counts its `size` in the budget. If that
+    /// has no room, waits and reads again. The caller must have dropped the data of earlier events.
     pub(super) async fn read_within_budget<T, F: Future<Output = T>>(
         &mut self,
         read: impl Fn() -> F,
@@ -129,7 +131,8 @@ impl EventStreamWriter {
         }
     }
 
-    /// Waits for `future`, and sends heartbeats meanwhile. The events before it no longer count in the budget.
+    /// Waits for `future`, and sends heartbeats meanwhile. The events before it no longer count in
+    /// the budget.
     pub(super) async fn wait_for<T>(
         &mut self,
         future: impl Future<Output = T>,
@@ -206,7 +209,8 @@ fn respond(
     Ok(response)
 }
 
-/// The position of a client that may be an `EventSource` that connects again. The tool sends headers that such a client cannot set.
+/// The position of a client that may be an `EventSource` that connects again. The tool sends
+/// headers that such a client cannot set.
 pub(super) fn reconnection(method: &Method, headers: &HeaderMap) -> Option<String> {
     let position = headers.get("last-event-id")?.to_str().ok()?;
     let handles_errors = headers.contains_key(FAIL_FAST) || headers.contains_key(PREFER_COMPLETE.0);
@@ -214,7 +218,8 @@ pub(super) fn reconnection(method: &Method, headers: &HeaderMap) -> Option<Strin
         .then(|| position.to_owned())
 }
 
-/// An `EventSource` ends for good after any status but 200. So an error that passes is a stream that reports it, and ends.
+/// An `EventSource` ends for good after any status but 200. So an error that passes is a stream
+/// that reports it, and ends.
 pub(super) fn try_again(error: &ApiError, position: &str) -> Option<Response> {
     if error.is_about_lost_records
         || !matches!(

@@ -1,7 +1,8 @@
 //! Passes a request on to a member that can answer it, so that every command works on every host.
 //!
-//! The other member trusts this one no more than any other client. It checks the credential itself, and without one it only shows the lists
-//! that each member may read anyway. It passes nothing on again.
+//! The other member trusts this one no more than any other client. It checks the credential itself,
+//! and without one it only shows the lists that each member may read anyway. It passes nothing on
+//! again.
 
 use std::hash::{DefaultHasher, Hash as _, Hasher as _};
 use std::time::Duration;
@@ -81,7 +82,8 @@ impl Forwardable {
         self.operation.right == Some(Right::Read)
     }
 
-    /// Reads a list at a member that knows more of it, if the client wants all. `None`: this node answers with what it knows.
+    /// Reads a list at a member that knows more of it, if the client wants all. `None`: this node
+    /// answers with what it knows.
     pub(super) async fn read(&self, request: &RequestContext) -> Option<Response> {
         let prefers_complete = request
             .headers
@@ -113,10 +115,11 @@ impl Forwardable {
         }
     }
 
-    /// Sends a change to a voter, if this node is a spare voter and the change is not about itself. `None`: this node tries it first.
+    /// Sends a change to a voter, if this node is a spare voter and the change is not about itself.
+    /// `None`: this node tries it first.
     ///
-    /// A spare voter can become a learner at any time. If one of its own proposals got no answer, a later refusal proves nothing, and the
-    /// outcome would stay unknown.
+    /// A spare voter can become a learner at any time. If one of its own proposals got no answer, a
+    /// later refusal proves nothing, and the outcome would stay unknown.
     pub(super) async fn before(&self, request: &RequestContext) -> Option<Response> {
         if self.is_open_to_members() || self.method.is_safe() {
             return None;
@@ -126,14 +129,16 @@ impl Forwardable {
         let own = view.member(view.node)?;
         let is_spare =
             own.voter_eligible && !view.cluster_state.raft_members().contains_key(&own.node);
-        // A member needs no voter's rights for itself. Without a quorum, it refuses a change at once.
+        // A member needs no voter's rights for itself. Without a quorum, it refuses a change at
+        // once.
         if !is_spare || request.path_parameter(0) == own.name.as_str() || view.condition.degraded {
             return None;
         }
         Some(self.at_voter(request, credential).await)
     }
 
-    /// Sends the request to a voter, with the credential of the client, if this node has refused it and is not a voter.
+    /// Sends the request to a voter, with the credential of the client, if this node has refused it
+    /// and is not a voter.
     pub(super) async fn after(&self, request: &RequestContext, own: Response) -> Response {
         let is_refused = own.extensions().get::<ApiError>().is_some_and(|error| {
             matches!(error.kind, ApiErrorKind::Conflict | ApiErrorKind::NotFound)
@@ -208,7 +213,8 @@ impl Forwardable {
     }
 }
 
-/// Without the feature `hosts-2`, the parameter `down` has no effect, and an older member would refuse it.
+/// Without the feature `hosts-2`, the parameter `down` has no effect, and an older member would
+/// refuse it.
 fn compatible_uri(uri: &Uri, view: &View) -> Uri {
     let Some(query) = uri
         .query()
@@ -231,7 +237,8 @@ async fn open_tunnel(request: &RequestContext, expert: Expert) -> Option<Tunnel>
         !is_sufficient(expert, view) && !matches!(request.client, ClientAddr::Member(_))
     })?;
     let mut members = experts(expert, &view);
-    // A tunnel reuses any connection that it has, but only a member of the own site still answers when the site is cut off.
+    // A tunnel reuses any connection that it has, but only a member of the own site still answers
+    // when the site is cut off.
     let is_near = |member: &&&MemberInfo| {
         view.site().is_some() && member.site() == view.site() && view.is_reachable(member.node)
     };
@@ -272,7 +279,8 @@ pub(super) async fn get_from<T: DeserializeOwned>(
     serde_json::from_slice(&body).ok()
 }
 
-/// Opens an event stream at another member, without a credential. `None` as for [`open_tunnel`], and if the member refuses it.
+/// Opens an event stream at another member, without a credential. `None` as for [`open_tunnel`],
+/// and if the member refuses it.
 pub(super) async fn stream_of_expert(
     request: &RequestContext,
     expert: Expert,
@@ -314,8 +322,8 @@ fn is_sufficient(expert: Expert, view: &View) -> bool {
     }
 }
 
-/// The members that can answer. Reachable ones come first, and among them the own site, and then the home voter.
-/// The others have another order on each host, which spreads the load.
+/// The members that can answer. Reachable ones come first, and among them the own site, and then
+/// the home voter. The others have another order on each host, which spreads the load.
 pub(super) fn experts(expert: Expert, view: &View) -> Vec<&MemberInfo> {
     let state = &view.cluster_state;
     let site = view.site();
@@ -378,7 +386,8 @@ fn relay(response: Response<Incoming>) -> Response {
     response
 }
 
-/// Sends each event again, so that the limits of this node, its credentials and its stop apply to the stream.
+/// Sends each event again, so that the limits of this node, its credentials and its stop apply to
+/// the stream.
 async fn relay_events(
     mut writer: EventStreamWriter,
     mut events: EventSource,

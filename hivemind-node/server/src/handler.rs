@@ -26,7 +26,8 @@ pub(super) enum Handler {
 }
 
 impl Handler {
-    /// Parses the query. This is a step of its own, because an invalid query is refused before a request waits or is passed on.
+    /// Parses the query. This is a step of its own, because an invalid query is refused before a
+    /// request waits or is passed on.
     pub(super) fn bind(self, text: &QueryText<'_>) -> Result<Box<dyn BoundHandler>, ApiError> {
         match self {
             Handler::WithoutQuery(function) => Ok(Box::new(function)),

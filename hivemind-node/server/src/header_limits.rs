@@ -6,8 +6,9 @@ use hivemind_api::model::ApiErrorKind;
 use super::api_error::ApiError;
 use super::settings::HttpLimits;
 
-/// The HTTP library accepts this many times the number of headers, and rejects more without a response body. So a request that is only
-/// slightly too large gets an error message from this module.
+/// The HTTP library accepts this many times the number of headers, and rejects more without a
+/// response body. So a request that is only slightly too large gets an error message from this
+/// module.
 pub(super) const PARSER_MARGIN: usize = 4;
 /// Likewise, it accepts this many further bytes. Each connection can have a buffer of that size.
 pub(super) const PARSER_MARGIN_BYTES: usize = 8 << 10;

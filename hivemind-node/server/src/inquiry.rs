@@ -1,7 +1,8 @@
 //! The questions that a voter asks other members for its metrics.
 //!
-//! A member may be slow or dead, but a scrape must answer. So each question runs in a task that outlives the scrape, and an answer
-//! that comes too late serves the next one. Concurrent scrapes share the task. Without scrapes, nothing is sent.
+//! A member may be slow or dead, but a scrape must answer. So each question runs in a task that
+//! outlives the scrape, and an answer that comes too late serves the next one. Concurrent scrapes
+//! share the task. Without scrapes, nothing is sent.
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex};
@@ -52,7 +53,8 @@ struct State<T> {
 }
 
 impl<T> Inquiry<T> {
-    /// Begins an attempt, and returns the future that a task must run. `None` if one is running, or has just failed.
+    /// Begins an attempt, and returns the future that a task must run. `None` if one is running, or
+    /// has just failed.
     pub(super) fn begin<F: Future<Output = Option<T>>>(
         &self,
         ask: F,

@@ -1,7 +1,7 @@
 //! Keeps the place in a line between two requests of a client that knows nothing about lines.
 //!
-//! Such a client has only the name of a holder, which several can share. So each request has its own place, and leaves it to the next
-//! request with that name.
+//! Such a client has only the name of a holder, which several can share. So each request has its
+//! own place, and leaves it to the next request with that name.
 
 use std::collections::VecDeque;
 use std::sync::{Mutex, PoisonError};

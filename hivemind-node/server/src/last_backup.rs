@@ -1,4 +1,5 @@
-//! When the last complete backup was saved, as far as this voter knows. Voters tell each other while they are scraped.
+//! When the last complete backup was saved, as far as this voter knows. Voters tell each other
+//! while they are scraped.
 
 use std::io;
 use std::path::{Path, PathBuf};
@@ -10,7 +11,8 @@ use tokio::task::spawn_blocking;
 
 /// The name of the file in the data folder. The number is the version of its format.
 const FILE: &str = "last-backup-1";
-/// The time may be this far in the future, in milliseconds. One from a clock that is further ahead would hide that backups have stopped.
+/// The time may be this far in the future, in milliseconds. One from a clock that is further ahead
+/// would hide that backups have stopped.
 const CLOCK_TOLERANCE_MS: u64 = 60_000;
 
 #[derive(Debug, Default)]

@@ -1,4 +1,5 @@
-//! Keeps the JSON of the last large page of keys. The requests that share a read follow each other, so only the first ones encode it.
+//! Keeps the JSON of the last large page of keys. The requests that share a read follow each other,
+//! so only the first ones encode it.
 
 use std::sync::{Arc, Mutex, PoisonError, Weak};
 

@@ -1,11 +1,13 @@
 //! A part of `hivemind-node`, which chooses what is public: depend on that crate, not on this one.
 //!
-//! The HTTP API of a node, for the command-line tool, for programs and for browsers. `docs/reference/http.md` describes it.
+//! The HTTP API of a node, for the command-line tool, for programs and for browsers.
+//! `docs/reference/http.md` describes it.
 //!
-//! [`HttpListener::bind`] binds an address, and [`HttpListener::serve`] serves a node there. A request passes `request_pipeline.rs` (request
-//! id, rate limit, `Host` and `Origin` checks, log) and `router.rs` (credential, query, body, consistency). Then a function in `routes/`
-//! handles it. Each file there declares the routes of one resource; the router and the OpenAPI document are made from these declarations.
-//! `forwarding.rs` passes on what only another member can answer.
+//! [`HttpListener::bind`] binds an address, and [`HttpListener::serve`] serves a node there. A
+//! request passes `request_pipeline.rs` (request id, rate limit, `Host` and `Origin` checks, log)
+//! and `router.rs` (credential, query, body, consistency). Then a function in `routes/` handles it.
+//! Each file there declares the routes of one resource; the router and the OpenAPI document are
+//! made from these declarations. `forwarding.rs` passes on what only another member can answer.
 
 mod accept_loop;
 mod api_error;

@@ -1,4 +1,5 @@
-//! What one member knows for the metrics of the cluster. Voters fetch it as JSON, so a later version can add optional fields.
+//! What one member knows for the metrics of the cluster. Voters fetch it as JSON, so a later
+//! version can add optional fields.
 
 use std::cmp::Reverse;
 use std::collections::BTreeMap;

@@ -1,4 +1,5 @@
-//! Tracks which connections make no progress, so that the server can close them when other clients need what they hold.
+//! Tracks which connections make no progress, so that the server can close them when other clients
+//! need what they hold.
 
 use std::net::IpAddr;
 use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering};
@@ -10,13 +11,16 @@ use tokio::time::{Instant, sleep};
 
 use super::client_addr::ClientAddr;
 
-/// A connection is stalled if its client has not read, or has not sent its next request, for this time.
+/// A connection is stalled if its client has not read, or has not sent its next request, for this
+/// time.
 pub(super) const STALL_TIME: Duration = Duration::from_secs(2);
 /// How often a client that waits looks for a stalled connection.
 pub(super) const STALL_POLL: Duration = Duration::from_millis(100);
-/// The pause between two attempts to take what a closed connection has held, and the number of these attempts.
+/// The pause between two attempts to take what a closed connection has held, and the number of
+/// these attempts.
 const RELEASE_POLL: (Duration, u32) = (Duration::from_millis(2), 500);
-/// The maximum number of connections whose buffers are full. There may be thousands of streams, and the budget does not count these buffers.
+/// The maximum number of connections whose buffers are full. There may be thousands of streams, and
+/// the budget does not count these buffers.
 const MAX_BLOCKED: usize = 1_024;
 
 /// What the server does for a connection.
@@ -157,7 +161,8 @@ impl OpenConnections {
         connection
     }
 
-    /// The connections that have waited for their clients for at least this time, with the longest wait first.
+    /// The connections that have waited for their clients for at least this time, with the longest
+    /// wait first.
     pub(super) fn waiting_for(&self, time: Duration) -> Vec<Arc<OpenConnection>> {
         let all = self.all.lock().unwrap_or_else(PoisonError::into_inner);
         let waiting = all
@@ -174,7 +179,8 @@ impl OpenConnections {
             .collect()
     }
 
-    /// Closes the connections above [`MAX_BLOCKED`] that have been blocked for longest. It looks only now and then.
+    /// Closes the connections above [`MAX_BLOCKED`] that have been blocked for longest. It looks
+    /// only now and then.
     fn limit_blocked(&self) {
         if self
             .blocked_writes
@@ -203,7 +209,8 @@ impl OpenConnections {
         self.closed.load(Ordering::Relaxed)
     }
 
-    /// Takes a slot with `take`. If none is free, closes the stalled connection that `has_slot` and has waited longest.
+    /// Takes a slot with `take`. If none is free, closes the stalled connection that `has_slot` and
+    /// has waited longest.
     pub(super) async fn take_slot<T>(
         &self,
         take: impl Fn() -> Option<T>,

@@ -62,7 +62,8 @@ pub(super) fn document<'a>(operations: impl Iterator<Item = &'a Operation>) -> V
     })
 }
 
-/// `openapi-typescript` requires each field that has a `default`. So in requests, which take no unknown fields, the text states it instead.
+/// `openapi-typescript` requires each field that has a `default`. So in requests, which take no
+/// unknown fields, the text states it instead.
 fn describe_defaults(schema: &mut Value) {
     if schema["additionalProperties"] != false {
         return;

@@ -1,6 +1,8 @@
-//! How a route is declared: an [`Operation`] describes it, and [`Operation::handled_by`] adds the function that handles it.
+//! How a route is declared: an [`Operation`] describes it, and [`Operation::handled_by`] adds the
+//! function that handles it.
 //!
-//! The router checks each request against the description, and the OpenAPI document is made from it.
+//! The router checks each request against the description, and the OpenAPI document is made from
+//! it.
 
 use hivemind_api::model::ApiErrorKind::{
     self, BadBody, Changed, Conflict, MediaType, NoQuorum, NotFound, OutcomeUnknown, TooSlow,
@@ -243,7 +245,8 @@ impl Operation {
 
     /// Whether it changes records, and so obeys `Idempotency-Key`.
     pub(super) fn writes_records(&self) -> bool {
-        // Grants also decide about the services and the queue of the own host. But these are on its disk, and need no quorum.
+        // Grants also decide about the services and the queue of the own host. But these are on its
+        // disk, and need no quorum.
         self.is_about_records
             && !self.path.starts_with("/api/v1/host/")
             && self.method != Method::Get

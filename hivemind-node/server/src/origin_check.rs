@@ -1,5 +1,5 @@
-//! Checks `Host` and `Origin` of requests over loopback. Otherwise a web page could reach the node through a DNS name that its author
-//! points to this computer (DNS rebinding).
+//! Checks `Host` and `Origin` of requests over loopback. Otherwise a web page could reach the node
+//! through a DNS name that its author points to this computer (DNS rebinding).
 
 use std::net::IpAddr;
 
@@ -25,7 +25,8 @@ pub(super) fn is_forwarded(headers: &HeaderMap) -> bool {
         .any(|name| headers.contains_key(name))
 }
 
-/// Rejects a request that names another host or comes from another site. `allowed_hosts` are additional names of this computer.
+/// Rejects a request that names another host or comes from another site. `allowed_hosts` are
+/// additional names of this computer.
 pub(super) fn check<T>(request: &Request<T>, allowed_hosts: &[String]) -> Result<(), ApiError> {
     let headers = request.headers();
     let misdirected = |host: &str| {
@@ -53,7 +54,8 @@ pub(super) fn check<T>(request: &Request<T>, allowed_hosts: &[String]) -> Result
                 return Err(misdirected(host));
             }
         }
-        // HTTP/1.0 does not require the header, and some health checks omit it. Browsers always send it.
+        // HTTP/1.0 does not require the header, and some health checks omit it. Browsers always
+        // send it.
         (None, _) if request.version() <= Version::HTTP_10 => {}
         (None, _) => {
             return Err(ApiError::new(
@@ -96,14 +98,16 @@ pub(super) fn check<T>(request: &Request<T>, allowed_hosts: &[String]) -> Result
     Ok(())
 }
 
-/// Whether a request is from no page, or from one of this server. Any program can serve a page on another port of this computer. A browser
-/// lets that page send a POST, although it hides the answer.
+/// Whether a request is from no page, or from one of this server. Any program can serve a page on
+/// another port of this computer. A browser lets that page send a POST, although it hides the
+/// answer.
 fn may_write(headers: &HeaderMap, allowed_hosts: &[String]) -> bool {
     // The browser knows best, because a proxy may have replaced `Host`.
     if let Some(site) = headers.get("sec-fetch-site") {
         return site == "same-origin" || site == "none";
     }
-    // Browsers omit that header for a proxy with plain HTTP. A page of another origin cannot add a credential without the server's consent.
+    // Browsers omit that header for a proxy with plain HTTP. A page of another origin cannot add a
+    // credential without the server's consent.
     let origin = headers
         .get(header::ORIGIN)
         .and_then(|origin| origin.to_str().ok()?.parse::<Uri>().ok());

@@ -1,7 +1,7 @@
 //! Finds the proxies and DNS servers that a drain does not reach.
 //!
-//! nginx keeps its last configuration if it refuses a new one, or if its daemon stops. That only matters while it accepts clients: a dead
-//! machine must not hold up a rollout.
+//! nginx keeps its last configuration if it refuses a new one, or if its daemon stops. That only
+//! matters while it accepts clients: a dead machine must not hold up a rollout.
 
 use std::net::{IpAddr, SocketAddr};
 use std::time::Duration;
@@ -23,7 +23,8 @@ const DEFAULT_PORTS: [u16; 2] = [80, 443];
 const MAX_ADDRESSES: usize = 16;
 const CONNECT_TIMEOUT: Duration = Duration::from_millis(500);
 
-/// The own proxy if it lacks changes, and those with silent daemons. A proxy is listed once for each open port.
+/// The own proxy if it lacks changes, and those with silent daemons. A proxy is listed once for
+/// each open port.
 pub(crate) async fn find(node: &NodeHandle, view: &View) -> Vec<OutdatedProxy> {
     let mut trials = Vec::new();
     if let Some(proxy) = node.role_handle::<Box<dyn ProxyHandle>>()
@@ -52,7 +53,8 @@ pub(crate) async fn find(node: &NodeHandle, view: &View) -> Vec<OutdatedProxy> {
         .collect()
 }
 
-/// The names of the DNS servers without contact. Their ports are unknown, so this includes dead machines.
+/// The names of the DNS servers without contact. Their ports are unknown, so this includes dead
+/// machines.
 pub(crate) fn silent_dns_servers(view: &View) -> Vec<String> {
     silent_hosts(view, is_dns_server)
         .map(|host| host.name.to_string())

@@ -30,7 +30,8 @@ pub struct CertificateFiles {
 }
 
 impl CertificateFiles {
-    /// The TLS configuration with this certificate and the node's own. While the files are unusable, the node has a problem.
+    /// The TLS configuration with this certificate and the node's own. While the files are
+    /// unusable, the node has a problem.
     pub fn tls(self, node: &NodeHandle) -> Arc<rustls::ServerConfig> {
         let resolver = Resolver {
             files: self,
@@ -41,7 +42,8 @@ impl CertificateFiles {
         crate::tls::server_config(Arc::new(resolver))
     }
 
-    /// The period of the certificate in the chain that expires first. It blocks. `None` if the file is unusable.
+    /// The period of the certificate in the chain that expires first. It blocks. `None` if the file
+    /// is unusable.
     pub(super) fn validity(&self) -> Option<Validity> {
         let text = hivemind_atomic_file::read_text(&self.certificate).ok()?;
         let chain = CertificateDer::pem_slice_iter(text.as_bytes()).map_while(Result::ok);
@@ -108,7 +110,8 @@ impl ResolvesServerCert for Resolver {
                 .server_name()
                 .is_some_and(|name| is_valid_for(own, name))
         };
-        // The tool and the Rust client offer only Ed25519. They trust the cluster's CA, whatever name they use.
+        // The tool and the Rust client offer only Ed25519. They trust the cluster's CA, whatever
+        // name they use.
         let schemes = hello.signature_schemes();
         let own = self
             .own()
@@ -129,9 +132,11 @@ fn is_valid_for(own: &CertifiedKey, name: &str) -> bool {
         })
 }
 
-/// The TLS configuration with the node's certificate, and a self-signed one for these names and addresses. It blocks.
+/// The TLS configuration with the node's certificate, and a self-signed one for these names and
+/// addresses. It blocks.
 ///
-/// Users import the latter into their browsers. So it stays in the data folder for as long as it has all names.
+/// Users import the latter into their browsers. So it stays in the data folder for as long as it
+/// has all names.
 pub fn tls_for_browsers(
     node: &NodeHandle,
     folder: &Path,
@@ -178,7 +183,8 @@ struct SelfSigned {
 
 impl ResolvesServerCert for SelfSigned {
     fn resolve(&self, hello: ClientHello<'_>) -> Option<Arc<CertifiedKey>> {
-        // Both certificates have the same names. A client that can verify the cluster's CA expects that one.
+        // Both certificates have the same names. A client that can verify the cluster's CA expects
+        // that one.
         if hello.signature_schemes().contains(&ED25519) {
             self.node.certificate_resolver().resolve(hello)
         } else {

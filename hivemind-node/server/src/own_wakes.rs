@@ -1,7 +1,8 @@
 //! Polls a future again at once if it has woken itself.
 //!
-//! hyper passes a request body to its handler through a channel, whose two ends are in the same task. So that task wakes itself for each
-//! body. tokio takes this for a busy task, and wakes another thread, which costs more than the request.
+//! hyper passes a request body to its handler through a channel, whose two ends are in the same
+//! task. So that task wakes itself for each body. tokio takes this for a busy task, and wakes
+//! another thread, which costs more than the request.
 
 use std::future::poll_fn;
 use std::pin::Pin;
@@ -40,7 +41,8 @@ impl Wake for Relay {
     }
 }
 
-/// Runs a future. tokio's `yield_now` and its budget still let other tasks run, because they wake only after the poll.
+/// Runs a future. tokio's `yield_now` and its budget still let other tasks run, because they wake
+/// only after the poll.
 pub(super) async fn absorb<T>(future: &mut (dyn Future<Output = T> + Send + Unpin)) -> T {
     let relay = Arc::new(Relay(Mutex::new(State::Polling)));
     let waker = Waker::from(Arc::clone(&relay));
@@ -80,7 +82,8 @@ mod tests {
         }
     }
 
-    /// Polls a future that wakes itself this often. Returns the task, and the waker that the future has got.
+    /// Polls a future that wakes itself this often. Returns the task, and the waker that the future
+    /// has got.
     fn poll_once(mut own_wakes: usize) -> (Arc<Task>, Waker) {
         let task = Arc::new(Task::default());
         let mut kept = None;

@@ -1,4 +1,5 @@
-//! Describes the options and headers of requests. `query/field.rs` has the other query parameters, and each resource those in its paths.
+//! Describes the options and headers of requests. `query/field.rs` has the other query parameters,
+//! and each resource those in its paths.
 
 use hivemind_api::DURATION_PATTERN;
 use hivemind_core::wire::region::RegionName;
@@ -148,7 +149,8 @@ pub(super) const WAIT: Parameter = Parameter::in_query(
     "Wait up to this time for something new, such as `30s`. At most one minute.",
     &[Pattern(DURATION_PATTERN)],
 );
-/// A generated client expects the first media type of a response, and sends the default of this parameter.
+/// A generated client expects the first media type of a response, and sends the default of this
+/// parameter.
 pub(super) const ACCEPT_RECORD: Parameter = header(
     "Accept",
     "`application/json` gets the whole record. Without this header, the response is only the value.",

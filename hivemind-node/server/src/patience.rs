@@ -1,7 +1,7 @@
 //! How long a request waits for a region.
 //!
-//! On a slow link, a call can take minutes. Only the node sees whether it makes progress, and ends it if it does not.
-//! So the server gives up only if the node itself is blocked.
+//! On a slow link, a call can take minutes. Only the node sees whether it makes progress, and ends
+//! it if it does not. So the server gives up only if the node itself is blocked.
 
 use std::pin::pin;
 use std::time::Duration;
@@ -39,7 +39,8 @@ pub(super) async fn wait_for<T>(app: &AppState, call: impl Future<Output = T>) -
     }
 }
 
-/// Waits for a read. If that takes long while all slots for connections are taken, it counts as a stream, so that other clients get in.
+/// Waits for a read. If that takes long while all slots for connections are taken, it counts as a
+/// stream, so that other clients get in.
 pub(super) async fn wait_aside<T>(
     app: &AppState,
     slot: &ConnectionSlot,
@@ -50,7 +51,8 @@ pub(super) async fn wait_aside<T>(
     while !slot.is_stream() {
         let deadline = Instant::now() + STALL_POLL;
         let is_in_the_way = async {
-            // So short a timer would be the next one of the runtime. Setting it would wake a thread for each read.
+            // So short a timer would be the next one of the runtime. Setting it would wake a thread
+            // for each read.
             slot.until_listener_is_full().await;
             sleep_until(deadline).await;
         };

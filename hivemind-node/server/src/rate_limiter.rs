@@ -1,4 +1,5 @@
-//! Limits the request rate of each client network with a token bucket. The number of buckets is limited.
+//! Limits the request rate of each client network with a token bucket. The number of buckets is
+//! limited.
 
 use std::collections::BTreeMap;
 use std::net::IpAddr;
@@ -7,7 +8,8 @@ use std::time::Duration;
 use hivemind_net::source_network;
 use tokio::time::Instant;
 
-/// Buckets that are kept. If there are more clients, the one without requests for the longest time loses its bucket.
+/// Buckets that are kept. If there are more clients, the one without requests for the longest time
+/// loses its bucket.
 const MAX_BUCKETS: usize = 1024;
 
 /// A token bucket for each client network.
@@ -25,7 +27,8 @@ struct Bucket {
 }
 
 impl RateLimiter {
-    /// `rate` requests per second on average, and up to `burst` at once. Both count as 1 if they are 0.
+    /// `rate` requests per second on average, and up to `burst` at once. Both count as 1 if they
+    /// are 0.
     pub(super) fn new(rate: u32, burst: u32) -> Self {
         RateLimiter {
             rate: f64::from(rate.max(1)),

@@ -25,7 +25,8 @@ pub(crate) enum Start {
 }
 
 impl Start {
-    /// The time in milliseconds since 1970, if the value is about times. A plain number is such a time then.
+    /// The time in milliseconds since 1970, if the value is about times. A plain number is such a
+    /// time then.
     pub(crate) fn time_ms(self, now: Timestamp) -> u64 {
         match self {
             Start::Position(ReadStart::Oldest) => 0,
@@ -77,7 +78,8 @@ pub(crate) fn parse_revision(text: &str) -> Option<Revision> {
     }
 }
 
-/// Parses RFC 3339. The time of the day, its seconds and its offset may be missing. Without an offset, it is UTC, as the tool prints it.
+/// Parses RFC 3339. The time of the day, its seconds and its offset may be missing. Without an
+/// offset, it is UTC, as the tool prints it.
 fn parse_time(text: &str) -> Option<Timestamp> {
     let (date, rest) = text
         .split_at_checked("2026-12-24".len())

@@ -56,7 +56,8 @@ impl RecordReads {
         }
     }
 
-    /// Reads a page in its turn. The query must not wait for records, because it would keep that turn.
+    /// Reads a page in its turn. The query must not wait for records, because it would keep that
+    /// turn.
     pub(super) async fn read(
         &self,
         client: &RegionClient,
@@ -70,7 +71,8 @@ impl RecordReads {
             })
             .await?;
         if page.is_large() {
-            // Each reader converts the page. Between two of them, the threads send responses and serve small requests.
+            // Each reader converts the page. Between two of them, the threads send responses and
+            // serve small requests.
             let _turn = self.hand_over.lock().await;
             tokio::task::yield_now().await;
         }

@@ -1,4 +1,5 @@
-//! The clients of a region that all requests of a connection share. They hold no rights: each request presents its credential again.
+//! The clients of a region that all requests of a connection share. They hold no rights: each
+//! request presents its credential again.
 
 use std::sync::{Arc, Mutex, PoisonError};
 

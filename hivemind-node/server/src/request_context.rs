@@ -65,7 +65,8 @@ pub(super) struct RequestContext {
     pub(super) translation: crate::legacy::Translation,
 }
 
-/// The weight that the header `Accept` gives to exactly this media range (RFC 9110, section 12.5.1). `None` if it does not name it.
+/// The weight that the header `Accept` gives to exactly this media range (RFC 9110, section
+/// 12.5.1). `None` if it does not name it.
 pub(super) fn weight(headers: &HeaderMap, range: &str) -> Option<f32> {
     let accepted = headers
         .get_all(header::ACCEPT)
@@ -132,8 +133,8 @@ impl RequestContext {
         }
     }
 
-    /// Reserves memory before a large response is built. The handler must return the error, and must not have changed anything: it is called
-    /// again when there is room.
+    /// Reserves memory before a large response is built. The handler must return the error, and
+    /// must not have changed anything: it is called again when there is room.
     pub(super) fn reserve(&self, bytes: usize) -> Result<(), ApiError> {
         if self.reservation.try_grow(bytes) {
             return Ok(());
@@ -242,7 +243,8 @@ impl RequestContext {
         })
     }
 
-    /// The view after a change was made. Also available if the node has stopped since, because the change is still valid.
+    /// The view after a change was made. Also available if the node has stopped since, because the
+    /// change is still valid.
     pub(super) fn view_after_change(&self) -> Result<Arc<View>, ApiError> {
         let no_view = || {
             ApiError::new(
@@ -266,7 +268,8 @@ impl RequestContext {
         ))
     }
 
-    /// Status 304 if the client has this revision already, otherwise the response (RFC 9110, section 13.1.2).
+    /// Status 304 if the client has this revision already, otherwise the response (RFC 9110,
+    /// section 13.1.2).
     pub(super) fn unless_known(&self, response: Response) -> Response {
         // Old data can lack something that the client knows.
         if !entity_tags::is_known(&self.headers, &response) || self.stale_since.get().is_some() {

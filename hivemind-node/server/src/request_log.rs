@@ -1,4 +1,5 @@
-//! The line of each request in the log. Changes and refusals go to the [audit log](hivemind_runtime::audit).
+//! The line of each request in the log. Changes and refusals go to the
+//! [audit log](hivemind_runtime::audit).
 
 use std::sync::OnceLock;
 use std::time::Duration;
@@ -30,7 +31,8 @@ pub(super) enum Change {
     Data,
 }
 
-/// Tells the log what a request may change. It is set before the handler runs. It counts only for an unsafe method.
+/// Tells the log what a request may change. It is set before the handler runs. It counts only for
+/// an unsafe method.
 #[derive(Default)]
 pub(super) struct ChangeMark(OnceLock<Change>);
 
@@ -48,7 +50,8 @@ impl ChangeMark {
     }
 }
 
-/// Writes the line when it is dropped. So a change is also logged if its client disconnects before the answer.
+/// Writes the line when it is dropped. So a change is also logged if its client disconnects before
+/// the answer.
 pub(super) struct RequestLog<'a> {
     id: &'a str,
     client: ClientAddr,
@@ -97,7 +100,8 @@ impl<'a> RequestLog<'a> {
             .any(|(name, value)| matches!(name, "wait" | "index") && !matches!(value, "0" | "0s"))
     }
 
-    /// Whether this is a successful step of a client that follows something. If that client reads the log, a line would cause its next request.
+    /// Whether this is a successful step of a client that follows something. If that client reads
+    /// the log, a line would cause its next request.
     fn is_routine(&self) -> bool {
         if !self
             .status
@@ -154,7 +158,8 @@ impl Drop for RequestLog<'_> {
                 StatusCode::UNAUTHORIZED | StatusCode::FORBIDDEN | StatusCode::MISDIRECTED_REQUEST
             )
         );
-        // The rate limit counts each of these statements separately, so a flood of one kind cannot displace another kind.
+        // The rate limit counts each of these statements separately, so a flood of one kind cannot
+        // displace another kind.
         match self.mark.and_then(|mark| mark.0.get()) {
             _ if self.is_routine() => write_line!(module_path!(), Level::DEBUG),
             _ if is_refused && self.credential.is_some() => write_line!(audit::REFUSAL),

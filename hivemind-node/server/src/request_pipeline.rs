@@ -1,4 +1,5 @@
-//! The steps for every request: rate limit, header limits, `Host` and `Origin` checks, routing, response headers, counters and log.
+//! The steps for every request: rate limit, header limits, `Host` and `Origin` checks, routing,
+//! response headers, counters and log.
 
 use std::convert::Infallible;
 use std::net::SocketAddr;
@@ -77,8 +78,8 @@ impl RequestPipeline {
         &self.app
     }
 
-    /// The client of a TLS listener, if it may use plain HTTP at the address `local`. A wildcard listener also gets the connections to
-    /// loopback and to the addresses for plain HTTP.
+    /// The client of a TLS listener, if it may use plain HTTP at the address `local`. A wildcard
+    /// listener also gets the connections to loopback and to the addresses for plain HTTP.
     pub(super) fn plain_client(&self, client: SocketAddr, local: SocketAddr) -> Option<ClientAddr> {
         if !matches!(self.api, Api::Own(_)) {
             None
@@ -96,7 +97,8 @@ impl RequestPipeline {
 
     /// Handles one request.
     ///
-    /// hyper copies the future for each request. As an `async fn`, it would have room for the request three times.
+    /// hyper copies the future for each request. As an `async fn`, it would have room for the
+    /// request three times.
     pub(super) fn handle(
         &self,
         client: ClientAddr,
@@ -195,7 +197,8 @@ impl RequestPipeline {
         }
         log.finish(response.status());
         let headers = response.headers_mut();
-        // A response that another member has sent keeps its id, which is in its body and in the log of that member.
+        // A response that another member has sent keeps its id, which is in its body and in the log
+        // of that member.
         headers.entry(REQUEST_ID).or_insert(id_header);
         headers.insert(
             header::X_CONTENT_TYPE_OPTIONS,
@@ -232,7 +235,8 @@ impl RequestPipeline {
     }
 
     fn check(&self, client: ClientAddr, request: &Request<Incoming>) -> Result<(), ApiError> {
-        // The limit of streams applies to these. After a change, all of them ask again at once. The clients of a role expect no rate limit.
+        // The limit of streams applies to these. After a change, all of them ask again at once. The
+        // clients of a role expect no rate limit.
         let is_of_role = matches!(self.api, Api::OfRole(_));
         let is_local = client.is_loopback() && !origin_check::is_forwarded(request.headers());
         let is_trusted = is_local || (is_of_role && matches!(client, ClientAddr::Plaintext(_)));
@@ -249,7 +253,8 @@ impl RequestPipeline {
             return Err(ApiError::new(ApiErrorKind::BadRequest, detail));
         }
         header_limits::check(request, &self.app.settings.limits)?;
-        // The node that delivers a hook knows only its own ports. A notification must not write with the rights of that node's address.
+        // The node that delivers a hook knows only its own ports. A notification must not write
+        // with the rights of that node's address.
         if request.headers().contains_key(REVISION_HEADER)
             && request.headers().contains_key("webhook-id")
         {

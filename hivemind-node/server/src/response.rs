@@ -26,8 +26,8 @@ pub(super) const EVENT_STREAM_TYPE: &str = "text/event-stream";
 /// The number of headers that a response has when it is sent.
 const USUAL_HEADERS: usize = 12;
 
-/// Marks a response to a HEAD request that must have no `Content-Length`, and must close the connection. `curl -X HEAD` waits for a body
-/// otherwise.
+/// Marks a response to a HEAD request that must have no `Content-Length`, and must close the
+/// connection. `curl -X HEAD` waits for a body otherwise.
 #[derive(Clone, Copy)]
 pub(super) struct EndsConnection;
 
@@ -53,7 +53,8 @@ pub(super) fn name_ignored(response: &mut Response, name: &'static str) {
         .append("hivemind-ignored", HeaderValue::from_static(name));
 }
 
-/// Adds the header [`STALE_SINCE`], if the records in the response are from a copy that gets no updates.
+/// Adds the header [`STALE_SINCE`], if the records in the response are from a copy that gets no
+/// updates.
 pub(super) fn with_stale_since(stale_since: Option<Timestamp>, mut response: Response) -> Response {
     if let Some(time) = stale_since.and_then(|time| HeaderValue::from_str(&rfc3339(time)).ok()) {
         response.headers_mut().insert(STALE_SINCE, time);

@@ -1,7 +1,9 @@
-//! One limit for the memory of all large responses of a server, while they are built and until their clients have read them.
+//! One limit for the memory of all large responses of a server, while they are built and until
+//! their clients have read them.
 //!
-//! A request that finds no room drops what it has built, waits, and starts again. Meanwhile, the connections of clients that do not read are
-//! closed. The newest request is served first, so that it does not wait behind hundreds of such clients.
+//! A request that finds no room drops what it has built, waits, and starts again. Meanwhile, the
+//! connections of clients that do not read are closed. The newest request is served first, so that
+//! it does not wait behind hundreds of such clients.
 
 use std::collections::BTreeMap;
 use std::pin::pin;
@@ -17,14 +19,18 @@ use super::open_connections::{OpenConnection, OpenConnections, STALL_POLL, STALL
 
 /// The size of the budget. Above it, connections are closed as soon as a write to them blocks.
 const LIMIT: usize = 128 << 20;
-/// Requests wait while they would exceed this. The rest is for the responses to changes, which cannot start again.
+/// Requests wait while they would exceed this. The rest is for the responses to changes, which
+/// cannot start again.
 const SHARED: usize = 112 << 20;
-/// Responses below [`HUGE_RESPONSE`] wait at this limit already. They come in hundreds, and each connection needs memory too.
+/// Responses below [`HUGE_RESPONSE`] wait at this limit already. They come in hundreds, and each
+/// connection needs memory too.
 const SHARED_BY_MANY: usize = 72 << 20;
 const HUGE_RESPONSE: usize = 16 << 20;
-/// A larger response, which only a backup is, counts with this size. It is more than half of [`SHARED`], so there is only one at a time.
+/// A larger response, which only a backup is, counts with this size. It is more than half of
+/// [`SHARED`], so there is only one at a time.
 pub(super) const MAX_RESERVATION: usize = 64 << 20;
-/// A response of up to this size does not count, and never waits. The number of connections limits these.
+/// A response of up to this size does not count, and never waits. The number of connections limits
+/// these.
 pub(super) const SMALL_RESPONSE: usize = 64 << 10;
 /// A request that newer ones keep passing gives up after this many times its patience.
 const MAX_WAITS: u32 = 4;
@@ -53,7 +59,8 @@ struct State {
     arrivals: u64,
     /// How many requests have got room after a wait.
     admissions: u64,
-    /// The number of responses that have each shared body, by its address and size. Such a body counts once.
+    /// The number of responses that have each shared body, by its address and size. Such a body
+    /// counts once.
     shared: BTreeMap<(usize, usize), usize>,
 }
 
@@ -63,8 +70,8 @@ impl State {
         self.arrivals
     }
 
-    /// The newest request, if there is room for it. Older ones must not take that room bit by bit. They pass only a backup, which may wait for
-    /// another backup.
+    /// The newest request, if there is room for it. Older ones must not take that room bit by bit.
+    /// They pass only a backup, which may wait for another backup.
     fn next(&self) -> Option<(&u64, &(usize, Arc<Notify>))> {
         let fits = |bytes: usize| self.used + bytes <= limit_for(bytes);
         let newest = self
@@ -131,7 +138,8 @@ pub(super) struct Reservation {
     connection: Arc<OpenConnection>,
     /// Changes only while the state of the budget is locked.
     bytes: AtomicUsize,
-    /// Its place in the queue. Handlers take different times, so the start of a wait does not show which request is the newest.
+    /// Its place in the queue. Handlers take different times, so the start of a wait does not show
+    /// which request is the newest.
     arrival: AtomicU64,
     /// The address of its body, if other responses can have the same one. The size is final then.
     shared_body: Option<usize>,
@@ -195,7 +203,8 @@ impl Reservation {
         fits
     }
 
-    /// Like [`Reservation::try_grow`], for the final body of a response. It needs no room if another response has the same bytes in memory.
+    /// Like [`Reservation::try_grow`], for the final body of a response. It needs no room if
+    /// another response has the same bytes in memory.
     pub(super) fn try_share(&mut self, body: &Bytes) -> bool {
         let bytes = counted(body.len());
         if bytes == 0 {
@@ -245,7 +254,8 @@ impl Reservation {
         }
     }
 
-    /// Like [`Reservation::wait_for`]. Returns `false` if the queue has not moved for the time `patience`.
+    /// Like [`Reservation::wait_for`]. Returns `false` if the queue has not moved for the time
+    /// `patience`.
     pub(super) async fn wait_while_others_get_room(&self, size: usize, patience: Duration) -> bool {
         let mut room = pin!(self.wait_for(size));
         for _ in 0..MAX_WAITS {

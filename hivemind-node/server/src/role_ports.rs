@@ -1,7 +1,8 @@
 //! Takes the ports of a role's API, and frees them.
 //!
-//! Without standby, the host takes each port as soon as it is free. With standby, it takes them only while its site has switched, and only
-//! if Consul's agent has none of them. That includes the DNS port.
+//! Without standby, the host takes each port as soon as it is free. With standby, it takes them
+//! only while its site has switched, and only if Consul's agent has none of them. That includes the
+//! DNS port.
 
 use std::collections::BTreeSet;
 use std::net::SocketAddr;
@@ -118,7 +119,8 @@ impl RolePorts {
         }
     }
 
-    /// The problem of a host without an agent whose site is new since the switch, for example because it has got another name.
+    /// The problem of a host without an agent whose site is new since the switch, for example
+    /// because it has got another name.
     fn left_behind(&self) -> Option<String> {
         // Before the first view, the site is unknown.
         self.app.handle.view()?;
@@ -220,7 +222,8 @@ impl RolePorts {
         ))
     }
 
-    /// Also closes the open connections. Their clients could take locks here, while others take them in Consul.
+    /// Also closes the open connections. Their clients could take locks here, while others take
+    /// them in Consul.
     async fn free(&mut self) {
         if let Some(dns) = self.dns() {
             (dns.serve_standby_addresses)(false).expect("only binding can fail");

@@ -1,6 +1,7 @@
 //! Finds the route of a request by its path and its method.
 //!
-//! This uses the matcher of axum without its `Router`. That passes all values to a handler in boxes, about twenty for each request.
+//! This uses the matcher of axum without its `Router`. That passes all values to a handler in
+//! boxes, about twenty for each request.
 
 use std::borrow::Cow;
 use std::collections::BTreeMap;

@@ -150,7 +150,8 @@ async fn handle(
             }),
         };
         match client {
-            // Clients of the Unix socket have all rights of the node, unless they use those of a credential for records.
+            // Clients of the Unix socket have all rights of the node, unless they use those of a
+            // credential for records.
             ClientAddr::Unix(_)
                 if !operation.is_about_records
                     || !parts.headers.contains_key(header::AUTHORIZATION) => {}
@@ -158,7 +159,8 @@ async fn handle(
             | ClientAddr::Tcp(_)
             | ClientAddr::Plaintext(_)
             | ClientAddr::Member(_) => {
-                // Without a view, the node knows no credentials. Report this instead of rejecting a valid one.
+                // Without a view, the node knows no credentials. Report this instead of rejecting a
+                // valid one.
                 let find = |secret: &str| {
                     app.handle
                         .view()

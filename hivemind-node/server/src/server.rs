@@ -141,8 +141,8 @@ impl HttpListener {
         })
     }
 
-    /// Also serves a Unix socket. Its clients have all rights; only root, this user and its group can open it. Replaces the socket file of
-    /// a process that has ended, but no other file.
+    /// Also serves a Unix socket. Its clients have all rights; only root, this user and its group
+    /// can open it. Replaces the socket file of a process that has ended, but no other file.
     ///
     /// # Errors
     /// [`UnixSocketError`].
@@ -153,7 +153,8 @@ impl HttpListener {
         })
     }
 
-    /// If the main address is for other machines, also serves plain HTTP on the same port of 127.0.0.1.
+    /// If the main address is for other machines, also serves plain HTTP on the same port of
+    /// 127.0.0.1.
     #[must_use]
     pub fn with_plain_loopback(mut self) -> Self {
         let main = self.settings.listen;
@@ -165,21 +166,24 @@ impl HttpListener {
         {
             match listen(local) {
                 Ok(listener) => self.loopback = Some(listener),
-                // The settings do not name this address, so another node or a proxy may rightly have it.
+                // The settings do not name this address, so another node or a proxy may rightly
+                // have it.
                 Err(error) => tracing::warn!("cannot serve plain HTTP on {local}: {error}"),
             }
         }
         self
     }
 
-    /// Also serves metrics and health checks at this address, with plain HTTP and for any client. It is a problem until it can be bound.
+    /// Also serves metrics and health checks at this address, with plain HTTP and for any client.
+    /// It is a problem until it can be bound.
     #[must_use]
     pub fn with_metrics_at(mut self, address: impl LateAddress + 'static) -> Self {
         self.metrics_addresses.push(Box::new(address));
         self
     }
 
-    /// Whether responses also have the names of JSON fields and metrics that version 96024b3 had. Default: no.
+    /// Whether responses also have the names of JSON fields and metrics that version 96024b3 had.
+    /// Default: no.
     #[must_use]
     pub fn with_former_names(self, has_former_names: bool) -> Self {
         HttpListener {
@@ -212,8 +216,8 @@ impl HttpListener {
         HttpListener { lite, ..self }
     }
 
-    /// Keeps the timeline, the last uses of credentials, the time of the last backup and the switch from Consul in this data folder.
-    /// Otherwise, they are only in memory.
+    /// Keeps the timeline, the last uses of credentials, the time of the last backup and the switch
+    /// from Consul in this data folder. Otherwise, they are only in memory.
     #[must_use]
     pub fn with_data_dir(self, folder: &Path) -> Self {
         HttpListener {
@@ -239,8 +243,8 @@ impl HttpListener {
         &self.settings
     }
 
-    /// Serves a node until the server is stopped or dropped. If the node stops first, the server reports that. The server tells
-    /// `web_hooks` of new hooks, and reports its metrics.
+    /// Serves a node until the server is stopped or dropped. If the node stops first, the server
+    /// reports that. The server tells `web_hooks` of new hooks, and reports its metrics.
     pub fn serve(self, handle: NodeHandle, web_hooks: WebHookDeliveries) -> HttpServer {
         let (address, tasks) = (self.settings.listen, TaskTracker::new());
         let (stop, shutdown) = watch::channel(false);
@@ -329,7 +333,8 @@ impl HttpListener {
     }
 }
 
-/// Reports services without a healthy instance, and those of revoked credentials, until the server stops.
+/// Reports services without a healthy instance, and those of revoked credentials, until the server
+/// stops.
 async fn report_services(app: Arc<AppState>) {
     let mut shutdown = app.shutdown.clone();
     let mut of_revoked = app
@@ -352,14 +357,16 @@ async fn report_services(app: Arc<AppState>) {
     }
 }
 
-/// Whether a wildcard listener gets the connections to `address`. The kernel then refuses a second listener there.
+/// Whether a wildcard listener gets the connections to `address`. The kernel then refuses a second
+/// listener there.
 fn covers(listener: SocketAddr, address: SocketAddr) -> bool {
     listener.ip().is_unspecified()
         && listener.port() == address.port()
         && listener.is_ipv4() == address.is_ipv4()
 }
 
-/// Calls `bind` until it succeeds. Meanwhile, its error is a problem of this part of the node. `None` if the server stops first.
+/// Calls `bind` until it succeeds. Meanwhile, its error is a problem of this part of the node.
+/// `None` if the server stops first.
 async fn bind_when_possible(
     app: &AppState,
     part: &str,
@@ -487,7 +494,8 @@ impl HttpServer {
         self.address
     }
 
-    /// Stops the server: open requests may finish within two seconds. When this returns, all tasks have ended and the address is free.
+    /// Stops the server: open requests may finish within two seconds. When this returns, all tasks
+    /// have ended and the address is free.
     pub async fn stop(self) {
         self.stop.send_replace(true);
         self.tasks.wait_until_empty().await;

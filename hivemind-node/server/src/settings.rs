@@ -17,28 +17,36 @@ use super::tls;
 /// Settings of an HTTP server.
 #[derive(Clone, Debug)]
 pub struct HttpSettings {
-    /// The address to listen on. Default: `127.0.0.1:6553`. Port 0 lets the system choose. An address other than loopback needs `tls`.
+    /// The address to listen on. Default: `127.0.0.1:6553`. Port 0 lets the system choose. An
+    /// address other than loopback needs `tls`.
     pub listen: SocketAddr,
-    /// What clients without a credential may do over loopback. Remote clients always need one. Default: read.
+    /// What clients without a credential may do over loopback. Remote clients always need one.
+    /// Default: read.
     pub anonymous: Anonymous,
     /// The TLS configuration. Default: none, which means plain HTTP.
     pub tls: Option<Arc<rustls::ServerConfig>>,
-    /// Further addresses with plain HTTP, for example of a bridge for containers. Others can read the traffic, so use them only in trusted
-    /// networks. An address need not exist yet. Default: none.
+    /// Further addresses with plain HTTP, for example of a bridge for containers. Others can read
+    /// the traffic, so use them only in trusted networks. An address need not exist yet. Default:
+    /// none.
     pub plaintext: Vec<SocketAddr>,
     /// What clients without a credential may do at the addresses in `plaintext`. Default: read.
     pub plaintext_anonymous: Anonymous,
-    /// Host names that clients on this computer may use besides `localhost` and loopback addresses. Default: none.
+    /// Host names that clients on this computer may use besides `localhost` and loopback addresses.
+    /// Default: none.
     pub allowed_hosts: Vec<String>,
     /// Limits for clients.
     pub limits: HttpLimits,
-    /// The roles whose section kinds are fixed, so that a request for a join token need not list them. Default: none.
+    /// The roles whose section kinds are fixed, so that a request for a join token need not list
+    /// them. Default: none.
     pub roles: Vec<RoleSpec>,
-    /// A web-hook is parked if its receiver has not accepted a change for this long. Default: 1 day.
+    /// A web-hook is parked if its receiver has not accepted a change for this long. Default: 1
+    /// day.
     pub park_web_hooks_after: Duration,
-    /// Other TCP ports of the node, such as its DNS port. Web-hooks cannot call them, nor the HTTP server. Default: none.
+    /// Other TCP ports of the node, such as its DNS port. Web-hooks cannot call them, nor the HTTP
+    /// server. Default: none.
     pub other_ports: Vec<u16>,
-    /// Further metrics of the program, which `/metrics` shows after those of the node. Default: none.
+    /// Further metrics of the program, which `/metrics` shows after those of the node. Default:
+    /// none.
     pub metrics: MetricsReader,
 }
 
@@ -61,7 +69,8 @@ impl Default for HttpSettings {
 }
 
 impl HttpSettings {
-    /// Serves HTTPS (TLS 1.3) with the certificate that the cluster's CA issued for this node. A renewed certificate is used at once.
+    /// Serves HTTPS (TLS 1.3) with the certificate that the cluster's CA issued for this node. A
+    /// renewed certificate is used at once.
     #[must_use]
     pub fn with_certificate_of(self, node: &NodeHandle) -> Self {
         HttpSettings {
@@ -106,28 +115,34 @@ pub trait LiteNodes: Send + Sync {
     fn change<'a>(&'a self, node: &'a str, action: &'a str) -> BoxFuture<'a, Result<(), String>>;
 }
 
-/// Limits for HTTP clients. Higher values use more memory or let one client hinder others; lower values may reject legitimate requests.
+/// Limits for HTTP clients. Higher values use more memory or let one client hinder others; lower
+/// values may reject legitimate requests.
 #[derive(Clone, Copy, Debug)]
 pub struct HttpLimits {
     /// The size of a request body in bytes. Default: 64 KiB.
     pub body_bytes: usize,
-    /// The size of the request line and headers in bytes, at least 2 KiB. Default: 56 KiB, so that the longest key fits
-    /// with its escapes and in percent-encoding.
+    /// The size of the request line and headers in bytes, at least 2 KiB. Default: 56 KiB, so that
+    /// the longest key fits with its escapes and in percent-encoding.
     pub header_bytes: usize,
     /// The number of headers in a request. Default: 64.
     pub header_count: usize,
-    /// The time until the first request of a connection, and then to respond to each. Event streams have no limit. An upload or a call
-    /// to a region takes longer while it makes progress. Default: 10 s.
+    /// The time until the first request of a connection, and then to respond to each. Event streams
+    /// have no limit. An upload or a call to a region takes longer while it makes progress.
+    /// Default: 10 s.
     pub request_timeout: Duration,
-    /// Open connections; further ones wait. With TLS, one client network may have an eighth, and further ones are closed. Default: 256.
+    /// Open connections; further ones wait. With TLS, one client network may have an eighth, and
+    /// further ones are closed. Default: 256.
     pub connections: usize,
-    /// Concurrent TLS handshakes; further ones wait. The wait counts towards `request_timeout`. Default: 64.
+    /// Concurrent TLS handshakes; further ones wait. The wait counts towards `request_timeout`.
+    /// Default: 64.
     pub handshakes: usize,
-    /// Open event streams and requests that wait; further ones are refused. They do not count as `connections`. Clients of the Unix socket, of
-    /// loopback and of other computers have separate limits, and a remote network may have an eighth. All together leave 2,048 of the files
-    /// that the process may open. Default: 10,000.
+    /// Open event streams and requests that wait; further ones are refused. They do not count as
+    /// `connections`. Clients of the Unix socket, of loopback and of other computers have separate
+    /// limits, and a remote network may have an eighth. All together leave 2,048 of the files that
+    /// the process may open. Default: 10,000.
     pub streams: usize,
-    /// Average requests per second from one client network. Default: 200. Loopback has no limit while this and the next have their defaults.
+    /// Average requests per second from one client network. Default: 200. Loopback has no limit
+    /// while this and the next have their defaults.
     pub requests_per_second: u32,
     /// Requests that one client network may send at once after a pause. Default: 400.
     pub request_burst: u32,
@@ -135,8 +150,9 @@ pub struct HttpLimits {
     pub event_history: usize,
     /// The interval of heartbeats in an event stream without events. Default: 10 s.
     pub heartbeat: Duration,
-    /// How long a write may block because the client does not read. Then the connection is closed. A large response waits for memory
-    /// as long, and up to four times as long while the queue moves. Default: 30 s.
+    /// How long a write may block because the client does not read. Then the connection is closed.
+    /// A large response waits for memory as long, and up to four times as long while the queue
+    /// moves. Default: 30 s.
     pub write_timeout: Duration,
 }
 

@@ -1,7 +1,8 @@
-//! What a host with `roles.consul_api.standby` knows: whether its site has switched, and what Consul's agent does.
+//! What a host with `roles.consul_api.standby` knows: whether its site has switched, and what
+//! Consul's agent does.
 //!
-//! The host takes the decision only from the records. So no request can switch it, and a host that was down or joins later follows too.
-//! A copy in the data folder serves a start without a quorum.
+//! The host takes the decision only from the records. So no request can switch it, and a host that
+//! was down or joins later follows too. A copy in the data folder serves a start without a quorum.
 
 use std::io;
 use std::net::SocketAddr;
@@ -28,7 +29,8 @@ use crate::app_state::AppState;
 const FILE: &str = "consul-switch-1";
 /// The time between two reads. The commands ask each host, which then reads at once.
 const READ_INTERVAL: Duration = Duration::from_secs(30);
-/// The time for a read with its repetitions. After that, a host that has just started acts on its copy.
+/// The time for a read with its repetitions. After that, a host that has just started acts on its
+/// copy.
 const READ_TIMEOUT: Duration = Duration::from_secs(4);
 const RETRY_DELAY: Duration = Duration::from_millis(500);
 /// The time for the first answer of the agent.
@@ -80,7 +82,8 @@ impl Standby {
             } else {
                 READ_TIMEOUT
             };
-        // Going back writes the key too. If it is missing, a deletion or an old backup must not close the ports of all hosts.
+        // Going back writes the key too. If it is missing, a deletion or an old backup must not
+        // close the ports of all hosts.
         if let Ok(Some(new)) = &found
             && self.known.as_ref() != Some(new)
         {
@@ -144,7 +147,8 @@ async fn read(app: &AppState) -> Result<Option<ConsulSwitch>, String> {
 
 /// Whether a program listens at this address, or at an overlapping one.
 ///
-/// A reusable socket that does not listen is in no program's way. So an agent can start at this very moment.
+/// A reusable socket that does not listen is in no program's way. So an agent can start at this
+/// very moment.
 pub(super) fn is_taken(address: SocketAddr) -> bool {
     let bind = || {
         let (socket, address) = create_socket(
@@ -163,7 +167,8 @@ pub(super) fn is_taken(address: SocketAddr) -> bool {
 
 /// Follows the index of Consul's keys at the agent of this host, while a command asks for it.
 ///
-/// It keeps the highest index when the agent stops. So the command also learns of a write between its last question and that stop.
+/// It keeps the highest index when the agent stops. So the command also learns of a write between
+/// its last question and that stop.
 pub(super) struct AgentWatch {
     newest: watch::Receiver<Option<u64>>,
     last_question: Instant,

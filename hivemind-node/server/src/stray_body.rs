@@ -1,4 +1,5 @@
-//! The body of a request whose route has none. It is ignored, unless the client seems to rely on it.
+//! The body of a request whose route has none. It is ignored, unless the client seems to rely on
+//! it.
 
 use axum::http::Uri;
 use hivemind_api::model::ApiErrorKind;
@@ -11,8 +12,9 @@ use super::parameter::{DRY_RUN, IF_MATCH};
 
 /// Returns whether the response must name the body as ignored.
 ///
-/// Refuses a body with a parameter that belongs in the query, such as `{"dry_run": true}` or `region=eu`. Without that parameter, the
-/// request would change something else than the client intends.
+/// Refuses a body with a parameter that belongs in the query, such as `{"dry_run": true}` or
+/// `region=eu`. Without that parameter, the request would change something else than the client
+/// intends.
 pub(super) fn check(operation: &Operation, uri: &Uri, body: &[u8]) -> Result<bool, ApiError> {
     // The body of a read has no meaning (RFC 9110, section 9.3.1).
     let is_read = matches!(operation.method, Method::Get | Method::Options);
@@ -44,7 +46,8 @@ pub(super) fn check(operation: &Operation, uri: &Uri, body: &[u8]) -> Result<boo
     Ok(!fields.is_empty())
 }
 
-/// The names and values of a JSON object, as a query would have them. Many clients send `{}` or `null` for nothing.
+/// The names and values of a JSON object, as a query would have them. Many clients send `{}` or
+/// `null` for nothing.
 fn json_fields(body: &[u8]) -> Option<Vec<(String, String)>> {
     let object: Option<Map<String, Value>> =
         serde_json::from_str(&text_file::decode(body).ok()?).ok()?;

@@ -1,4 +1,5 @@
-//! The templates that `hivemind watch` has reported as stuck. It repeats its report, so a problem also ends if that process is killed.
+//! The templates that `hivemind watch` has reported as stuck. It repeats its report, so a problem
+//! also ends if that process is killed.
 
 use std::collections::BTreeMap;
 use std::time::Duration;

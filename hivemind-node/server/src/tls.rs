@@ -15,7 +15,8 @@ use tokio::time::{sleep, timeout};
 use tokio_rustls::TlsAcceptor;
 use tokio_rustls::server::TlsStream;
 
-/// The first byte of a TLS connection (RFC 8446, section 5.1: content type `handshake`). No HTTP method begins with it.
+/// The first byte of a TLS connection (RFC 8446, section 5.1: content type `handshake`). No HTTP
+/// method begins with it.
 const TLS_HANDSHAKE: u8 = 22;
 /// The protocol name of HTTP/1.1 in the handshake (RFC 7301).
 const ALPN: &[u8] = b"http/1.1";
@@ -25,8 +26,8 @@ const FIRST_BYTE_TIMEOUT: Duration = Duration::from_secs(2);
 /// The interval at which a waiting connection checks for a free handshake slot.
 const SLOT_POLL_INTERVAL: Duration = Duration::from_millis(20);
 
-/// TLS 1.3 with the certificate that `certificate_resolver` returns in each handshake. Sessions are not resumed, so a renewed certificate
-/// is used at once.
+/// TLS 1.3 with the certificate that `certificate_resolver` returns in each handshake. Sessions are
+/// not resumed, so a renewed certificate is used at once.
 pub(super) fn server_config(
     certificate_resolver: Arc<dyn ResolvesServerCert>,
 ) -> Arc<ServerConfig> {
@@ -75,8 +76,9 @@ pub(super) enum Negotiated {
     Plaintext(TcpStream),
 }
 
-/// Performs the TLS handshakes of one server. Their number is limited, because each costs a signature. If all slots are taken, the client
-/// network with the most handshakes loses its oldest one.
+/// Performs the TLS handshakes of one server. Their number is limited, because each costs a
+/// signature. If all slots are taken, the client network with the most handshakes loses its oldest
+/// one.
 #[derive(Clone)]
 pub(super) struct TlsHandshaker {
     acceptor: TlsAcceptor,

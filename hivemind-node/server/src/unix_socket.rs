@@ -1,4 +1,5 @@
-//! The Unix socket for operators: creates its file and removes it again, without touching files of other programs.
+//! The Unix socket for operators: creates its file and removes it again, without touching files of
+//! other programs.
 
 use std::fs::DirBuilder;
 use std::io;
@@ -65,7 +66,8 @@ impl UnixSocket {
         Ok(socket)
     }
 
-    /// Creates the socket and its folder again if its file was removed or replaced. Returns whether it has.
+    /// Creates the socket and its folder again if its file was removed or replaced. Returns whether
+    /// it has.
     pub(super) fn restore(&mut self) -> Result<bool, UnixSocketError> {
         if self.has_file() {
             return Ok(false);

@@ -1,6 +1,7 @@
 //! Saves the last uses of credentials, and tells them to the voters. They never enter a Raft log.
 //!
-//! A host reports to one voter, and a voter to all others. The answer has what that voter knows. A node without news sends nothing.
+//! A host reports to one voter, and a voter to all others. The answer has what that voter knows. A
+//! node without news sends nothing.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -27,7 +28,8 @@ const TICK: Duration = Duration::from_secs(2);
 const INTERVAL: Duration = Duration::from_mins(1);
 /// The same on a ship. Each report needs a handshake, and the link may be metered.
 const INTERVAL_ABOARD: Duration = Duration::from_hours(1);
-/// A host pauses this long for each member. So the voters get about five reports per second in a cluster of any size.
+/// A host pauses this long for each member. So the voters get about five reports per second in a
+/// cluster of any size.
 const PAUSE_PER_MEMBER: Duration = Duration::from_millis(200);
 const REPORT_TIMEOUT: Duration = Duration::from_secs(5);
 /// The time for which a list waits for a voter, and the server for its disk.

@@ -1,4 +1,5 @@
-//! Reports the services that have no healthy instance, that stay drained, or that run on silent hosts.
+//! Reports the services that have no healthy instance, that stay drained, or that run on silent
+//! hosts.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -70,7 +71,8 @@ pub async fn report(mut node: NodeHandle, catalog: &SharedCatalog) {
     }
 }
 
-/// The voters that know the services report. If none of them runs, the first few other subscribers do. A thousand proxies would fill the list.
+/// The voters that know the services report. If none of them runs, the first few other subscribers
+/// do. A thousand proxies would fill the list.
 fn is_reporter(view: &View) -> bool {
     let state = &view.cluster_state;
     let kind = HostServices::kind();

@@ -13,7 +13,8 @@ use tokio::time::sleep;
 /// The time between two proposals.
 const RETRY_DELAY: Duration = Duration::from_secs(2);
 
-/// Declares the datacenter whenever the cluster has another one for this host, until the node stops.
+/// Declares the datacenter whenever the cluster has another one for this host, until the node
+/// stops.
 pub async fn declare(node: &NodeHandle, datacenter: &HostDatacenter) {
     while let Some(view) = node.wait_for_view(|view| is_due(view, datacenter)).await {
         // The next view shows the outcome.

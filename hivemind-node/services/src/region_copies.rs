@@ -6,7 +6,8 @@ use hivemind_core::cluster_state::ClusterState;
 use hivemind_core::ids::NodeName;
 use hivemind_core::machine::{CopyInfo, HostCopies, region_outlooks};
 
-/// What becomes of the regions if the cluster continues with this state. `hosts` lists the hosts that answer.
+/// What becomes of the regions if the cluster continues with this state. `hosts` lists the hosts
+/// that answer.
 pub fn region_plans(state: &ClusterState, hosts: &[HostCopies]) -> Vec<RegionPlan> {
     let plans = region_outlooks(state, hosts)
         .into_iter()

@@ -1,4 +1,5 @@
-//! Reports the services of this host that a revoked credential has registered. They keep serving, because clients may depend on them.
+//! Reports the services of this host that a revoked credential has registered. They keep serving,
+//! because clients may depend on them.
 
 use std::time::Duration;
 

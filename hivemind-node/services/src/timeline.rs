@@ -1,7 +1,9 @@
-//! The timeline: what has changed in the cluster, in one list. It has two sources, and neither needs a quorum or a replicated write.
+//! The timeline: what has changed in the cluster, in one list. It has two sources, and neither
+//! needs a quorum or a replicated write.
 //!
 //! - Voters and observers write their [`History`] to a [`Journal`] of their own.
-//! - Changes of keys and runs are in the regions already. [`RecordChanges`] reads them there, with the rights of the reader.
+//! - Changes of keys and runs are in the regions already. [`RecordChanges`] reads them there, with
+//!   the rights of the reader.
 
 use std::sync::Arc;
 
@@ -15,7 +17,8 @@ pub use crate::history::timeline::{
 };
 use crate::history::{self, History};
 
-/// Waits until the node is a voter or observer, and then records until it stops. `events` can add earlier events of the log.
+/// Waits until the node is a voter or observer, and then records until it stops. `events` can add
+/// earlier events of the log.
 #[deprecated(since = "0.1.2", note = "use `history::record`")]
 pub async fn record(
     node: &NodeHandle,

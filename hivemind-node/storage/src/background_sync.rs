@@ -1,4 +1,5 @@
-//! Syncs a file soon after it was written, in a thread of its own. No write waits for that, and many share one sync.
+//! Syncs a file soon after it was written, in a thread of its own. No write waits for that, and
+//! many share one sync.
 
 use std::convert::Infallible;
 use std::io;
@@ -9,7 +10,8 @@ use std::time::Duration;
 /// The time from a request to its sync, and the least time between two syncs.
 const DELAY: Duration = Duration::from_millis(200);
 
-/// Dropping it gives up a sync that has not begun. The fields are dropped in their order, so the thread ends before it is joined.
+/// Dropping it gives up a sync that has not begun. The fields are dropped in their order, so the
+/// thread ends before it is joined.
 #[derive(Debug)]
 pub(super) struct BackgroundSync {
     requests: SyncSender<()>,

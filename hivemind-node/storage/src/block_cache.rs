@@ -1,5 +1,6 @@
-//! The blocks of records that were read last. Each write to a table at its limits reads several blocks, and the next write
-//! often reads the same ones. The cache saves their system calls and checksums.
+//! The blocks of records that were read last. Each write to a table at its limits reads several
+//! blocks, and the next write often reads the same ones. The cache saves their system calls and
+//! checksums.
 
 use bytes::Bytes;
 use hivemind_core::storage::FileId;

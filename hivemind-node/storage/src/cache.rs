@@ -1,12 +1,16 @@
-//! The cache: data that a node can rebuild. Each batch of changes is appended to a file, which is rewritten when it has doubled.
+//! The cache: data that a node can rebuild. Each batch of changes is appended to a file, which is
+//! rewritten when it has doubled.
 //!
-//! Layout: `magic (8)`, then one record for each batch: `body length (8, LE) | CRC-32 of the body (4, LE) | body`. The body is a sequence of
-//! encoded [`Change`]s.
+//! Layout: `magic (8)`, then one record for each batch:
+//! `body length (8, LE) | CRC-32 of the body (4, LE) | body`. The body is a sequence of encoded
+//! [`Change`]s.
 //!
-//! A broken cache never stops a node, and is moved aside. A node that is cut off cannot fetch the data again, so a spare file has the same
-//! content. The cache of a newer version stays as it is, and the node runs without one.
+//! A broken cache never stops a node, and is moved aside. A node that is cut off cannot fetch the
+//! data again, so a spare file has the same content. The cache of a newer version stays as it is,
+//! and the node runs without one.
 //!
-//! While the disk has no room, the content is in memory. The files keep an earlier state, like those of a node that was switched off.
+//! While the disk has no room, the content is in memory. The files keep an earlier state, like
+//! those of a node that was switched off.
 
 use std::collections::BTreeMap;
 use std::fs::{self, File};
@@ -74,7 +78,8 @@ pub(super) struct Cache {
     unsaved: Option<Entries>,
     /// `None` if the file could not be created, or after a failure.
     file: Option<CacheFile>,
-    /// After a failure it is `None`, and the file keeps an earlier state, like that of a node that was switched off.
+    /// After a failure it is `None`, and the file keeps an earlier state, like that of a node that
+    /// was switched off.
     spare: Option<CacheFile>,
     /// Why the file cannot be written.
     pub(super) failure: Arc<OnceLock<String>>,
@@ -84,7 +89,8 @@ pub(super) struct Cache {
 type Entries = BTreeMap<Bytes, Bytes>;
 
 impl Cache {
-    /// Opens the cache at `path`, and returns its content. If the cache is damaged, moves it aside and uses the spare.
+    /// Opens the cache at `path`, and returns its content. If the cache is damaged, moves it aside
+    /// and uses the spare.
     pub(super) fn open(path: PathBuf, budget: DiskBudget) -> (Self, Vec<(Bytes, Bytes)>) {
         let entries = read(&path);
         if let Err(error @ CacheError::Newer) = &entries {
@@ -172,7 +178,8 @@ impl Cache {
         }
     }
 
-    /// Applies `changes` in order. After a failure the cache is moved aside and ignores further changes.
+    /// Applies `changes` in order. After a failure the cache is moved aside and ignores further
+    /// changes.
     pub(super) fn apply(&mut self, changes: &[Change]) {
         if changes.is_empty() {
             return;
@@ -187,7 +194,8 @@ impl Cache {
         {
             self.spare = None;
         }
-        // What was cleared must not return. If this fails too, the node still rejects the data of another cluster.
+        // What was cleared must not return. If this fails too, the node still rejects the data of
+        // another cluster.
         let clears = changes.iter().any(|change| matches!(change, Change::Clear));
         if self.spare.is_none() && clears {
             fs::remove_file(&spare_path).ok();
@@ -270,7 +278,8 @@ fn record(changes: &[Change]) -> Vec<u8> {
     record
 }
 
-/// The content of a file in the format of the cache. Empty if it is missing or damaged. `None` if a newer version wrote it.
+/// The content of a file in the format of the cache. Empty if it is missing or damaged. `None` if a
+/// newer version wrote it.
 pub fn read_cache(path: &Path) -> Option<Vec<(Bytes, Bytes)>> {
     match read(path) {
         Err(CacheError::Newer) => None,

@@ -1,8 +1,11 @@
-//! File format with a magic number, a version and a checksum. Used by the identity, the node's own config, snapshots and backups.
+//! File format with a magic number, a version and a checksum. Used by the identity, the node's own
+//! config, snapshots and backups.
 //!
-//! Layout: `magic (8) | version (4, LE) | body length (8, LE) | SHA-256 of everything else (32) | body`
+//! Layout:
+//! `magic (8) | version (4, LE) | body length (8, LE) | SHA-256 of everything else (32) | body`
 //!
-//! Only the body may change with the version. So every program can tell a newer file from a damaged one.
+//! Only the body may change with the version. So every program can tell a newer file from a damaged
+//! one.
 
 use std::io::{self, Read};
 
@@ -13,7 +16,8 @@ const HEADER_LENGTH: usize = 8 + 4 + 8;
 const BODY_OFFSET: usize = HEADER_LENGTH + 32;
 const VERSION: u32 = 1;
 
-/// Kind of a file. Each kind has its own magic number, so that a file is never read as another kind.
+/// Kind of a file. Each kind has its own magic number, so that a file is never read as another
+/// kind.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum FileKind {
     /// The node's key and membership.
@@ -26,9 +30,11 @@ pub enum FileKind {
     Slot,
     /// The file of `hivemind backup`.
     Backup,
-    /// The backup of a cluster with an enabled feature. It has the same magic number and layout, and the next version.
+    /// The backup of a cluster with an enabled feature. It has the same magic number and layout,
+    /// and the next version.
     BackupWithFeatures,
-    /// A backup that files of records follow. It has the same magic number and layout, and the version after that.
+    /// A backup that files of records follow. It has the same magic number and layout, and the
+    /// version after that.
     BackupWithFiles,
 }
 

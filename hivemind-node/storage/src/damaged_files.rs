@@ -1,4 +1,5 @@
-//! Keeps damaged Raft data in the folder `damaged`, so that the node can continue without it. Only an operator removes anything from there.
+//! Keeps damaged Raft data in the folder `damaged`, so that the node can continue without it. Only
+//! an operator removes anything from there.
 
 use std::path::{Path, PathBuf};
 use std::time::SystemTime;
@@ -14,7 +15,8 @@ pub(super) const FOLDER: &str = "damaged";
 /// The file next to a damaged log that names the lost entries.
 pub(super) const LOST: &str = "lost";
 
-/// Moves those of `paths` that exist, in their order, to a new folder below `damaged`. `why` describes the damage.
+/// Moves those of `paths` that exist, in their order, to a new folder below `damaged`. `why`
+/// describes the damage.
 ///
 /// # Errors
 /// [`OpenError`]: the disk failed. Each path is either moved or unchanged.
@@ -40,7 +42,8 @@ pub(super) fn set_aside(data_folder: &Path, paths: &[PathBuf], why: &str) -> Res
     Ok(())
 }
 
-/// Moves a log that has lost entries to a new folder below `damaged`. Its snapshots stay in use, so that folder gets links to them.
+/// Moves a log that has lost entries to a new folder below `damaged`. Its snapshots stay in use, so
+/// that folder gets links to them.
 pub(super) fn set_log_aside(folders: &RaftFolders, lost: &str, why: &str) -> io::Result<()> {
     let target = create_unique_folder(&folders.data_folder().join(FOLDER))?;
     let kept = match folders {
@@ -60,7 +63,8 @@ pub(super) fn set_log_aside(folders: &RaftFolders, lost: &str, why: &str) -> io:
     Ok(())
 }
 
-/// Keeps the files of a folder with hard links, because the node deletes those that it does not need any more.
+/// Keeps the files of a folder with hard links, because the node deletes those that it does not
+/// need any more.
 fn link_files(from: &Path, to: &Path) -> io::Result<()> {
     if !from.exists() {
         return Ok(());

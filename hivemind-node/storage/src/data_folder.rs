@@ -12,21 +12,25 @@ use hivemind_atomic_file as atomic_file;
 use super::disk_budget::Space;
 use super::error::{OpenError, WriteError};
 
-/// The format of a new folder. It stays until the node sees an enabled feature, so that older versions can open the folder.
+/// The format of a new folder. It stays until the node sees an enabled feature, so that older
+/// versions can open the folder.
 pub(super) const FIRST_FORMAT: u32 = 1;
-/// The highest [format](hivemind_core::storage::stored_format) that this version reads. A release with a new feature needs the next number for it.
+/// The highest [format](hivemind_core::storage::stored_format) that this version reads. A release
+/// with a new feature needs the next number for it.
 pub(super) const FORMAT: u32 = 4;
 const FORMAT_PREFIX: &str = "hivemind data folder, format ";
 const FORMAT_FILE: &str = "format";
 /// The file that [`lock_folder`] locks. It contains the id of the process.
 pub const LOCK_FILE: &str = "lock";
-/// Marker file: the setup of the folder for a new cluster has not finished. The process that sets it up holds a lock on this file.
+/// Marker file: the setup of the folder for a new cluster has not finished. The process that sets
+/// it up holds a lock on this file.
 pub(super) const SETUP_MARKER: &str = "unfinished";
 /// Files and folders that show that the folder belongs to a node.
 const NODE_DATA: [&str; 6] = ["identity", "raft", "snapshots", "groups", "own", "cache"];
 /// What file systems and storage servers put into an empty volume.
 const VOLUME_ENTRIES: [&str; 4] = ["lost+found", ".snapshot", ".snapshots", ".zfs"];
-/// The beginning of the names of folders with former content. A mount point cannot be renamed, so its content moves to such a folder.
+/// The beginning of the names of folders with former content. A mount point cannot be renamed, so
+/// its content moves to such a folder.
 const ASIDE_PREFIX: &str = ".aside";
 
 /// A data folder, locked as long as this value lives.
@@ -41,7 +45,8 @@ impl DataFolder {
     /// Creates the folder if it is missing, locks it and checks its format.
     ///
     /// # Errors
-    /// [`OpenError`]. A folder with files of another program, or with a newer format, is not changed.
+    /// [`OpenError`]. A folder with files of another program, or with a newer format, is not
+    /// changed.
     pub(super) fn open(path: &Path) -> Result<Self, OpenError> {
         create(path)?;
         refuse_folder_of_other_user(path)?;
@@ -93,7 +98,8 @@ fn refuse_folder_of_other_user(path: &Path) -> Result<(), OpenError> {
     }
 }
 
-/// Closes a folder to other users. A volume that belongs to root keeps its mode, and the modes of the files protect their content.
+/// Closes a folder to other users. A volume that belongs to root keeps its mode, and the modes of
+/// the files protect their content.
 fn make_private(path: &Path) -> io::Result<()> {
     match fs::set_permissions(path, Permissions::from_mode(0o700)) {
         Err(error)
@@ -137,7 +143,8 @@ pub(super) fn file_names(path: &Path) -> Result<Vec<String>, OpenError> {
     content_names(path).map_err(|error| OpenError::io(path, error))
 }
 
-/// The sorted names in a folder, without the entries of an empty volume, and without content that was moved aside.
+/// The sorted names in a folder, without the entries of an empty volume, and without content that
+/// was moved aside.
 ///
 /// # Errors
 /// The folder cannot be read.
@@ -197,7 +204,8 @@ pub fn lock_folder(path: &Path) -> Result<File, OpenError> {
         Ok(()) => {}
         Err(TryLockError::WouldBlock) => {
             let mut pid = String::new();
-            // The process id only improves the message. The file may be unreadable, or not written yet.
+            // The process id only improves the message. The file may be unreadable, or not written
+            // yet.
             let by = file
                 .read_to_string(&mut pid)
                 .ok()
@@ -251,7 +259,8 @@ fn check_format(path: &Path) -> Result<(), OpenError> {
     .map_err(|error| OpenError::io(&file_path, error))
 }
 
-/// Returns whether the folder has a format that this version reads. A folder without a format file returns `false`.
+/// Returns whether the folder has a format that this version reads. A folder without a format file
+/// returns `false`.
 ///
 /// # Errors
 /// [`OpenError`]: the folder has another format, or the format file is damaged.

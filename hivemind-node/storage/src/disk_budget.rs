@@ -1,10 +1,12 @@
-//! One budget for the disk of a data folder. A writer whose files can grow asks it before each write.
+//! One budget for the disk of a data folder. A writer whose files can grow asks it before each
+//! write.
 //!
-//! Each writer has a rank, and each rank a *floor*: the free space that it must leave. So the writers stop in a fixed order, and none
-//! takes the room of a more important one. Small files such as the identity do not ask; the lowest floor is for them.
+//! Each writer has a rank, and each rank a *floor*: the free space that it must leave. So the
+//! writers stop in a fixed order, and none takes the room of a more important one. Small files such
+//! as the identity do not ask; the lowest floor is for them.
 //!
-//! The budget measures the disk for each request, because other programs write there too. Two writes at the same moment can together pass
-//! a floor, by the size of one of them.
+//! The budget measures the disk for each request, because other programs write there too. Two
+//! writes at the same moment can together pass a floor, by the size of one of them.
 
 use std::io;
 use std::path::Path;
@@ -13,7 +15,8 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use hivemind_core::settings::RegionSettings;
 use hivemind_core::storage::DISK_RESERVE;
 
-/// The upper limits of the lowest floor, of the highest floor on a node without regions, and of the allowance. In bytes.
+/// The upper limits of the lowest floor, of the highest floor on a node without regions, and of the
+/// allowance. In bytes.
 const MAX_START_BYTES: u64 = 16 << 20;
 const MAX_HOST_BYTES: u64 = 64 << 20;
 const MAX_ALLOWANCE: u64 = 1 << 20;
@@ -35,7 +38,8 @@ pub enum DiskUse {
     QueueReserve,
     /// Why queued events were refused.
     RefusalReasons,
-    /// What a queue writes to get past its oldest events: it sets refused ones aside, and remembers delivered requests.
+    /// What a queue writes to get past its oldest events: it sets refused ones aside, and remembers
+    /// delivered requests.
     QueueProgress,
     /// The copies of tables.
     TableCopies,
@@ -152,7 +156,8 @@ struct State {
     floors: Floors,
 }
 
-/// Shares the free space of a disk among its writers. Clones are the same. The default has no limit.
+/// Shares the free space of a disk among its writers. Clones are the same. The default has no
+/// limit.
 #[derive(Clone, Debug, Default)]
 pub struct DiskBudget(Arc<Mutex<State>>);
 
@@ -219,18 +224,21 @@ impl DiskBudget {
         self.state().floors.of_keys(space)
     }
 
-    /// A writer that has at most this many bytes counts as essential. So a small one goes on after a large one has stopped.
+    /// A writer that has at most this many bytes counts as essential. So a small one goes on after
+    /// a large one has stopped.
     pub fn allowance(&self) -> u64 {
         self.limited_space().map_or(MAX_ALLOWANCE, Space::allowance)
     }
 
-    /// The size in bytes for files that free their room only as a whole. Several of them fit between two floors.
+    /// The size in bytes for files that free their room only as a whole. Several of them fit
+    /// between two floors.
     pub fn segment_bytes(&self) -> u64 {
         self.limited_space()
             .map_or(u64::MAX, |space| space.size / 64)
     }
 
-    /// Whether this many bytes leave half of the lowest floor. Writes that can free room may go that far.
+    /// Whether this many bytes leave half of the lowest floor. Writes that can free room may go
+    /// that far.
     pub(super) fn can_lend(&self, bytes: u64) -> bool {
         self.limited_space().is_none_or(|space| {
             bytes
@@ -248,7 +256,8 @@ impl DiskBudget {
         self.check_growth(writer, u64::MAX, bytes)
     }
 
-    /// Like [`DiskBudget::check`], with the [allowance](DiskBudget::allowance) for a writer that has `held` bytes so far.
+    /// Like [`DiskBudget::check`], with the [allowance](DiskBudget::allowance) for a writer that
+    /// has `held` bytes so far.
     pub fn check_growth(&self, writer: DiskUse, held: u64, bytes: u64) -> io::Result<()> {
         let Some(space) = self.limited_space() else {
             return Ok(());

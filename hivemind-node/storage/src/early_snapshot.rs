@@ -1,6 +1,8 @@
-//! The file of a large snapshot, written before its group stores it. The logs of all groups would otherwise wait for that write.
+//! The file of a large snapshot, written before its group stores it. The logs of all groups would
+//! otherwise wait for that write.
 //!
-//! The file has a temporary name, so it counts for nothing, and a start removes it. Storing the snapshot then only renames it.
+//! The file has a temporary name, so it counts for nothing, and a start removes it. Storing the
+//! snapshot then only renames it.
 
 use std::fs::{self, File};
 use std::io::{self, Write as _};
@@ -69,7 +71,8 @@ impl EarlySnapshot {
         Ok(early)
     }
 
-    /// Gives the file its name, durably. Returns false if it has another content or is gone; then the snapshot must be written as usual.
+    /// Gives the file its name, durably. Returns false if it has another content or is gone; then
+    /// the snapshot must be written as usual.
     pub(super) fn adopt(self, owner: LogOwner, snapshot: &RaftSnapshot) -> bool {
         // The index does not prove that: the leader's snapshot may replace a state that differs.
         let is_same =

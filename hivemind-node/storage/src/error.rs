@@ -10,7 +10,8 @@ use thiserror::Error;
 #[derive(Debug, Error)]
 #[non_exhaustive]
 pub enum OpenError {
-    /// This user has no write permission for the folder or a file in it, or the file system is read-only.
+    /// This user has no write permission for the folder or a file in it, or the file system is
+    /// read-only.
     #[error("cannot write to the data folder: {} is read-only or belongs to another user; make it writable or choose another folder", path.display())]
     NotWritable {
         /// The file or folder.
@@ -165,8 +166,8 @@ fn process_suffix(pid: Option<u32>) -> String {
 
 /// Why a write failed.
 ///
-/// The storage then refuses all writes until the node restarts. The disk may have any part of the failed write, and a second fsync after a
-/// failed one proves nothing.
+/// The storage then refuses all writes until the node restarts. The disk may have any part of the
+/// failed write, and a second fsync after a failed one proves nothing.
 #[derive(Debug, Error)]
 pub enum WriteError {
     /// The disk or the quota is full. Acknowledged data is not lost.
@@ -175,7 +176,8 @@ pub enum WriteError {
         /// The file or folder.
         path: PathBuf,
     },
-    /// The file system became read-only, usually because the kernel found a disk failure. Acknowledged data is not lost.
+    /// The file system became read-only, usually because the kernel found a disk failure.
+    /// Acknowledged data is not lost.
     #[error(
         "{}: the file system is read-only; check the kernel log for disk failures, make it writable, then start the node again",
         path.display()
@@ -195,7 +197,8 @@ pub enum WriteError {
     /// An earlier write failed. This one was not attempted.
     #[error("the storage refuses writes after an earlier failure; start the node again")]
     AlreadyFailed,
-    /// The write contradicts the persisted state. This is a bug in hivemind. Nothing of this write was applied.
+    /// The write contradicts the persisted state. This is a bug in hivemind. Nothing of this write
+    /// was applied.
     #[error("invalid write: {why}")]
     InvalidWrite {
         /// Description of the contradiction.

@@ -1,12 +1,16 @@
-//! A fail-stop file system for raft-engine: after the first failed write or fsync, every operation fails.
+//! A fail-stop file system for raft-engine: after the first failed write or fsync, every operation
+//! fails.
 //!
-//! raft-engine panics if an fsync fails, and continues in a new file if the disk is full. This wrapper hides such failures from raft-engine
-//! and remembers the first one. [`super::raft_log`] checks for it after every call.
+//! raft-engine panics if an fsync fails, and continues in a new file if the disk is full. This
+//! wrapper hides such failures from raft-engine and remembers the first one. [`super::raft_log`]
+//! checks for it after every call.
 //!
 //! It also adds the syncs that crash recovery relies on:
-//! - The folder is synced after each removal, so that files disappear in the order of their removal.
+//! - The folder is synced after each removal, so that files disappear in the order of their
+//!   removal.
 //! - Files with rewritten old records are synced after every record, as the log is.
-//! - The header of each file is synced before the first record. So each file has at most one torn record.
+//! - The header of each file is synced before the first record. So each file has at most one torn
+//!   record.
 //!
 //! It notes each file and each record in the [receipt](super::log_receipt).
 
@@ -25,8 +29,8 @@ use super::data_folder::has_room;
 use super::log_files::{LogFile, Queue};
 use super::log_receipt::OpenReceipt;
 
-/// A small record gets zeros ahead of it for this many more of its size. The first write to a block changes the metadata of the file, so its
-/// sync needs further writes of the disk.
+/// A small record gets zeros ahead of it for this many more of its size. The first write to a block
+/// changes the metadata of the file, so its sync needs further writes of the disk.
 const RECORDS_AHEAD: usize = 64;
 /// The limits of these zeros in bytes.
 const MIN_ZEROS: usize = 128 << 10;
@@ -63,7 +67,8 @@ impl FirstFailure {
         self.check().err()
     }
 
-    /// Runs a change of the log. Any error of it stops the file system, also one that raft-engine did not get from there.
+    /// Runs a change of the log. Any error of it stops the file system, also one that raft-engine
+    /// did not get from there.
     pub(super) fn guard(&self, change: impl FnOnce() -> io::Result<()>) -> io::Result<()> {
         let result = change();
         self.check()?;
@@ -77,7 +82,8 @@ pub(super) fn catch_panic<T>(operation: impl FnOnce() -> io::Result<T>) -> io::R
         .unwrap_or_else(|_| Err(io::Error::other("raft-engine panicked")))
 }
 
-/// Copies an error without its message. raft-engine continues in a new file if a message contains "nospace".
+/// Copies an error without its message. raft-engine continues in a new file if a message contains
+/// "nospace".
 fn without_message(error: &io::Error) -> io::Error {
     error.raw_os_error().map_or_else(
         || io::Error::from(error.kind()),
@@ -220,7 +226,8 @@ impl<H: Handle> Handle for FailStopHandle<H> {
         self.inner.file_size()
     }
 
-    /// Always returns `Ok`, because raft-engine panics on an error. [`FirstFailure::get`] returns the failure.
+    /// Always returns `Ok`, because raft-engine panics on an error. [`FirstFailure::get`] returns
+    /// the failure.
     fn sync(&self) -> io::Result<()> {
         if let Err(error) = self.unless_failed(|| self.inner.sync()) {
             self.failure.set(&error);
@@ -242,8 +249,8 @@ pub(super) struct FailStopWriter<F: FileSystem> {
 
 /// Fills a range that begins at the position of the file, for records of about this size.
 ///
-/// Linux may cache the bytes of one write as one unit (a large folio), and each later sync then handles that whole unit. So the pieces
-/// are about as small as the records.
+/// Linux may cache the bytes of one write as one unit (a large folio), and each later sync then
+/// handles that whole unit. So the pieces are about as small as the records.
 fn write_zeros(
     file: &mut impl Write,
     mut range: Range<usize>,
@@ -318,7 +325,8 @@ impl<F: FileSystem> WriteExt for FailStopWriter<F> {
         if self.handle.syncs_every_record {
             return Ok(());
         }
-        // Other files need the last room. Some file systems also keep what a failed allocation has taken.
+        // Other files need the last room. Some file systems also keep what a failed allocation has
+        // taken.
         if matches!(has_room(&self.handle.path, 2 * size as u64), Ok(false)) {
             return Ok(());
         }

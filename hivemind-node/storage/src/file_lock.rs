@@ -1,10 +1,12 @@
-//! A child process holds all file locks of its parent until it has started its program, so a released lock can last a moment longer.
+//! A child process holds all file locks of its parent until it has started its program, so a
+//! released lock can last a moment longer.
 
 use std::fs::File;
 use std::path::Path;
 use std::time::Duration;
 
-/// Waits up to half a second until a file is not locked. The caller then takes the lock, and reports if that fails.
+/// Waits up to half a second until a file is not locked. The caller then takes the lock, and
+/// reports if that fails.
 pub fn wait_until_unlocked(path: &Path) {
     let Ok(file) = File::open(path) else { return };
     if file

@@ -21,7 +21,8 @@ use super::sync_pacer::MIN_PIECE_BYTES;
 /// The result of a successful [`Storage::write`](super::Storage::write).
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Written {
-    /// Why the logs of Raft groups other than the control plane's cannot be written. Their writes are not durable; all others are.
+    /// Why the logs of Raft groups other than the control plane's cannot be written. Their writes
+    /// are not durable; all others are.
     pub groups_error: Option<String>,
 }
 
@@ -118,7 +119,8 @@ impl SnapshotWriter {
         SnapshotWriter(Arc::downgrade(&logs.logs))
     }
 
-    /// Makes the later write of this snapshot quick. If it fails, that write does the work, and reports the error.
+    /// Makes the later write of this snapshot quick. If it fails, that write does the work, and
+    /// reports the error.
     pub fn write_ahead(&self, group: GroupId, snapshot: &RaftSnapshot) {
         if let Some((files, owner)) = self.place_for(group, snapshot.bytes.len())
             && let Ok(early) = EarlySnapshot::write(&files, owner, snapshot)
@@ -154,7 +156,8 @@ impl GroupLogs {
         call(&mut lock(&self.logs))
     }
 
-    /// Why writes fail. This also finds a failure of the thread that deletes old files. Does not wait: `None` during a write.
+    /// Why writes fail. This also finds a failure of the thread that deletes old files. Does not
+    /// wait: `None` during a write.
     pub fn error(&self) -> Option<String> {
         let mut logs = self.logs.try_lock().ok()?;
         if logs.error.is_none() {
@@ -163,8 +166,9 @@ impl GroupLogs {
         logs.error.clone()
     }
 
-    /// Opens the logs again after an error, as a restart would. Returns their content, all of which is durable. Writes still fail until
-    /// [`GroupLogs::resume`], because their authors do not know this content yet.
+    /// Opens the logs again after an error, as a restart would. Returns their content, all of which
+    /// is durable. Writes still fail until [`GroupLogs::resume`], because their authors do not know
+    /// this content yet.
     ///
     /// # Errors
     /// Why the logs still cannot be used.
@@ -204,7 +208,8 @@ impl GroupLogs {
         Ok(found)
     }
 
-    /// Accepts writes again. Does nothing unless it directly follows a successful [`GroupLogs::reopen`].
+    /// Accepts writes again. Does nothing unless it directly follows a successful
+    /// [`GroupLogs::reopen`].
     pub fn resume(&self) {
         let mut logs = lock(&self.logs);
         if std::mem::take(&mut logs.is_reopened) {
@@ -212,7 +217,8 @@ impl GroupLogs {
         }
     }
 
-    /// Like [`Storage::write`](super::Storage::write), for a batch of [`Lane::Groups`](hivemind_core::storage::Lane::Groups).
+    /// Like [`Storage::write`](super::Storage::write), for a batch of
+    /// [`Lane::Groups`](hivemind_core::storage::Lane::Groups).
     ///
     /// # Errors
     /// [`WriteError::InvalidWrite`].

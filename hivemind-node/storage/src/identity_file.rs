@@ -90,7 +90,8 @@ impl IdentityFile {
         Ok(new)
     }
 
-    /// Reads the identity and the key without opening the data folder. Returns `None` if the identity file does not exist.
+    /// Reads the identity and the key without opening the data folder. Returns `None` if the
+    /// identity file does not exist.
     pub(super) fn read_identity(
         folder: &std::path::Path,
     ) -> Result<Option<(Option<Identity>, NodeKey)>, OpenError> {

@@ -76,7 +76,8 @@ use raft_folders::RaftFolders;
 use raft_store::RaftStore;
 use snapshot_files::LogOwner;
 
-/// What only other crates of hivemind need. It is not offered to programs, and may change with any version.
+/// What only other crates of hivemind need. It is not offered to programs, and may change with any
+/// version.
 #[doc(hidden)]
 pub mod internal {
     pub use crate::disk_budget::{DiskBudget, DiskUse, Space};
@@ -94,8 +95,8 @@ pub mod internal {
     }
 }
 
-/// Reads the identity and the key from a data folder without locking it, so that this also works while a daemon runs. Returns `None` if the
-/// folder has no identity file yet.
+/// Reads the identity and the key from a data folder without locking it, so that this also works
+/// while a daemon runs. Returns `None` if the folder has no identity file yet.
 ///
 /// # Errors
 /// [`OpenError`]: the folder has another format, a file is damaged, or the disk failed.
@@ -108,7 +109,8 @@ pub fn read_identity(dir: &Path) -> Result<Option<(Option<Identity>, NodeKey)>, 
         .map_or_else(|| IdentityFile::read_identity(dir), |old| Ok(Some(old)))
 }
 
-/// The members that the node of this data folder knew last, without locking the folder. Empty if it has no usable cache.
+/// The members that the node of this data folder knew last, without locking the folder. Empty if it
+/// has no usable cache.
 pub fn read_last_members(dir: &Path) -> Vec<MemberInfo> {
     let Some(state) = cached_cluster_state(&read_cache(&dir.join("cache")).unwrap_or_default())
     else {
@@ -134,10 +136,12 @@ enum Backend {
 }
 
 impl Storage {
-    /// Opens the data folder `dir`, creates what is missing, and reads the persisted state. `new_key` generates the node's private
-    /// key as PKCS#8. It is called only if the data folder has no key yet.
+    /// Opens the data folder `dir`, creates what is missing, and reads the persisted state.
+    /// `new_key` generates the node's private key as PKCS#8. It is called only if the data folder
+    /// has no key yet.
     ///
-    /// A damaged Raft log is rebuilt from what is left. If data is lost, the damaged files are moved to the folder `damaged`.
+    /// A damaged Raft log is rebuilt from what is left. If data is lost, the damaged files are
+    /// moved to the folder `damaged`.
     ///
     /// # Errors
     /// [`OpenError`]. No acknowledged data is changed.
@@ -156,7 +160,8 @@ impl Storage {
         ))
     }
 
-    /// Returns storage that accepts every write and discards it. A node with this storage starts from scratch after each restart.
+    /// Returns storage that accepts every write and discards it. A node with this storage starts
+    /// from scratch after each restart.
     pub fn in_memory(new_key: &dyn Fn() -> Vec<u8>) -> (Storage, RecoveredState, NodeKey) {
         (
             Storage {
@@ -175,7 +180,8 @@ impl Storage {
         }
     }
 
-    /// Where the machine keeps the files of records. Without a data folder, each call returns new, empty ones.
+    /// Where the machine keeps the files of records. Without a data folder, each call returns new,
+    /// empty ones.
     pub fn files_for_machine(&self) -> Arc<dyn Files> {
         self.record_files().map_or_else(
             || Arc::new(FilesInMemory::default()) as _,
@@ -191,7 +197,8 @@ impl Storage {
         }
     }
 
-    /// Set this when the node knows that a feature is enabled. The folder then gets the newest format number before the next write.
+    /// Set this when the node knows that a feature is enabled. The folder then gets the newest
+    /// format number before the next write.
     #[deprecated(since = "0.1.2", note = "use `needed_format`")]
     pub fn has_enabled_feature(&self) -> Arc<AtomicBool> {
         match &self.backend {
@@ -200,7 +207,8 @@ impl Storage {
         }
     }
 
-    /// Keep this at [`Machine::stored_format`](hivemind_core::machine::Machine::stored_format). The folder gets that number before the next write.
+    /// Keep this at [`Machine::stored_format`](hivemind_core::machine::Machine::stored_format). The
+    /// folder gets that number before the next write.
     pub fn needed_format(&self) -> Arc<AtomicU32> {
         match &self.backend {
             Backend::Disk(disk) => disk.needed_format.clone(),
@@ -208,7 +216,8 @@ impl Storage {
         }
     }
 
-    /// Why the logs of the Raft groups other than the control plane's cannot be used. They may be intact.
+    /// Why the logs of the Raft groups other than the control plane's cannot be used. They may be
+    /// intact.
     pub fn groups_error(&self) -> Option<String> {
         match &self.backend {
             Backend::Disk(disk) => disk.groups.with(|logs| logs.error.clone()),
@@ -244,8 +253,8 @@ impl Storage {
         }
     }
 
-    /// Applies `writes` in order. All of them are durable when this returns, except those to the cache. Adjacent writes to Raft logs
-    /// share one fdatasync.
+    /// Applies `writes` in order. All of them are durable when this returns, except those to the
+    /// cache. Adjacent writes to Raft logs share one fdatasync.
     ///
     /// Blocks while the disk is busy.
     ///
@@ -389,7 +398,8 @@ impl Disk {
         if self.failed {
             return Err(WriteError::AlreadyFailed);
         }
-        // Reset on success. After an error or a panic, the state on disk is unknown, so all later calls must fail.
+        // Reset on success. After an error or a panic, the state on disk is unknown, so all later
+        // calls must fail.
         self.failed = true;
         let needed = if self.has_enabled_feature.load(Ordering::Acquire) {
             data_folder::FORMAT

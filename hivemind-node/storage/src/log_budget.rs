@@ -1,4 +1,5 @@
-//! Stops the logs of the regions before they take the room of the control plane. The other voters write on meanwhile.
+//! Stops the logs of the regions before they take the room of the control plane. The other voters
+//! write on meanwhile.
 
 use std::io;
 
@@ -7,7 +8,8 @@ use hivemind_core::storage::RaftWrite;
 use super::disk_budget::{DiskBudget, DiskUse};
 use super::parity::Parity;
 
-/// The logs may write this many bytes below their floor, so that a full region can still elect a leader and delete records.
+/// The logs may write this many bytes below their floor, so that a full region can still elect a
+/// leader and delete records.
 const OVERDRAFT_BYTES: u64 = 64 << 10;
 /// The disk is measured only after this many bytes of the overdraft.
 const UNMEASURED_BYTES: u64 = 8 << 10;
@@ -18,7 +20,8 @@ const ATTEMPTS_PER_OPENING: u32 = 8;
 
 pub(super) struct LogBudget {
     budget: DiskBudget,
-    /// The bytes that were written since the budget last had room, or an opening renewed the overdraft.
+    /// The bytes that were written since the budget last had room, or an opening renewed the
+    /// overdraft.
     overdrawn: u64,
     /// The size of the write that has stopped the logs.
     refused: Option<u64>,
@@ -67,15 +70,16 @@ impl LogBudget {
         Ok(())
     }
 
-    /// Whether a snapshot may be written early. [`LogBudget::check`] counts it again when it is stored, and must not fail for that.
+    /// Whether a snapshot may be written early. [`LogBudget::check`] counts it again when it is
+    /// stored, and must not fail for that.
     pub(super) fn allows_early_snapshot(&self, bytes: usize) -> bool {
         self.budget
             .check(DiskUse::RegionLogs, 2 * bytes as u64)
             .is_ok()
     }
 
-    /// Whether to open the logs now, which reads all of them. Now and then that is worth it without room: only a running copy learns that
-    /// its records were deleted, and frees their files.
+    /// Whether to open the logs now, which reads all of them. Now and then that is worth it without
+    /// room: only a running copy learns that its records were deleted, and frees their files.
     pub(super) fn allows_opening(&mut self) -> bool {
         self.attempts += 1;
         let lacks_room = self

@@ -1,4 +1,5 @@
-//! Compares the logs and snapshots of a running node with their [receipts](super::log_receipt). No write waits for that.
+//! Compares the logs and snapshots of a running node with their [receipts](super::log_receipt). No
+//! write waits for that.
 
 use std::collections::BTreeSet;
 use std::fs::File;
@@ -42,13 +43,15 @@ impl LogCheck {
         lock(&self.receipt).upgrade()
     }
 
-    /// Whether a read of the log has failed, or the last check has found damage in it. Does not wait.
+    /// Whether a read of the log has failed, or the last check has found damage in it. Does not
+    /// wait.
     pub fn is_suspect(&self) -> bool {
         self.receipt()
             .is_some_and(|receipt| receipt.is_suspect.load(Ordering::Relaxed))
     }
 
-    /// Reads all files, and returns the groups that must write a new snapshot to replace a damaged one. Blocks.
+    /// Reads all files, and returns the groups that must write a new snapshot to replace a damaged
+    /// one. Blocks.
     pub fn damaged_groups(&self) -> BTreeSet<GroupId> {
         let Some(open) = self.receipt() else {
             return BTreeSet::new();

@@ -1,14 +1,16 @@
 //! Deletes the files of a Raft log in a thread of its own, so that writes do not wait for it.
 //!
-//! raft-engine has two queues of files: new records go to the *append queue*, and old ones that are still needed move to the *rewrite queue*.
-//! Its own policy never touches the newest file of a queue, so a removed entry could stay for ever. This module calls the single steps:
+//! raft-engine has two queues of files: new records go to the *append queue*, and old ones that are
+//! still needed move to the *rewrite queue*. Its own policy never touches the newest file of a
+//! queue, so a removed entry could stay for ever. This module calls the single steps:
 //!
 //! | task | after | effect |
 //! |---|---|---|
 //! | trim | each compaction | deletes the files that no group needs. Moves entries only if they keep much garbage |
 //! | erase | [`LogCleaner::announce_erasure`] | moves all entries that are still needed, and deletes all former files |
 //!
-//! These steps lack raft-engine's guards against concurrent writes. The locks in [`Shared`] replace them.
+//! These steps lack raft-engine's guards against concurrent writes. The locks in [`Shared`] replace
+//! them.
 
 use std::path::{Path, PathBuf};
 use std::sync::atomic::Ordering;
@@ -31,11 +33,13 @@ use super::record_files::lock;
 
 /// This empty file exists until an erasure has finished, so that the next start can continue it.
 const ERASURE_MARK: &str = "erasing";
-/// An erasure waits this long, so that it serves the requests of several groups. It also looks for room at this interval.
+/// An erasure waits this long, so that it serves the requests of several groups. It also looks for
+/// room at this interval.
 const ERASURE_DELAY: Duration = Duration::from_millis(200);
 /// The time until the next attempt, if entries could not be read.
 const RETRY_DELAY: Duration = Duration::from_secs(10);
-/// Trimming moves no entries out of this many newest files. The next compaction of a busy group removes them anyway.
+/// Trimming moves no entries out of this many newest files. The next compaction of a busy group
+/// removes them anyway.
 const RECENT_FILES: u64 = 2;
 
 /// Ends raft-engine's `must_rewrite_append_queue` when it has begun a new file.
@@ -64,9 +68,11 @@ struct Shared<F: FileSystem> {
     receipt: Arc<OpenReceipt>,
     /// The size at which raft-engine begins a new file.
     file_bytes: u64,
-    /// Held during a task, and during a write that [replaces](WriteKind::replaces). raft-engine could bring back what that write removes.
+    /// Held during a task, and during a write that [replaces](WriteKind::replaces). raft-engine
+    /// could bring back what that write removes.
     cleaning: Mutex<()>,
-    /// Held during a write, and while the cleaner begins a new file. Otherwise, it could delete a record that raft-engine has not indexed yet.
+    /// Held during a write, and while the cleaner begins a new file. Otherwise, it could delete a
+    /// record that raft-engine has not indexed yet.
     writing: Mutex<()>,
     tasks: Mutex<Tasks>,
     finishing: Condvar,
@@ -112,14 +118,16 @@ impl<F: FileSystem + 'static> LogCleaner<F> {
         })
     }
 
-    /// All that is removed after the next [`LogCleaner::write`] will leave the files, even if the process crashes.
+    /// All that is removed after the next [`LogCleaner::write`] will leave the files, even if the
+    /// process crashes.
     pub(super) fn announce_erasure(&self) -> io::Result<()> {
         lock(&self.shared.tasks).announced += 1;
         open_patiently(|| fs::File::create(self.shared.dir.join(ERASURE_MARK)))?;
         atomic_file::sync_folder(&self.shared.dir)
     }
 
-    /// Runs a write to the log, and starts the tasks that follow from it. `live_bytes` is the size of all entries after it.
+    /// Runs a write to the log, and starts the tasks that follow from it. `live_bytes` is the size
+    /// of all entries after it.
     pub(super) fn write(
         &mut self,
         kind: WriteKind,
@@ -286,7 +294,8 @@ impl<F: FileSystem> Shared<F> {
         NewestFile::of_rewrites(&self.dir)?.mark(&self.dir, self.newest_file(LogQueue::Rewrite))
     }
 
-    /// Runs a step of raft-engine, which reports errors by a panic. A failed read leaves the log usable.
+    /// Runs a step of raft-engine, which reports errors by a panic. A failed read leaves the log
+    /// usable.
     fn step(&self, step: impl FnOnce()) -> io::Result<()> {
         self.failure.check()?;
         let result = catch_panic(|| {

@@ -1,6 +1,7 @@
 //! The layout of raft-engine's files. raft-engine itself cannot read past damage.
 //!
-//! A file has a header, and then records. A record is `header | entries, checksum | items, checksum`. Its items say what it changes.
+//! A file has a header, and then records. A record is
+//! `header | entries, checksum | items, checksum`. Its items say what it changes.
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
@@ -14,7 +15,8 @@ use serde::{Deserialize, Serialize};
 /// File header of raft-engine: magic number, format version 2, no alignment.
 pub(super) const FILE_HEADER: &[u8] =
     b"RAFT-LOG-FILE-HEADER-9986AB3E47F320B394C8E84916EB0ED5\x00\x00\x00\x00\x00\x00\x00\x02\x00\x00\x00\x00\x00\x00\x00\x00";
-/// Length of a record header: `length << 8 | compression` and the offset of the items, 8 bytes each, big-endian.
+/// Length of a record header: `length << 8 | compression` and the offset of the items, 8 bytes
+/// each, big-endian.
 pub(super) const RECORD_HEADER_LENGTH: usize = 16;
 pub(super) const CHECKSUM: usize = 4;
 
@@ -95,7 +97,8 @@ pub(super) fn list_files(dir: &Path, suffix: &str) -> io::Result<Vec<(u64, PathB
     Ok(files)
 }
 
-/// Identifies the first records of a file. A valid record of another place or another log changes it.
+/// Identifies the first records of a file. A valid record of another place or another log changes
+/// it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct Extent {
     /// The offset after the last of these records.
@@ -156,7 +159,8 @@ pub(super) enum Item {
     Compact,
 }
 
-/// The items of a valid record, each with its region of raft-engine. `None` if hivemind never writes such a record.
+/// The items of a valid record, each with its region of raft-engine. `None` if hivemind never
+/// writes such a record.
 pub(super) fn decode_items(record: &[u8]) -> Option<Vec<(u64, Item)>> {
     const ENTRIES: u8 = 1;
     const CLEAN: [u8; 2] = [2, 1];
@@ -187,7 +191,8 @@ pub(super) fn decode_items(record: &[u8]) -> Option<Vec<(u64, Item)>> {
     Some(items)
 }
 
-/// The item has the number of its entries, the first index, and where each entry ends in `block`. The first one begins at `offset`.
+/// The item has the number of its entries, the first index, and where each entry ends in `block`.
+/// The first one begins at `offset`.
 fn decode_entries(
     input: &mut CodedInputStream<'_>,
     block: &[u8],

@@ -1,6 +1,7 @@
 //! Replaces a damaged Raft log with a new one that has [what is left](super::log_salvage).
 //!
-//! The new log is complete and durable before the damaged one leaves its place. If entries are lost, the damaged one moves to `damaged/`.
+//! The new log is complete and durable before the damaged one leaves its place. If entries are
+//! lost, the damaged one moves to `damaged/`.
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
@@ -65,7 +66,8 @@ pub(super) fn open_or_rebuild(
     RaftLog::open(&dir, DefaultFileSystem, FILE_BYTES)
 }
 
-/// The logs of regions can wait for room while the node runs. That of the control plane would stop the start, so it counts as lost.
+/// The logs of regions can wait for room while the node runs. That of the control plane would stop
+/// the start, so it counts as lost.
 fn rebuild_error(folders: &RaftFolders, source: io::Error, damage: LogError) -> LogError {
     let lacks_room = matches!(
         source.kind(),
@@ -85,7 +87,8 @@ fn rebuilt_path(dir: &Path) -> PathBuf {
     dir.with_extension("rebuilt")
 }
 
-/// Puts a new log in the place of the damaged one. If that is still there, the new one may be incomplete, and is deleted.
+/// Puts a new log in the place of the damaged one. If that is still there, the new one may be
+/// incomplete, and is deleted.
 fn finish_rebuild(dir: &Path) -> io::Result<()> {
     let rebuilt = rebuilt_path(dir);
     if !rebuilt.try_exists()? {
@@ -99,7 +102,8 @@ fn finish_rebuild(dir: &Path) -> io::Result<()> {
     raft_log::remove_discarded(dir)
 }
 
-/// Writes the new log next to the damaged one in `dir`. A failure takes no room, because the rest of the node may go on.
+/// Writes the new log next to the damaged one in `dir`. A failure takes no room, because the rest
+/// of the node may go on.
 fn write_replacement(
     dir: &Path,
     owner: LogOwner,

@@ -1,7 +1,7 @@
 //! The *receipt* of a Raft log: a small file that says what the disk has confirmed.
 //!
-//! A log cannot show that its own end is missing. So the receipt is overwritten after each sync of the log. A
-//! [thread](super::background_sync) syncs it soon afterwards.
+//! A log cannot show that its own end is missing. So the receipt is overwritten after each sync of
+//! the log. A [thread](super::background_sync) syncs it soon afterwards.
 //!
 //! | after | the receipt is |
 //! |---|---|
@@ -9,7 +9,8 @@
 //! | a power loss | without the writes of about the last 0.2 s |
 //! | a run of version 0.1.2 | without the writes of that run |
 //!
-//! It is never ahead of an intact log, so a torn write is no evidence of a loss. A receipt that cannot be read or written is ignored.
+//! It is never ahead of an intact log, so a torn write is no evidence of a loss. A receipt that
+//! cannot be read or written is ignored.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs::{self, File, OpenOptions};
@@ -58,7 +59,8 @@ pub(super) type Summaries = BTreeMap<GroupId, GroupSummary>;
 enum Exactness {
     #[default]
     Unknown,
-    /// The log was open, so a later receipt may have been only in the page cache. This has a checksum of the boot id.
+    /// The log was open, so a later receipt may have been only in the page cache. This has a
+    /// checksum of the boot id.
     DuringBoot([u8; 4]),
     /// The log was closed.
     Always,
@@ -85,7 +87,8 @@ pub(super) struct Receipt {
 }
 
 impl Receipt {
-    /// The receipt of the log in `dir`. It is empty if there is no valid one, or if the log has replaced all its files since.
+    /// The receipt of the log in `dir`. It is empty if there is no valid one, or if the log has
+    /// replaced all its files since.
     pub(super) fn read(dir: &Path) -> io::Result<Receipt> {
         let Some((log_id, path)) = list_files(dir, SUFFIX)?.pop() else {
             return Ok(Receipt::default());
@@ -122,7 +125,8 @@ impl Receipt {
         fs::write(path, receipt.encode(log_id)).unwrap();
     }
 
-    /// Whether the log ends where the receipt does, but has other content. Then it lacks an old file.
+    /// Whether the log ends where the receipt does, but has other content. Then it lacks an old
+    /// file.
     pub(super) fn contradicts(&self, files: &Extents, groups: &Summaries) -> bool {
         self.files.last_key_value() == files.last_key_value() && self.groups != *groups
     }
@@ -158,7 +162,8 @@ pub(super) struct OpenReceipt {
     content: Mutex<Receipt>,
     /// Whether a file of the log may not match the receipt. Each check sets it anew.
     pub(super) is_suspect: AtomicBool,
-    /// The groups whose snapshots were set aside. The log still names them, but no check looks for them.
+    /// The groups whose snapshots were set aside. The log still names them, but no check looks for
+    /// them.
     pub(super) set_aside: Mutex<BTreeSet<GroupId>>,
 }
 
@@ -226,7 +231,8 @@ impl OpenReceipt {
         content.groups = groups;
     }
 
-    /// Writes the receipt, and does not wait for its sync. All its records must be durable, and its groups up to date.
+    /// Writes the receipt, and does not wait for its sync. All its records must be durable, and its
+    /// groups up to date.
     pub(super) fn save(&self) {
         if let Some(file) = &self.file {
             let _older_receipt_stays = self.write_to(file);

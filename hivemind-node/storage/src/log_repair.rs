@@ -1,19 +1,25 @@
-//! Verifies raft-engine's log files before raft-engine opens them, and truncates what a crash left at their end.
+//! Verifies raft-engine's log files before raft-engine opens them, and truncates what a crash left
+//! at their end.
 //!
-//! After a crash, the last file ends with zeros (preallocated space) and perhaps with a torn record. raft-engine's recovery modes do not
-//! fit: `AbsoluteConsistency` refuses both, and the laxer modes also delete acknowledged records after a damaged one. None of them verifies
-//! all content. Therefore this module verifies every checksum of every file. It removes only zeros at the end of a file, and one torn
-//! record at the end of the last file.
+//! After a crash, the last file ends with zeros (preallocated space) and perhaps with a torn
+//! record. raft-engine's recovery modes do not fit: `AbsoluteConsistency` refuses both, and the
+//! laxer modes also delete acknowledged records after a damaged one. None of them verifies all
+//! content. Therefore this module verifies every checksum of every file. It removes only zeros at
+//! the end of a file, and one torn record at the end of the last file.
 //!
-//! Every write is synced before the next one starts. So only the last record of a file can be torn, and it was never acknowledged.
+//! Every write is synced before the next one starts. So only the last record of a file can be torn,
+//! and it was never acknowledged.
 //!
-//! The sync of the last record may also have failed. Linux then keeps the record in the page cache, but never writes it, and the next sync
-//! succeeds (Rebello et al., "Can Applications Recover from fsync Failures?", 2020). So this module always writes that record again.
+//! The sync of the last record may also have failed. Linux then keeps the record in the page cache,
+//! but never writes it, and the next sync succeeds (Rebello et al., "Can Applications Recover from
+//! fsync Failures?", 2020). So this module always writes that record again.
 //!
-//! A torn record differs from a damaged one, because some of its bytes never reached the disk. Files are not recycled and content is
-//! [scrambled](super::scramble), so missing bytes read as zeros or lie beyond the end of the file, and written data never looks like
-//! that. A record counts as damaged if it is complete but does not match its checksums, or if a valid record follows it. In doubt, it
-//! counts as damaged. A record that the [receipt](super::log_receipt) confirms is never torn.
+//! A torn record differs from a damaged one, because some of its bytes never reached the disk.
+//! Files are not recycled and content is [scrambled](super::scramble), so missing bytes read as
+//! zeros or lie beyond the end of the file, and written data never looks like that. A record counts
+//! as damaged if it is complete but does not match its checksums, or if a valid record follows it.
+//! In doubt, it counts as damaged. A record that the [receipt](super::log_receipt) confirms is
+//! never torn.
 
 use std::fs::{self, OpenOptions};
 use std::io;
@@ -30,15 +36,16 @@ use super::log_files::{
 };
 use super::log_receipt::Receipt;
 
-/// An empty file `NUMBER.reached` says that the log has reached the file with this number. Without it, nothing would show that the newest
-/// file is missing.
+/// An empty file `NUMBER.reached` says that the log has reached the file with this number. Without
+/// it, nothing would show that the newest file is missing.
 const MARK_SUFFIX: &str = ".reached";
 /// The same for the files with rewritten records.
 const REWRITE_MARK_SUFFIX: &str = ".rewritten";
 /// Size of a disk sector, in bytes. A disk writes a sector completely or not at all.
 const SECTOR: usize = 512;
 
-/// Verifies all log files in `dir`, and truncates data that was never acknowledged. Returns what the files have, all of which is durable.
+/// Verifies all log files in `dir`, and truncates data that was never acknowledged. Returns what
+/// the files have, all of which is durable.
 ///
 /// # Errors
 /// [`LogError`]. A damaged log is not changed.
@@ -178,7 +185,8 @@ fn verify_queue(
 /// A file that has only valid records, and what a crash can leave after them.
 struct VerifiedFile {
     file: LogFile,
-    /// `None` if the header is incomplete. The header is synced before the first record, so such a file never had records.
+    /// `None` if the header is incomplete. The header is synced before the first record, so such a
+    /// file never had records.
     extent: Option<Extent>,
     size: usize,
     is_last: bool,
@@ -237,7 +245,8 @@ impl VerifiedFile {
     }
 }
 
-/// Makes `valid` the durable content of a file that begins with it. Without a record, the header is written again. This needs no new room.
+/// Makes `valid` the durable content of a file that begins with it. Without a record, the header is
+/// written again. This needs no new room.
 fn write_last_record_again(file: &Path, valid: &[u8]) -> io::Result<()> {
     let mut last = 0;
     let mut next = FILE_HEADER.len();
@@ -315,7 +324,8 @@ fn is_checksum_missing(rest: &[u8], header: RecordHeader, signature: u32) -> boo
             // The content before it was written, because a part of the checksum was.
             let expected =
                 (crc32fast::hash(&rest[header.items..content_end]) ^ signature).to_le_bytes();
-            // If the real checksum ends with zeros, nothing is missing, and the content was changed.
+            // If the real checksum ends with zeros, nothing is missing, and the content was
+            // changed.
             stored[..some] == expected[..some] && stored != expected
         }
     }
@@ -324,14 +334,15 @@ fn is_checksum_missing(rest: &[u8], header: RecordHeader, signature: u32) -> boo
 /// Returns whether a sector in the middle of the record was never written and still reads as zeros.
 fn is_sector_missing(written: &[u8], at: usize) -> bool {
     let first = (SECTOR - at % SECTOR).min(written.len());
-    // A record header starts with zeros, so a few zero bytes before the end of a sector prove nothing.
+    // A record header starts with zeros, so a few zero bytes before the end of a sector prove
+    // nothing.
     let (start, sectors) = written.split_at(first);
     (first >= RECORD_HEADER_LENGTH / 2 && is_zero(start))
         || sectors.chunks_exact(SECTOR).any(is_zero)
 }
 
-/// Returns whether the items have a valid checksum at another offset than the header says. Then the record is complete, and its
-/// length was changed.
+/// Returns whether the items have a valid checksum at another offset than the header says. Then the
+/// record is complete, and its length was changed.
 fn is_complete_with_other_length(written: &[u8], header: RecordHeader, signature: u32) -> bool {
     let mut hasher = Hasher::new();
     let checksum_at = |end: usize| -> [u8; CHECKSUM] {

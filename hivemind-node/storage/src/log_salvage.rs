@@ -1,15 +1,20 @@
-//! Reads what is left of a damaged Raft log, and tells what each group has lost. It changes nothing.
+//! Reads what is left of a damaged Raft log, and tells what each group has lost. It changes
+//! nothing.
 //!
-//! 1. The [receipt](super::log_receipt) and the records after it say what a group *should* have: its hard state and its last entry.
-//! 2. The [links](super::stored_entry) join the entries that it still *has*, from its snapshot up to the first missing one.
+//! 1. The [receipt](super::log_receipt) and the records after it say what a group *should* have:
+//!    its hard state and its last entry.
+//! 2. The [links](super::stored_entry) join the entries that it still *has*, from its snapshot up
+//!    to the first missing one.
 //!
-//! If both end with the same entry, the damage costs the group nothing. Otherwise, its hard state gets the evidence ([`LogLoss`]).
+//! If both end with the same entry, the damage costs the group nothing. Otherwise, its hard state
+//! gets the evidence ([`LogLoss`]).
 //!
 //! # Why it is safe
 //!
-//! Within one [history](HistoryId), an index and a term identify an entry and all entries before it (section 5.3 of the Raft paper). So the
-//! joined entries are the beginning of some leader's log, wherever the disk has put them. A hole after the receipt can hide anything. So the
-//! end of a group is unknown then, unless a hard state and entries of that group follow the hole.
+//! Within one [history](HistoryId), an index and a term identify an entry and all entries before it
+//! (section 5.3 of the Raft paper). So the joined entries are the beginning of some leader's log,
+//! wherever the disk has put them. A hole after the receipt can hide anything. So the end of a
+//! group is unknown then, unless a hard state and entries of that group follow the hole.
 
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -40,7 +45,8 @@ pub(super) struct SalvagedGroup {
     pub(super) lost: Option<String>,
 }
 
-/// Reads the groups of `owner` in the log in `dir`. `newest_snapshot` finds a snapshot that the log may not name any more.
+/// Reads the groups of `owner` in the log in `dir`. `newest_snapshot` finds a snapshot that the log
+/// may not name any more.
 pub(super) fn salvage(
     dir: &Path,
     newest_snapshot: &dyn Fn(LogOwner, GroupId) -> Option<SnapshotId>,
@@ -67,7 +73,8 @@ pub(super) fn salvage(
     Ok(groups)
 }
 
-/// Reads what continues one snapshot of a group, which need not be its newest. `None` if the log does not know the group.
+/// Reads what continues one snapshot of a group, which need not be its newest. `None` if the log
+/// does not know the group.
 pub(super) fn salvage_after(
     dir: &Path,
     owner: LogOwner,
@@ -135,7 +142,8 @@ struct Salvage {
     /// The number of holes so far.
     holes: usize,
     has_hole_after_receipt: bool,
-    /// Whether each write is in the receipt or in a valid record. Without a receipt, the oldest files can vanish without a hole.
+    /// Whether each write is in the receipt or in a valid record. Without a receipt, the oldest
+    /// files can vanish without a hole.
     knows_all_writes: bool,
 }
 
@@ -230,7 +238,8 @@ impl Salvage {
     }
 }
 
-/// What a group had before the damage. A change that goes backwards may be a misplaced record, so it only causes doubt.
+/// What a group had before the damage. A change that goes backwards may be a misplaced record, so
+/// it only causes doubt.
 #[derive(Default)]
 struct Expected {
     summary: GroupSummary,
@@ -350,7 +359,8 @@ impl Remains {
                 let highest = self.commits.entry(term).or_default();
                 *highest = commit.max(*highest);
             }
-            // The group was cleared, except for its vote. Only this separates the histories of version 0.1.2.
+            // The group was cleared, except for its vote. Only this separates the histories of
+            // version 0.1.2.
             Item::Put { key, value }
                 if key == SNAPSHOT_KEY && value == codec::encode(&NO_SNAPSHOT) =>
             {
@@ -361,7 +371,8 @@ impl Remains {
         }
     }
 
-    /// An entry without a link follows the latest one before it, unless a hole may have replaced that.
+    /// An entry without a link follows the latest one before it, unless a hole may have replaced
+    /// that.
     fn term_before(&self, index: u64, holes: usize) -> Option<u64> {
         let previous = self.entries.get(&index.checked_sub(1)?)?.last()?;
         (previous.holes == holes).then_some(previous.stored.term)
@@ -433,7 +444,8 @@ impl Remains {
                 lost: None,
             };
         }
-        // A later leader may have replaced the remaining entries, so its commit index says nothing about them.
+        // A later leader may have replaced the remaining entries, so its commit index says nothing
+        // about them.
         let commit = self
             .commits
             .range(..=reached.term)

@@ -1,4 +1,5 @@
-//! Finds the valid records in the files of a damaged log, and the holes between them. It changes nothing.
+//! Finds the valid records in the files of a damaged log, and the holes between them. It changes
+//! nothing.
 
 use std::ops::Range;
 use std::path::Path;
@@ -61,7 +62,8 @@ pub(super) fn scan(
     Ok(())
 }
 
-/// The offset up to which the receipt knows the changes in a file. A rewritten record changes nothing.
+/// The offset up to which the receipt knows the changes in a file. A rewritten record changes
+/// nothing.
 fn receipt_end(receipt: &Receipt, file: LogFile) -> usize {
     match receipt.files.last_key_value() {
         Some((newest, _)) if file < *newest => usize::MAX,
@@ -153,7 +155,8 @@ impl FileScan<'_> {
                 is_in_receipt: end <= receipt_end,
             });
         }
-        // A torn write leaves confirmed records intact. So this is damage, and nothing shows how many later records it has taken.
+        // A torn write leaves confirmed records intact. So this is damage, and nothing shows how
+        // many later records it has taken.
         if may_have_later_write && end < receipt_end && receipt_end != usize::MAX {
             return visit(Piece {
                 queue,

@@ -11,10 +11,12 @@ use super::checksummed_file::{self, FileFormatError, FileKind};
 use super::error::OpenError;
 use super::{data_folder, slot_files, snapshot_files};
 
-/// How much of each file is read at first, in bytes. The version of a region follows the results of its latest commands.
+/// How much of each file is read at first, in bytes. The version of a region follows the results of
+/// its latest commands.
 const BEGINNING: u64 = 4 << 20;
 
-/// Refuses a data folder that a newer version has written to. Changes nothing, and ignores all other faults: opening the folder reports them.
+/// Refuses a data folder that a newer version has written to. Changes nothing, and ignores all
+/// other faults: opening the folder reports them.
 ///
 /// # Errors
 /// [`OpenError::NewerFormat`] or [`OpenError::NewerFile`].

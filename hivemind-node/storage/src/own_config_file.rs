@@ -1,7 +1,7 @@
 //! The file with the node's own last config.
 //!
-//! This is the only authoritative copy: no other node may create a newer version of it. Therefore it is not in the cache, which
-//! may get lost.
+//! This is the only authoritative copy: no other node may create a newer version of it. Therefore
+//! it is not in the cache, which may get lost.
 
 use std::path::PathBuf;
 

@@ -1,7 +1,9 @@
-//! The *parity* of a file restores its damaged blocks. It costs much less than a second copy: 64 KiB, and a thousandth of the file.
+//! The *parity* of a file restores its damaged blocks. It costs much less than a second copy: 64
+//! KiB, and a thousandth of the file.
 //!
-//! The blocks take turns in 16 *columns*. The parity has the XOR of each column, and a checksum of each block. The checksums show which
-//! blocks are wrong, and each column restores one. That covers any single block, and any 16 adjacent ones.
+//! The blocks take turns in 16 *columns*. The parity has the XOR of each column, and a checksum of
+//! each block. The checksums show which blocks are wrong, and each column restores one. That covers
+//! any single block, and any 16 adjacent ones.
 
 use std::io;
 
@@ -72,7 +74,8 @@ impl Parity {
         self.checksums.first() == Some(&checksum(block))
     }
 
-    /// The content that the file should have. `read_at` fills a buffer from an offset. `None` if a column has two bad blocks.
+    /// The content that the file should have. `read_at` fills a buffer from an offset. `None` if a
+    /// column has two bad blocks.
     pub(super) fn restore(
         &self,
         read_at: impl Fn(&mut [u8], u64) -> io::Result<()>,

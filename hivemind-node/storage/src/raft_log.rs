@@ -1,8 +1,9 @@
 //! The logs and hard states of Raft groups, stored with raft-engine.
 //!
-//! raft-engine stores the entries and four values of each group under one region: the owner of the log, the hard state, the id of the newest
-//! durable snapshot, and the index of the first entry. Each compaction writes these values again, so that raft-engine can delete the files
-//! with the old copies. [`super::log_cleaner`] decides when.
+//! raft-engine stores the entries and four values of each group under one region: the owner of the
+//! log, the hard state, the id of the newest durable snapshot, and the index of the first entry.
+//! Each compaction writes these values again, so that raft-engine can delete the files with the old
+//! copies. [`super::log_cleaner`] decides when.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::io;
@@ -46,15 +47,18 @@ pub(super) const HARD_STATE_KEY: &[u8] = b"hard";
 pub(super) const SNAPSHOT_KEY: &[u8] = b"snapshot";
 pub(super) const FLOOR_KEY: &[u8] = b"floor";
 
-/// The size at which raft-engine starts a new file. A small one suffices, because the log is compacted after every snapshot.
+/// The size at which raft-engine starts a new file. A small one suffices, because the log is
+/// compacted after every snapshot.
 pub(super) const FILE_BYTES: u64 = 8 << 20;
 /// About what raft-engine adds to each entry, in bytes.
 pub(super) const ENTRY_OVERHEAD: usize = 32;
 
-/// The floor of a log without entries. Old files may have replaced entries behind its end, and only a later entry would hide them.
+/// The floor of a log without entries. Old files may have replaced entries behind its end, and only
+/// a later entry would hide them.
 pub(super) const ABOVE_ALL_ENTRIES: u64 = u64::MAX;
 
-/// Replaces the id of a snapshot that was removed. raft-engine may return a deleted value again after it has removed old files.
+/// Replaces the id of a snapshot that was removed. raft-engine may return a deleted value again
+/// after it has removed old files.
 pub(super) const NO_SNAPSHOT: SnapshotId = SnapshotId { index: 0, term: 0 };
 
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -80,7 +84,8 @@ impl MessageExt for EntryIndex {
 struct GroupLog {
     hard_state: Option<Bytes>,
     snapshot_id: Option<SnapshotId>,
-    /// Entries below this index were compacted. raft-engine may still return some of them after a restart.
+    /// Entries below this index were compacted. raft-engine may still return some of them after a
+    /// restart.
     floor: u64,
     /// Indexes of the first and last entry, including staged changes.
     index_range: Option<(u64, u64)>,
@@ -175,7 +180,8 @@ impl GroupLog {
     }
 }
 
-/// The open logs of some groups. Changes are staged, and the next [`RaftLog::commit`] makes all of them durable.
+/// The open logs of some groups. Changes are staged, and the next [`RaftLog::commit`] makes all of
+/// them durable.
 pub(super) struct RaftLog<F: FileSystem = DefaultFileSystem> {
     dir: PathBuf,
     cleaner: LogCleaner<F>,
@@ -244,7 +250,8 @@ impl<F: FileSystem + 'static> RaftLog<F> {
         })
     }
 
-    /// Opens the log in `dir`, with the content of each group. Returns `None` if there is none, or if a crash interrupted its creation.
+    /// Opens the log in `dir`, with the content of each group. Returns `None` if there is none, or
+    /// if a crash interrupted its creation.
     pub(super) fn open(
         dir: &Path,
         files: F,
@@ -475,7 +482,8 @@ impl<F: FileSystem + 'static> RaftLog<F> {
         self.compacted.insert(group);
     }
 
-    /// Removes all entries of a group. Only this hard state remains, or nothing. Its snapshots can be deleted afterwards.
+    /// Removes all entries of a group. Only this hard state remains, or nothing. Its snapshots can
+    /// be deleted afterwards.
     pub(super) fn clear(
         &mut self,
         group: GroupId,
@@ -500,7 +508,8 @@ impl<F: FileSystem + 'static> RaftLog<F> {
             }
         }
         self.commit()?;
-        // With an older receipt, a hole could hide this record, and the former entries would seem to continue the next snapshot.
+        // With an older receipt, a hole could hide this record, and the former entries would seem
+        // to continue the next snapshot.
         let _older_receipt_stays = self.receipt.save_durably();
         Ok(())
     }
@@ -512,8 +521,8 @@ impl<F: FileSystem + 'static> RaftLog<F> {
 
     /// Stages the id of a new durable snapshot.
     ///
-    /// If the snapshot does not continue the log, it came from another voter, and all entries are obsolete (Ongaro, "Consensus: Bridging
-    /// Theory and Practice", section 5.3).
+    /// If the snapshot does not continue the log, it came from another voter, and all entries are
+    /// obsolete (Ongaro, "Consensus: Bridging Theory and Practice", section 5.3).
     pub(super) fn set_snapshot(
         &mut self,
         group: GroupId,
@@ -686,8 +695,8 @@ fn damaged(dir: &Path, why: &str) -> LogError {
     }
 }
 
-/// Removes a folder with its content. Renames it first, so that a crash never leaves half a folder under the old name. [`remove_discarded`]
-/// deletes the rest after a crash.
+/// Removes a folder with its content. Renames it first, so that a crash never leaves half a folder
+/// under the old name. [`remove_discarded`] deletes the rest after a crash.
 pub(super) fn discard(dir: &Path) -> io::Result<()> {
     remove_discarded(dir)?;
     if dir.exists() {
@@ -713,7 +722,8 @@ fn remove_dir_if_exists(dir: &Path) -> io::Result<()> {
     }
 }
 
-/// Syncs the folder of the log and its parent. raft-engine syncs neither when it creates its first file.
+/// Syncs the folder of the log and its parent. raft-engine syncs neither when it creates its first
+/// file.
 fn sync_with_parent(dir: &Path) -> io::Result<()> {
     atomic_file::sync_folder(dir)?;
     atomic_file::sync_parent(dir)
@@ -732,7 +742,8 @@ fn open_engine<F: FileSystem>(
         dir: path.to_owned(),
         recovery_mode: RecoveryMode::AbsoluteConsistency,
         recovery_threads: 1,
-        // With compression or recycled files, a torn record could not be distinguished from a damaged one.
+        // With compression or recycled files, a torn record could not be distinguished from a
+        // damaged one.
         batch_compression_threshold: ReadableSize(0),
         enable_log_recycle: false,
         target_file_size: ReadableSize(file_bytes),
@@ -790,8 +801,8 @@ fn entries<F: FileSystem>(
 
 /// Runs an operation that reads entries in a new thread.
 ///
-/// raft-engine caches the last block that a thread read, and identifies it only by its position. In a shared thread, it could return a
-/// block of another log.
+/// raft-engine caches the last block that a thread read, and identifies it only by its position. In
+/// a shared thread, it could return a block of another log.
 fn run_in_thread<T: Send>(operation: impl FnOnce() -> io::Result<T> + Send) -> io::Result<T> {
     // Not supervised: a panic becomes an error.
     std::thread::scope(|scope| scope.spawn(operation).join())

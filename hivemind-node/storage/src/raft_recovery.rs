@@ -21,7 +21,8 @@ pub(super) enum RecoveryError {
     Write(#[from] WriteError),
 }
 
-/// Returns the newest state: the newest readable snapshot from which the log continues, and the log entries after it.
+/// Returns the newest state: the newest readable snapshot from which the log continues, and the log
+/// entries after it.
 ///
 /// # Errors
 /// [`RecoveryError`]: acknowledged data is missing, or the disk failed.
@@ -66,7 +67,8 @@ pub(super) fn recover<F: FileSystem + 'static>(
     if let Some(written) = written
         .filter(|written| snapshot_id.is_none_or(|snapshot_id| snapshot_id.index < written.index))
     {
-        // A crash interrupted the node after it wrote the snapshot, and before it updated the log. Or the sync of its folder failed.
+        // A crash interrupted the node after it wrote the snapshot, and before it updated the log.
+        // Or the sync of its folder failed.
         if let Some(snapshot) = &snapshot {
             snapshots.write(log.owner(), snapshot)?;
         }
@@ -121,7 +123,8 @@ fn newest_readable<F: FileSystem + 'static>(
     (None, unreadable)
 }
 
-/// Returns whether the log has all entries between the older snapshot `from` (or the start of the log) and the unreadable snapshot.
+/// Returns whether the log has all entries between the older snapshot `from` (or the start of the
+/// log) and the unreadable snapshot.
 fn bridges_gap(content: &LogContent, from: Option<SnapshotId>, snapshot_id: SnapshotId) -> bool {
     let base = from.map_or(0, |from| from.index);
     let begins = content
@@ -135,7 +138,8 @@ fn bridges_gap(content: &LogContent, from: Option<SnapshotId>, snapshot_id: Snap
             .any(|entry| entry.index == snapshot_id.index && entry.term == snapshot_id.term)
 }
 
-/// Describes a contradiction in the state. It shows damage that checksums cannot detect, such as a missing file.
+/// Describes a contradiction in the state. It shows damage that checksums cannot detect, such as a
+/// missing file.
 fn inconsistency(recovered: &RecoveredRaftLog) -> Option<String> {
     let base = recovered
         .snapshot

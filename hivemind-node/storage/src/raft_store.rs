@@ -1,5 +1,5 @@
-//! The logs and snapshots of Raft groups. The control plane has a store of its own, so that the volume of other groups, or a failure of their
-//! log, does not affect it.
+//! The logs and snapshots of Raft groups. The control plane has a store of its own, so that the
+//! volume of other groups, or a failure of their log, does not affect it.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
@@ -32,8 +32,9 @@ pub(super) struct RaftStore {
 }
 
 impl RaftStore {
-    /// Opens the store, and reads the log of each group. `expected` are the groups in which the node took part. A damaged log is rebuilt.
-    /// If nothing of a group can be used, its files are set aside, and it is left out.
+    /// Opens the store, and reads the log of each group. `expected` are the groups in which the
+    /// node took part. A damaged log is rebuilt. If nothing of a group can be used, its files are
+    /// set aside, and it is left out.
     pub(super) fn open(
         folders: RaftFolders,
         owner: Option<LogOwner>,
@@ -76,7 +77,8 @@ impl RaftStore {
             let snapshots = SnapshotFiles::open(folders.snapshots(group))?;
             let recovered = match raft_recovery::recover(&mut log, group, content, &snapshots) {
                 Ok(recovered) => recovered,
-                // The other groups of the shared log go on. Without its snapshots, this one is left out at later starts too.
+                // The other groups of the shared log go on. Without its snapshots, this one is left
+                // out at later starts too.
                 Err(RecoveryError::Log(LogError::Damaged { file, why }))
                     if group != GroupId::CONTROL && file != path =>
                 {
@@ -104,7 +106,8 @@ impl RaftStore {
         Ok((store, found))
     }
 
-    /// Sets all files of a damaged store aside, and returns an empty one. Any other error may end with a restart, so it changes nothing.
+    /// Sets all files of a damaged store aside, and returns an empty one. Any other error may end
+    /// with a restart, so it changes nothing.
     fn after_error(folders: RaftFolders, error: LogError) -> Result<OpenedStore, OpenError> {
         if let LogError::Io { path, source } = error {
             return Err(OpenError::io(&path, source));
@@ -136,7 +139,8 @@ impl RaftStore {
         self.early.clear();
     }
 
-    /// Keeps a file for the next snapshot of a group, unless the group has ended or got a later snapshot meanwhile.
+    /// Keeps a file for the next snapshot of a group, unless the group has ended or got a later
+    /// snapshot meanwhile.
     pub(super) fn keep_early(&mut self, group: GroupId, index: u64, early: EarlySnapshot) {
         if self
             .log
@@ -197,7 +201,8 @@ impl RaftStore {
         self.log.as_mut().map_or(Ok(()), RaftLog::commit)
     }
 
-    /// Removes all logs and snapshots, with staged changes. The log goes first, because snapshots without a log are ignored.
+    /// Removes all logs and snapshots, with staged changes. The log goes first, because snapshots
+    /// without a log are ignored.
     pub(super) fn discard(&mut self) -> Result<(), WriteError> {
         self.set_log(None);
         if self.has_region_data() {
@@ -213,7 +218,8 @@ impl RaftStore {
         })
     }
 
-    /// Whether a region still has a snapshot. The machine clears each log whose data it has set aside, so it could not use this one.
+    /// Whether a region still has a snapshot. The machine clears each log whose data it has set
+    /// aside, so it could not use this one.
     fn has_region_data(&self) -> bool {
         self.folders
             .groups_with_snapshots()
@@ -253,7 +259,8 @@ impl RaftStore {
         log.set_snapshot(group, snapshot_id)?;
         log.commit()?;
         lock(&log.receipt().set_aside).remove(&group);
-        // Keep the previous snapshot too: if the newest one is damaged, the log can still continue from it.
+        // Keep the previous snapshot too: if the newest one is damaged, the log can still continue
+        // from it.
         snapshots.prune(2)
     }
 
@@ -285,7 +292,8 @@ impl RaftStore {
         SnapshotFiles::new(self.folders.snapshots(group))
     }
 
-    /// Returns the log of this member. Replaces a missing log, or the log of another member, with an empty one.
+    /// Returns the log of this member. Replaces a missing log, or the log of another member, with
+    /// an empty one.
     fn log(&mut self, owner: LogOwner) -> Result<&mut RaftLog, WriteError> {
         if self.log.as_ref().is_none_or(|log| log.owner() != owner) {
             self.discard()?;

@@ -1,4 +1,5 @@
-//! The folder `records`, with the files of all regions. The machine decides what they contain, and when they are not needed any more.
+//! The folder `records`, with the files of all regions. The machine decides what they contain, and
+//! when they are not needed any more.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io::{self, Write as _};
@@ -76,7 +77,8 @@ struct RecordFile {
     id: FileId,
     path: PathBuf,
     open: Mutex<Option<Arc<fs::File>>>,
-    /// See [`File::verified_at`]. It is the modification time of the file, in nanoseconds since 1970, so it survives a restart.
+    /// See [`File::verified_at`]. It is the modification time of the file, in nanoseconds since
+    /// 1970, so it survives a restart.
     verified_at: AtomicU64,
     damaged: Arc<Mutex<BTreeSet<FileId>>>,
     cache: Arc<Mutex<BlockCache>>,
@@ -367,7 +369,8 @@ impl File for RecordFile {
 
     fn read(&self, offset: u64, length: usize) -> Result<Bytes, FileError> {
         let mut bytes = vec![0; length];
-        // An open file hides that its name was deleted or replaced. A pass over the whole file must notice that.
+        // An open file hides that its name was deleted or replaced. A pass over the whole file must
+        // notice that.
         let is_pass =
             offset == 0 && length as u64 >= self.id.bytes.min(FileReader::CHUNK_BYTES as u64);
         if is_pass && !self.path.exists() {

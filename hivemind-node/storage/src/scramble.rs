@@ -1,9 +1,10 @@
 //! Scrambles log entries, so that written data never contains long runs of zeros.
 //!
-//! [`super::log_repair`] can then distinguish data that never reached the disk, which reads as zeros, from written data. This
-//! is not encryption.
+//! [`super::log_repair`] can then distinguish data that never reached the disk, which reads as
+//! zeros, from written data. This is not encryption.
 
-/// Scrambles or unscrambles the bytes of the entry at `index`. Applying it twice returns the original bytes.
+/// Scrambles or unscrambles the bytes of the entry at `index`. Applying it twice returns the
+/// original bytes.
 pub(super) fn scramble(index: u64, bytes: &[u8]) -> Vec<u8> {
     let mut state = index ^ 0x6869_7665_6d69_6e64;
     let mut out = bytes.to_vec();

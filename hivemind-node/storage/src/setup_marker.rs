@@ -1,4 +1,5 @@
-//! Creation of a data folder for a new cluster. A marker file in the folder shows that the setup has not finished.
+//! Creation of a data folder for a new cluster. A marker file in the folder shows that the setup
+//! has not finished.
 
 use std::fs::{self, File, OpenOptions, TryLockError};
 use std::io;
@@ -10,7 +11,8 @@ use hivemind_atomic_file as atomic_file;
 use super::data_folder::{self, SETUP_MARKER};
 use super::error::OpenError;
 
-/// A setup in progress. If this is dropped before [`finish`](Self::finish), the marker stays, and the next setup empties the folder first.
+/// A setup in progress. If this is dropped before [`finish`](Self::finish), the marker stays, and
+/// the next setup empties the folder first.
 #[derive(Debug)]
 pub struct DataFolderSetup {
     path: PathBuf,
@@ -20,8 +22,9 @@ pub struct DataFolderSetup {
 }
 
 impl DataFolderSetup {
-    /// Starts the setup: creates the folder if it is missing, and the marker file in it. Empties the folder if an earlier setup did not
-    /// finish. Returns `None`, and changes nothing, if the folder has other files.
+    /// Starts the setup: creates the folder if it is missing, and the marker file in it. Empties
+    /// the folder if an earlier setup did not finish. Returns `None`, and changes nothing, if the
+    /// folder has other files.
     pub fn begin(path: &Path) -> Result<Option<Self>, OpenError> {
         super::refuse_newer_data(path)?;
         data_folder::create(path)?;
@@ -65,7 +68,8 @@ impl DataFolderSetup {
         }))
     }
 
-    /// Removes the remains of an unfinished setup. Changes nothing in any other folder. Returns whether there was an unfinished setup.
+    /// Removes the remains of an unfinished setup. Changes nothing in any other folder. Returns
+    /// whether there was an unfinished setup.
     pub fn discard_unfinished(path: &Path) -> Result<bool, OpenError> {
         if !path.join(SETUP_MARKER).exists() {
             return Ok(false);
@@ -87,7 +91,8 @@ impl DataFolderSetup {
     }
 }
 
-/// Removes the setup marker if there is one. A daemon calls this when it runs on the folder, since that proves that the data is complete.
+/// Removes the setup marker if there is one. A daemon calls this when it runs on the folder, since
+/// that proves that the data is complete.
 pub fn remove_setup_marker(path: &Path) -> Result<(), OpenError> {
     let marker_path = path.join(SETUP_MARKER);
     atomic_file::remove(&marker_path).map_err(|error| OpenError::io(&marker_path, error))

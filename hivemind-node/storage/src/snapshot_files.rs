@@ -1,6 +1,7 @@
 //! Snapshot files of the Raft state machine, named `INDEX-TERM.snapshot`.
 //!
-//! A snapshot may be the only copy of a state, so a second file has its [parity](super::parity). The snapshot is valid without that file.
+//! A snapshot may be the only copy of a state, so a second file has its [parity](super::parity).
+//! The snapshot is valid without that file.
 
 use std::io::Read as _;
 use std::os::unix::fs::FileExt as _;
@@ -22,9 +23,11 @@ use super::parity::Parity;
 use super::record_files::run_in_background;
 
 const SUFFIX: &str = ".snapshot";
-/// Version 0.1.2 deletes files that end like this when it starts. It would keep any other name, and with it values that it has purged.
+/// Version 0.1.2 deletes files that end like this when it starts. It would keep any other name, and
+/// with it values that it has purged.
 const PARITY_EXTENSION: &str = "parity.tmp";
-/// With less room on the disk, in bytes, the next write may need the blocks of a removed snapshot at once.
+/// With less room on the disk, in bytes, the next write may need the blocks of a removed snapshot
+/// at once.
 const AMPLE_ROOM: u64 = 1 << 30;
 
 /// The member that a log belongs to. Stored in the log to detect a log of another member.
@@ -68,7 +71,8 @@ pub(super) struct SnapshotFiles {
 }
 
 impl SnapshotFiles {
-    /// Opens the folder and removes unfinished files. A missing folder is created with the first snapshot.
+    /// Opens the folder and removes unfinished files. A missing folder is created with the first
+    /// snapshot.
     pub(super) fn open(dir: PathBuf) -> Result<Self, OpenError> {
         for path in list_folder(&dir).map_err(|error| OpenError::io(&dir, error))? {
             if path
@@ -125,14 +129,16 @@ impl SnapshotFiles {
         atomic_file::sync_parent(&self.dir)
     }
 
-    /// Removes the snapshots from which a log that begins at this index cannot continue. An interrupted compaction leaves them.
+    /// Removes the snapshots from which a log that begins at this index cannot continue. An
+    /// interrupted compaction leaves them.
     pub(super) fn remove_compacted(&self, first_index: u64) -> Result<(), WriteError> {
         let failed = |error| WriteError::io(&self.dir, error);
         let found = self.list().map_err(failed)?;
         if found.is_empty() {
             return self.prune(0);
         }
-        // The last rename may have replaced a snapshot with the same name, and may not be durable yet.
+        // The last rename may have replaced a snapshot with the same name, and may not be durable
+        // yet.
         atomic_file::sync_folder(&self.dir).map_err(failed)?;
         self.prune(
             found
@@ -155,7 +161,8 @@ impl SnapshotFiles {
         if removed.is_empty() {
             return Ok(());
         }
-        // The last close frees the blocks, which takes the most time. The log must not wait for that.
+        // The last close frees the blocks, which takes the most time. The log must not wait for
+        // that.
         let open: Vec<fs::File> = older
             .iter()
             .filter_map(|file| fs::File::open(&file.path).ok())
@@ -188,7 +195,8 @@ pub(super) fn beginning(owner: LogOwner, snapshot: &RaftSnapshot) -> Vec<u8> {
     .concat()
 }
 
-/// Reads the snapshot from a file, if necessary with its parity. Returns `None` if it belongs to another member or cluster.
+/// Reads the snapshot from a file, if necessary with its parity. Returns `None` if it belongs to
+/// another member or cluster.
 ///
 /// # Errors
 /// [`LogError`]. A file of a newer version is not damaged.
@@ -229,7 +237,8 @@ pub(super) fn read_and_repair(
     Ok((content.owner == owner).then_some(content.snapshot))
 }
 
-/// The state is in memory, so a full disk must not stop the start. Damage that stays is found by [`super::log_check`].
+/// The state is in memory, so a full disk must not stop the start. Damage that stays is found by
+/// [`super::log_check`].
 fn replace_if_possible(path: &Path, content: &[u8]) {
     if path
         .parent()
@@ -306,7 +315,8 @@ fn decode(file: &Bytes, found: &SnapshotFile) -> Result<FileContent, FileFormatE
 /// The state in the body of a snapshot file, or in its beginning.
 pub(super) fn state<'a>(file: &SnapshotFile, body: &'a [u8]) -> Option<&'a [u8]> {
     let (header, length) = codec::decode_prefix::<SnapshotHeader, 1024>(body).ok()?;
-    // The state is the first field of a protobuf message: a tag, and a length whose last byte is below 128, precede it.
+    // The state is the first field of a protobuf message: a tag, and a length whose last byte is
+    // below 128, precede it.
     let field = body[length..]
         .strip_prefix(&[0x0a])
         .filter(|_| header.id == file.id)?;

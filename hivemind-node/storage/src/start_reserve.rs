@@ -1,6 +1,7 @@
 //! Lets a node start on a disk that another program, or an earlier version, has filled.
 //!
-//! A running node keeps a file without content. A start that lacks room deletes it, and then other files that it can do without.
+//! A running node keeps a file without content. A start that lacks room deletes it, and then other
+//! files that it can do without.
 
 use std::fs::{self, OpenOptions};
 use std::io;

@@ -1,4 +1,5 @@
-//! Reads the data folder of a stopped node, with all that is damaged or set aside. It opens nothing for writing.
+//! Reads the data folder of a stopped node, with all that is damaged or set aside. It opens nothing
+//! for writing.
 
 use std::collections::BTreeSet;
 use std::fs::{self, File, TryLockError};
@@ -126,7 +127,10 @@ impl StoppedFolder {
             self.read_stores(&damaged.join(name))?;
             self.list_record_files(&damaged.join(name))?;
             if let Ok(lost) = fs::read_to_string(damaged.join(name).join(damaged_files::LOST)) {
-                self.damage.insert(format!("the disk has once lost {}; the backup lacks them, unless another voter had them", lost.trim()));
+                self.damage.insert(format!(
+                    "the disk has once lost {}; the backup lacks them, unless another voter had them",
+                    lost.trim()
+                ));
             }
         }
         Ok(())
@@ -140,7 +144,8 @@ impl StoppedFolder {
         Ok(())
     }
 
-    /// Reads the data folder, or a folder in `damaged`. That can also have the snapshots of one region without their parent.
+    /// Reads the data folder, or a folder in `damaged`. That can also have the snapshots of one
+    /// region without their parent.
     fn read_stores(&mut self, folder: &Path) -> Result<(), StoppedFolderError> {
         self.read_group(
             GroupId::CONTROL,
@@ -211,7 +216,8 @@ impl StoppedFolder {
         Ok(self.unless_damaged(names)?.unwrap_or_default())
     }
 
-    /// Notes damage, and continues. A missing permission is an error, because another user would get the data.
+    /// Notes damage, and continues. A missing permission is an error, because another user would
+    /// get the data.
     fn unless_damaged<T>(
         &mut self,
         result: Result<T, LogError>,

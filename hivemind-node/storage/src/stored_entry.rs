@@ -1,7 +1,8 @@
 //! The form in which raft-engine stores an entry.
 //!
-//! Each entry has a *link*: it names its log, its history, and the term of the entry before it. With that, the entries in a damaged log can be joined
-//! again. Versions up to 0.1.2 write no link, and ignore it.
+//! Each entry has a *link*: it names its log, its history, and the term of the entry before it.
+//! With that, the entries in a damaged log can be joined again. Versions up to 0.1.2 write no link,
+//! and ignore it.
 
 use hivemind_core::ids::GroupId;
 use hivemind_core::storage::RaftEntry;
@@ -27,10 +28,11 @@ impl LogTag {
     }
 }
 
-/// Identifies the entries that a group has stored since its log was last empty. A cleared group may use an index and a term again, so
-/// these identify an entry only within one history.
+/// Identifies the entries that a group has stored since its log was last empty. A cleared group may
+/// use an index and a term again, so these identify an entry only within one history.
 ///
-/// It is the place in the files at which the first of these entries was written. So a later history is greater.
+/// It is the place in the files at which the first of these entries was written. So a later history
+/// is greater.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub(super) struct HistoryId {
     pub(super) file: u64,

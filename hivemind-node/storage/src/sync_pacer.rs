@@ -1,6 +1,8 @@
-//! Syncs a large file in pieces while a job writes it, because the sync of a Raft log may have to wait for all unwritten data of the disk.
+//! Syncs a large file in pieces while a job writes it, because the sync of a Raft log may have to
+//! wait for all unwritten data of the disk.
 //!
-//! Small pieces keep that wait short, but each costs a sync. So a disk whose syncs are slow anyway gets larger ones.
+//! Small pieces keep that wait short, but each costs a sync. So a disk whose syncs are slow anyway
+//! gets larger ones.
 
 use std::fs::File;
 use std::io;

@@ -136,7 +136,8 @@ fn cached(key: &str, value: &str) -> Write {
     Write::Cache(vec![(key, Some(value))])
 }
 
-/// Creates the data folder of a voter with a snapshot at index 1, and the entries 2 to 10 of term 1.
+/// Creates the data folder of a voter with a snapshot at index 1, and the entries 2 to 10 of
+/// term 1.
 fn create_voter(dir: &Path) -> Storage {
     let (mut storage, _) = reopen(dir);
     storage

@@ -1,5 +1,5 @@
-//! Observes the acknowledgements of a connection. quinn shows them only to its congestion controller, so this wraps the default one.
-//! The wrapper also hides random loss from it.
+//! Observes the acknowledgements of a connection. quinn shows them only to its congestion
+//! controller, so this wraps the default one. The wrapper also hides random loss from it.
 
 use std::any::Any;
 use std::sync::Arc;
@@ -38,7 +38,8 @@ impl Acknowledgements {
 
 /// The round trip of a connection, at most 10 s.
 ///
-/// A pause of the peer inflates QUIC's smoothed value for dozens of packets. This value falls with the first fast answer.
+/// A pause of the peer inflates QUIC's smoothed value for dozens of packets. This value falls with
+/// the first fast answer.
 pub fn round_trip(connection: &Connection) -> Duration {
     let last = Acknowledgements::of(connection)
         .last_round_trip
@@ -46,7 +47,8 @@ pub fn round_trip(connection: &Connection) -> Duration {
     connection.rtt().min(last).min(MAX_ROUND_TRIP)
 }
 
-/// Extends a timeout that suits a fast network. An exchange takes one round trip, and QUIC repeats a lost packet within three more.
+/// Extends a timeout that suits a fast network. An exchange takes one round trip, and QUIC repeats
+/// a lost packet within three more.
 pub fn extended_timeout(timeout: Duration, round_trip: Duration) -> Duration {
     timeout.saturating_add(round_trip * 4)
 }
@@ -86,7 +88,8 @@ impl Controller for Observer {
         app_limited: bool,
         rtt: &RttEstimator,
     ) {
-        // quinn passes the packets of one acknowledgement in rising order, so the newest one counts.
+        // quinn passes the packets of one acknowledgement in rising order, so the newest one
+        // counts.
         self.seen.last_round_trip = Some(now.saturating_duration_since(sent));
         self.seen.awaited.take_if(|awaited| *awaited <= sent);
         if bytes >= FULL_PACKET_BYTES {

@@ -1,7 +1,7 @@
 //! Notices that a peer does not answer any more.
 //!
-//! QUIC repeats unanswered data at longer and longer intervals. So after an outage, a connection would stay unusable for about as long again.
-//! A new connection works at once.
+//! QUIC repeats unanswered data at longer and longer intervals. So after an outage, a connection
+//! would stay unusable for about as long again. A new connection works at once.
 
 use std::time::Duration;
 
@@ -33,7 +33,8 @@ impl AnswerCheck {
         }
     }
 
-    /// Call this before each frame is sent. Returns whether the peer does not answer. `received` counts its packets.
+    /// Call this before each frame is sent. Returns whether the peer does not answer. `received`
+    /// counts its packets.
     pub(super) fn is_silent(
         &mut self,
         received: impl FnOnce() -> u64,
@@ -51,7 +52,8 @@ impl AnswerCheck {
             None
         };
         (self.checked_at, self.received) = (now, received);
-        // After a single check, the answer may still wait in the socket, for example because this process was suspended.
+        // After a single check, the answer may still wait in the socket, for example because this
+        // process was suspended.
         before.is_some()
             && self.silent_since.is_some_and(|since| {
                 now.duration_since(since) >= extended_timeout(MAX_SILENCE, round_trip())

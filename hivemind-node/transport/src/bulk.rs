@@ -8,8 +8,9 @@ use super::link_meter::{LinkMeter, Transfer};
 use super::send_queue::FrameReceiver;
 use super::tls::{CONNECTION_WINDOW, STREAM_WINDOW};
 
-/// The maximum size of unacknowledged bulk data. quinn gives its send window and the peer's credit to the first stream that writes,
-/// whatever its priority. So the rest must stay free for the ordered stream.
+/// The maximum size of unacknowledged bulk data. quinn gives its send window and the peer's credit
+/// to the first stream that writes, whatever its priority. So the rest must stay free for the
+/// ordered stream.
 const BULK_WINDOW: usize = CONNECTION_WINDOW as usize / 2;
 
 /// A frame that the peer has not acknowledged completely.
@@ -42,7 +43,8 @@ pub(super) async fn send_bulk(
         while sent.iter().map(|earlier| earlier.share).sum::<usize>() + share > BULK_WINDOW {
             remove_oldest(&mut sent).await?;
         }
-        // Streams of equal priority would take turns, also with the lost packets of an earlier frame. The ordered stream has priority 0.
+        // Streams of equal priority would take turns, also with the lost packets of an earlier
+        // frame. The ordered stream has priority 0.
         let priority = sent
             .back()
             .map_or(0, |last| last.priority)

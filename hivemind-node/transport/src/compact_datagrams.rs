@@ -1,4 +1,5 @@
-//! Sends each datagram as its difference to an earlier one, the *base*. Two probes differ in only a few bytes.
+//! Sends each datagram as its difference to an earlier one, the *base*. Two probes differ in only a
+//! few bytes.
 //!
 //! ```text
 //! LEB128   the number of the datagram times 4, plus the distance to its base; the distance 0 means no base
@@ -19,7 +20,8 @@ pub(super) const FEATURE: &str = "compact-datagrams";
 /// Only this many bytes at the start of a frame serve as a base.
 const BASE_BYTES: usize = 128;
 const MAX_DISTANCE: u64 = 3;
-/// The number of bases that a receiver keeps. A datagram that is overtaken by more than four others may have lost its base.
+/// The number of bases that a receiver keeps. A datagram that is overtaken by more than four others
+/// may have lost its base.
 const RECEIVED_BASES: usize = 8;
 const MAX_COPIED: usize = 63;
 const MAX_NEW: usize = 3;

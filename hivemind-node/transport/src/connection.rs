@@ -31,7 +31,8 @@ use super::{Shared, TransportEvent};
 
 /// Maximum number of frames that are written to the ordered stream at once.
 const WRITE_BATCH: usize = 64;
-/// A superseded connection is closed after this time and some round trips without progress, so that data in flight arrives.
+/// A superseded connection is closed after this time and some round trips without progress, so that
+/// data in flight arrives.
 const SUPERSEDED_CLOSE_DELAY: Duration = Duration::from_secs(1);
 
 /// QUIC error code that tells the peer why its connection was closed.
@@ -46,7 +47,8 @@ pub(super) enum CloseCode {
     Stalled = 4,
     /// This node has no enrollment server, or it is busy.
     EnrollmentUnavailable = 5,
-    /// The nodes have no wire version in common. The close reason contains the oldest and the newest version of the sender.
+    /// The nodes have no wire version in common. The close reason contains the oldest and the
+    /// newest version of the sender.
     OtherVersion = 6,
     /// This node has too many connections. The peer may connect again soon.
     Busy = 7,
@@ -160,8 +162,8 @@ fn log_version_mismatch(connection: &Connection, own: WireVersions, peer: WireVe
     tracing::warn!(%address, "no common wire version: this node supports {own}, the peer {peer}; upgrade {outdated_node}");
 }
 
-/// Returns why a connection ended during the hello exchange. The peer may have read our hello first, and closed the connection because
-/// of the version.
+/// Returns why a connection ended during the hello exchange. The peer may have read our hello
+/// first, and closed the connection because of the version.
 fn interrupted_handshake(connection: &Connection, own: WireVersions) -> ConnectionRefusal {
     let Some(error) = connection.close_reason() else {
         return ConnectionRefusal::Handshake;
@@ -176,8 +178,8 @@ fn interrupted_handshake(connection: &Connection, own: WireVersions) -> Connecti
     refusal_reason(&error)
 }
 
-/// Returns why a handshake failed. TLS alerts are the low byte of QUIC crypto errors (RFC 9001 section 4.8), with the numbers of RFC
-/// 8446 section 6.
+/// Returns why a handshake failed. TLS alerts are the low byte of QUIC crypto errors (RFC 9001
+/// section 4.8), with the numbers of RFC 8446 section 6.
 pub(super) fn refusal_reason(error: &ConnectionError) -> ConnectionRefusal {
     let code = match error {
         ConnectionError::ApplicationClosed(close)
@@ -195,7 +197,8 @@ pub(super) fn refusal_reason(error: &ConnectionError) -> ConnectionRefusal {
         | ConnectionError::CidsExhausted => return ConnectionRefusal::Handshake,
     };
     match code {
-        // CONNECTION_REFUSED and, in the middle of a handshake, APPLICATION_ERROR (RFC 9000 section 20.1).
+        // CONNECTION_REFUSED and, in the middle of a handshake, APPLICATION_ERROR (RFC 9000 section
+        // 20.1).
         0x2 | 0xc => ConnectionRefusal::TooMany,
         0x174 => ConnectionRefusal::NoCertificate,
         0x12a..=0x130 => ConnectionRefusal::OtherCa,
@@ -203,7 +206,8 @@ pub(super) fn refusal_reason(error: &ConnectionError) -> ConnectionRefusal {
     }
 }
 
-/// Returns whether a handshake failed because the certificates are from different CAs, according to either side.
+/// Returns whether a handshake failed because the certificates are from different CAs, according to
+/// either side.
 pub fn is_other_ca_error(error: &ConnectionError) -> bool {
     refusal_reason(error) == ConnectionRefusal::OtherCa
 }
@@ -305,7 +309,8 @@ async fn run_connection(
                 _ = connection.quic.closed() => ConnectionEnd::Lost,
             }
         });
-        // Almost all frames take the ordered streams, and most parts would lock the connection just to find nothing.
+        // Almost all frames take the ordered streams, and most parts would lock the connection just
+        // to find nothing.
         tokio::select! {
             end = with_own_waker(sending) => end,
             end = with_own_waker(receiving) => end,
@@ -402,7 +407,8 @@ async fn receive_ordered(
     }
 }
 
-/// QUIC yields streams in the order in which the peer has opened them. Later ones wait in its flow-control window.
+/// QUIC yields streams in the order in which the peer has opened them. Later ones wait in its
+/// flow-control window.
 async fn receive_bulk(shared: &Shared, connection: &PeerConnection) -> ConnectionEnd {
     loop {
         let Ok(stream) = connection.quic.accept_uni().await else {

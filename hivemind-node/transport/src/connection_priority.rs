@@ -6,7 +6,8 @@ use std::time::Duration;
 
 use hivemind_core::ids::PublicKey;
 
-/// Time without frames after which a connection counts as idle. So a node with 512 connections can accept about 1,000 new ones a second.
+/// Time without frames after which a connection counts as idle. So a node with 512 connections can
+/// accept about 1,000 new ones a second.
 const MIN_IDLE_TIME: Duration = Duration::from_millis(500);
 
 /// How important a connection to a peer is, lowest priority first.
@@ -17,15 +18,18 @@ pub enum PeerPriority {
     Unknown,
     /// A member of another neighborhood.
     Member,
-    /// A neighbor or a voter. Without the connection, one of the two nodes would consider the other one as failed.
+    /// A neighbor or a voter. Without the connection, one of the two nodes would consider the other
+    /// one as failed.
     Essential,
-    /// A member behind NAT. This node could not open the connection again, so it is never closed, and does not count for the limit.
+    /// A member behind NAT. This node could not open the connection again, so it is never closed,
+    /// and does not count for the limit.
     BehindNat,
 }
 
 type PriorityFunction = dyn Fn(&PublicKey) -> PeerPriority + Send + Sync;
 
-/// The function that returns the priority of each peer. Until it is set, all peers have the same priority.
+/// The function that returns the priority of each peer. Until it is set, all peers have the same
+/// priority.
 #[derive(Default)]
 pub(super) struct PeerPriorities(OnceLock<Box<PriorityFunction>>);
 
@@ -56,8 +60,9 @@ impl fmt::Debug for PeerPriorities {
 
 /// Returns the connection to close for a new one, or `None` if the new one must be refused.
 ///
-/// An idle connection that is not essential gives way to any peer. Otherwise, no node could join a voter that has talked to many members.
-/// An active connection is closed only for a higher priority.
+/// An idle connection that is not essential gives way to any peer. Otherwise, no node could join a
+/// voter that has talked to many members. An active connection is closed only for a higher
+/// priority.
 pub(super) fn connection_to_close<C>(
     connections: impl Iterator<Item = (PeerPriority, Duration, C)>,
     new_priority: PeerPriority,

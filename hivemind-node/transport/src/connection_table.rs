@@ -1,4 +1,5 @@
-//! Table of connections, dials in progress and addresses in backoff. Decides how a frame is sent, and performs no I/O.
+//! Table of connections, dials in progress and addresses in backoff. Decides how a frame is sent,
+//! and performs no I/O.
 
 use std::collections::{HashMap, HashSet, VecDeque};
 use std::net::SocketAddr;
@@ -23,16 +24,18 @@ use super::send_queue::{FrameSender, PendingFrames};
 use super::settings::TransportSettings;
 use super::stats::DiscardReason;
 
-/// Maximum number of connections to one peer. The oldest is closed if there are more. A simultaneous dial and a restart need fewer.
+/// Maximum number of connections to one peer. The oldest is closed if there are more. A
+/// simultaneous dial and a restart need fewer.
 const MAX_PER_PEER: usize = 4;
 const MAX_DIALING: usize = 256;
 const MAX_BACKOFFS: usize = 4096;
-/// At least one in this many dials of a silent address is a handshake, because a firewall may drop path probes.
+/// At least one in this many dials of a silent address is a handshake, because a firewall may drop
+/// path probes.
 const MAX_DIALS_PER_HANDSHAKE: u32 = 64;
 /// A longer round trip is remembered for the next handshake with that address.
 const SLOW_ROUND_TRIP: Duration = Duration::from_millis(500);
-/// Maximum number of remembered addresses of known peers. If there are more, all are forgotten, and are remembered again with
-/// their next connection.
+/// Maximum number of remembered addresses of known peers. If there are more, all are forgotten, and
+/// are remembered again with their next connection.
 const MAX_KNOWN_ADDRESSES: usize = 4096;
 
 #[derive(Debug)]
@@ -175,9 +178,11 @@ impl Route {
 pub enum SendOutcome {
     /// The frame was passed to an open connection.
     Sent,
-    /// The frame was not sent yet, or was dropped because of a local limit. This says nothing about the recipient.
+    /// The frame was not sent yet, or was dropped because of a local limit. This says nothing about
+    /// the recipient.
     NotSent,
-    /// The frame was dropped: the recipient did not answer recently, has no known address, or is blocked by the filter.
+    /// The frame was dropped: the recipient did not answer recently, has no known address, or is
+    /// blocked by the filter.
     Dropped,
 }
 
@@ -185,9 +190,11 @@ pub enum SendOutcome {
 #[derive(Debug, Default)]
 pub(super) struct AddedConnection {
     pub(super) pending_frames: Vec<(Channel, Bytes)>,
-    /// Connections to close immediately: they belong to an earlier process of the peer, or are too many.
+    /// Connections to close immediately: they belong to an earlier process of the peer, or are too
+    /// many.
     pub(super) obsolete: Vec<Arc<PeerConnection>>,
-    /// Connections to close after a delay, because another connection to the same peer is preferred.
+    /// Connections to close after a delay, because another connection to the same peer is
+    /// preferred.
     pub(super) superseded: Vec<Arc<PeerConnection>>,
     /// Connections to close because the maximum number of connections is reached.
     pub(super) displaced: Vec<Arc<PeerConnection>>,
@@ -316,8 +323,8 @@ impl ConnectionTable {
 
     /// Returns the preferred connection to a peer.
     ///
-    /// If there are several, both sides prefer the one that the node with the smaller key opened. So a simultaneous dial ends
-    /// with one connection.
+    /// If there are several, both sides prefer the one that the node with the smaller key opened.
+    /// So a simultaneous dial ends with one connection.
     fn preferred(&self, peer: &PublicKey) -> Option<Arc<PeerConnection>> {
         let connections = self.peers.get(peer)?;
         if let [only] = &connections[..] {
@@ -359,7 +366,8 @@ impl ConnectionTable {
         self.known_addresses.contains(address)
     }
 
-    /// Returns whether a connection to this peer can be added. If `max` connections are open, it must replace one with a lower priority.
+    /// Returns whether a connection to this peer can be added. If `max` connections are open, it
+    /// must replace one with a lower priority.
     pub(super) fn has_room_for(
         &self,
         peer: &PublicKey,
@@ -388,8 +396,8 @@ impl ConnectionTable {
         connection_to_close(others, peer_priorities.of(new_peer)).cloned()
     }
 
-    /// Adds a new connection. Returns `None` if the transport is closed. If more than `max` connections are open, those with the lowest
-    /// priority are removed.
+    /// Adds a new connection. Returns `None` if the transport is closed. If more than `max`
+    /// connections are open, those with the lowest priority are removed.
     pub(super) fn add(
         &mut self,
         connection: &Arc<PeerConnection>,
@@ -411,7 +419,8 @@ impl ConnectionTable {
         let preferred = self
             .preferred(&connection.peer)
             .expect("a connection was just added");
-        // Only the side that opened a connection closes it, because the other side may not know yet that there are two.
+        // Only the side that opened a connection closes it, because the other side may not know yet
+        // that there are two.
         let not_preferred = self.peers[&connection.peer]
             .iter()
             .filter(|other| other.is_outgoing && !Arc::ptr_eq(other, &preferred));
@@ -439,7 +448,8 @@ impl ConnectionTable {
         Some(added)
     }
 
-    /// Removes a closed connection. Returns whether it was the last one to its peer, unless the transport is closed.
+    /// Removes a closed connection. Returns whether it was the last one to its peer, unless the
+    /// transport is closed.
     pub(super) fn remove(&mut self, connection: &Arc<PeerConnection>) -> bool {
         let Some(connections) = self.peers.get_mut(&connection.peer) else {
             return false;
@@ -514,7 +524,8 @@ impl ConnectionTable {
         self.round_trips.get(&address).copied().unwrap_or_default()
     }
 
-    /// The round trip to a peer, or else the shortest one of any connection: the link of this host takes at most that long.
+    /// The round trip to a peer, or else the shortest one of any connection: the link of this host
+    /// takes at most that long.
     pub(super) fn round_trip_to(&self, peer: &PublicKey) -> Duration {
         match self.preferred(peer) {
             Some(connection) => round_trip(&connection.quic),
@@ -528,7 +539,8 @@ impl ConnectionTable {
         }
     }
 
-    /// Whether an address must answer a path probe before it gets a handshake. The time between other handshakes doubles.
+    /// Whether an address must answer a path probe before it gets a handshake. The time between
+    /// other handshakes doubles.
     pub(super) fn needs_path_probe(&self, address: SocketAddr) -> bool {
         let failures = self
             .backoffs

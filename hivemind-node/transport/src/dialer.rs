@@ -36,7 +36,8 @@ enum DialRound {
     Unanswered,
 }
 
-/// Dials the addresses until one connects. Busy peers are dialed again, up to the handshake timeout.
+/// Dials the addresses until one connects. Busy peers are dialed again, up to the handshake
+/// timeout.
 pub(super) async fn dial(shared: Arc<Shared>, target: DialTarget, mut addresses: Vec<SocketAddr>) {
     let deadline = Instant::now() + shared.settings.handshake_timeout;
     let mut delays = BUSY_DELAYS;
@@ -87,7 +88,8 @@ async fn try_addresses(
         .expect("the semaphore is never closed");
     let mut busy = Vec::new();
     for &address in addresses {
-        // The limit does not apply to dials by address, so that a joining node does not wait for others' probes.
+        // The limit does not apply to dials by address, so that a joining node does not wait for
+        // others' probes.
         let limit = shared
             .settings
             .shared_handshake_limit
@@ -130,7 +132,8 @@ async fn try_addresses(
                 if !matches!(reason, ConnectionRefusal::Handshake) {
                     shared.counters.refused(reason);
                 }
-                // A ship limits its probes itself, and a pause would only delay the return of its link.
+                // A ship limits its probes itself, and a pause would only delay the return of its
+                // link.
                 let is_paced = shared.ship_links.ship_towards(target.key()).is_some()
                     && started.elapsed() >= shared.settings.handshake_timeout;
                 if !is_paced || addresses.len() > 1 {
@@ -157,7 +160,8 @@ fn first_answer_limit(shared: &Shared, address: SocketAddr) -> Duration {
 
 /// Waits for the first answer of an address.
 ///
-/// A dead address must fail soon, and looks like a slow one until then. So a late answer still counts: it prolongs the next dial.
+/// A dead address must fail soon, and looks like a slow one until then. So a late answer still
+/// counts: it prolongs the next dial.
 async fn first_answer<T: Send + 'static>(
     shared: &Arc<Shared>,
     address: SocketAddr,
@@ -242,8 +246,9 @@ async fn connect_from_ship(
     {
         tokio::time::sleep(shared.settings.handshake_timeout).await;
     }
-    // All dials of an outage get their answers together, but one connection is enough. The frames of the others were only attempts to
-    // reach any voter, and their handshakes would fill the first seconds of the contact.
+    // All dials of an outage get their answers together, but one connection is enough. The frames
+    // of the others were only attempts to reach any voter, and their handshakes would fill the
+    // first seconds of the contact.
     let _turn = if follows_silence {
         Some(shared.first_handshake.lock().await)
     } else {
@@ -266,7 +271,8 @@ async fn probe_path(
     uplink_dial: Option<UplinkDial>,
 ) -> Result<(), ConnectionRefusal> {
     let probing = Arc::clone(shared);
-    // A dial that has failed still listens for a late answer, but must leave the few probes of a ship to the next one.
+    // A dial that has failed still listens for a late answer, but must leave the few probes of a
+    // ship to the next one.
     let ends_at = Instant::now() + first_answer_limit(shared, address);
     let probe = async move {
         let may_probe = || {

@@ -1,7 +1,8 @@
 //! Reads and writes frames on QUIC streams.
 //!
-//! On the ordered stream, each frame follows its length (4 bytes, big-endian). A bulk frame is a whole stream. Lengths are checked before
-//! memory is allocated, and memory grows with the received data.
+//! On the ordered stream, each frame follows its length (4 bytes, big-endian). A bulk frame is a
+//! whole stream. Lengths are checked before memory is allocated, and memory grows with the received
+//! data.
 
 use bytes::{Bytes, BytesMut};
 use hivemind_core::frame::STREAM_LIMIT;
@@ -9,10 +10,12 @@ use quinn::{ReadError, ReadExactError, RecvStream, SendStream, WriteError};
 
 use super::link_meter::LinkMeter;
 
-/// Frames up to this size share one buffer, because quinn searches its list of buffers for each packet.
+/// Frames up to this size share one buffer, because quinn searches its list of buffers for each
+/// packet.
 const MAX_COPIED_BYTES: usize = 4 << 10;
 
-/// A frame of the ordered stream gets up to this many bytes before they arrive, so that it is copied only once.
+/// A frame of the ordered stream gets up to this many bytes before they arrive, so that it is
+/// copied only once.
 const MAX_RESERVED_BYTES: usize = 32 << 10;
 
 #[derive(Debug, PartialEq, Eq)]
@@ -42,7 +45,8 @@ impl From<ReadExactError> for FrameError {
     }
 }
 
-/// Reads the next frame of the ordered stream. The end of the stream is an error, because the stream lasts as long as the connection.
+/// Reads the next frame of the ordered stream. The end of the stream is an error, because the
+/// stream lasts as long as the connection.
 pub(super) async fn read_ordered(
     stream: &mut RecvStream,
     meter: &LinkMeter,

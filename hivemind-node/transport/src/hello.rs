@@ -1,4 +1,5 @@
-//! The hello message, which both sides send first on a connection: the id of the transport, its wire versions and its features.
+//! The hello message, which both sides send first on a connection: the id of the transport, its
+//! wire versions and its features.
 //!
 //! ```text
 //! 8 bytes   random number, new for each start

@@ -1,4 +1,5 @@
-//! The inbox: a queue of received events, limited in number and in bytes. If it is full, connections wait and stop reading.
+//! The inbox: a queue of received events, limited in number and in bytes. If it is full,
+//! connections wait and stop reading.
 
 use std::net::SocketAddr;
 use std::sync::Arc;
@@ -29,7 +30,8 @@ pub enum TransportEvent {
         /// Public key of the peer.
         peer: PublicKey,
     },
-    /// Follows [`TransportEvent::Disconnected`] if no address answered with this key in time, and none answered that it is busy.
+    /// Follows [`TransportEvent::Disconnected`] if no address answered with this key in time, and
+    /// none answered that it is busy.
     DialUnanswered {
         /// Public key of the peer.
         peer: PublicKey,
@@ -62,8 +64,8 @@ pub struct Inbox {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct Closed;
 
-/// Creates an inbox for at most `max_events` events and `max_bytes` bytes of frames. A frame that is larger than `max_bytes` is accepted if
-/// the inbox has no other frames.
+/// Creates an inbox for at most `max_events` events and `max_bytes` bytes of frames. A frame that
+/// is larger than `max_bytes` is accepted if the inbox has no other frames.
 pub(super) fn inbox(max_events: usize, max_bytes: usize) -> (InboxSender, Inbox) {
     let (sender, receiver) = mpsc::channel(max_events);
     let byte_limit = u32::try_from(max_bytes.min(Semaphore::MAX_PERMITS))

@@ -2,15 +2,17 @@
 //!
 //! Sends and receives frames between nodes, over QUIC (RFC 9000) with mutual TLS.
 //!
-//! Each node has one UDP endpoint for IPv4 and IPv6. A connection is identified by the peer's public key, and is opened when the first
-//! frame is sent. If two nodes connect to each other at the same time, both keep the connection that the node with the smaller key opened.
+//! Each node has one UDP endpoint for IPv4 and IPv6. A connection is identified by the peer's
+//! public key, and is opened when the first frame is sent. If two nodes connect to each other at
+//! the same time, both keep the connection that the node with the smaller key opened.
 //!
 //! - [`Channel::Datagram`] uses QUIC datagrams.
 //! - [`Channel::Ordered`] uses one long-lived stream in each direction.
-//! - [`Channel::Bulk`] uses one stream for each frame, with lower priority. The frames of one connection arrive in their order.
+//! - [`Channel::Bulk`] uses one stream for each frame, with lower priority. The frames of one
+//!   connection arrive in their order.
 //!
-//! A peer cannot exhaust the memory of a node. If the inbox is full, received data waits in QUIC's flow-control windows. If a peer does not
-//! read, frames for it are dropped and counted.
+//! A peer cannot exhaust the memory of a node. If the inbox is full, received data waits in QUIC's
+//! flow-control windows. If a peer does not read, frames for it are dropped and counted.
 
 mod acknowledgements;
 mod answer_check;
@@ -82,8 +84,8 @@ use ship_links::ShipLinks;
 use udp_socket::ClosableSocket;
 use uplink_pace::UplinkPace;
 
-/// Maximum time to send the close messages to the peers. QUIC would also wait for data in flight (RFC 9000 section 10.2), which is
-/// not needed here.
+/// Maximum time to send the close messages to the peers. QUIC would also wait for data in flight
+/// (RFC 9000 section 10.2), which is not needed here.
 const CLOSE_TIMEOUT: Duration = Duration::from_millis(50);
 
 /// Why a transport cannot start.
@@ -149,8 +151,8 @@ struct Shared {
 impl Transport {
     /// Starts to listen on `listen`. The port can be 0 for any free port.
     ///
-    /// The caller must read events from the returned [`Inbox`], because a full inbox stops all receiving. Must be called within
-    /// a tokio runtime.
+    /// The caller must read events from the returned [`Inbox`], because a full inbox stops all
+    /// receiving. Must be called within a tokio runtime.
     ///
     /// # Errors
     /// [`BindError`].
@@ -239,7 +241,8 @@ impl Transport {
         self.shared.copy.subscribe()
     }
 
-    /// Returns a [`MachineInput::Connected`] for each peer that has connected since the last call. That covers all frames in the inbox.
+    /// Returns a [`MachineInput::Connected`] for each peer that has connected since the last call.
+    /// That covers all frames in the inbox.
     pub fn take_new_peers(&self) -> Vec<MachineInput> {
         let peers = std::mem::take(
             &mut *self
@@ -254,12 +257,14 @@ impl Transport {
             .collect()
     }
 
-    /// Waits for new measurements of connections, and returns a [`MachineInput::Link`] for each peer. Cancel safe.
+    /// Waits for new measurements of connections, and returns a [`MachineInput::Link`] for each
+    /// peer. Cancel safe.
     pub async fn link_reports(&self) -> Vec<MachineInput> {
         self.shared.links.take().await
     }
 
-    /// When a transfer to or from each peer last stalled, although other packets of that peer arrived.
+    /// When a transfer to or from each peer last stalled, although other packets of that peer
+    /// arrived.
     pub fn stalled_transfers(&self) -> watch::Receiver<BTreeMap<PublicKey, tokio::time::Instant>> {
         self.shared.links.stalls.subscribe()
     }
@@ -279,7 +284,8 @@ impl Transport {
         self.shared.own_key
     }
 
-    /// Uses another certificate of the same key for new connections. Existing connections stay open.
+    /// Uses another certificate of the same key for new connections. Existing connections stay
+    /// open.
     ///
     /// # Errors
     /// [`IdentityError`]: the old certificate stays in use.
@@ -320,8 +326,8 @@ impl Transport {
         receiver
     }
 
-    /// Returns the first of `addresses` at which another process with this node's key listens. It then runs on the same data folder, or one
-    /// of the two on a copy.
+    /// Returns the first of `addresses` at which another process with this node's key listens. It
+    /// then runs on the same data folder, or one of the two on a copy.
     pub async fn find_other_instance(&self, addresses: &[SocketAddr]) -> Option<SocketAddr> {
         dialer::find_other_instance(&self.shared, addresses).await
     }
@@ -331,7 +337,8 @@ impl Transport {
         &self.shared.filter
     }
 
-    /// Sets the function that returns the priority of a peer. If there are too many connections, those with the lowest priority are closed.
+    /// Sets the function that returns the priority of a peer. If there are too many connections,
+    /// those with the lowest priority are closed.
     ///
     /// Only the first call has an effect. The function must not call this transport.
     pub fn set_peer_priorities(
@@ -341,8 +348,8 @@ impl Transport {
         self.shared.peer_priorities.set(priority);
     }
 
-    /// Sets the function that names the ship whose link lies between this node and a peer, or a seed without a known key. Failing dials
-    /// across such a link are limited.
+    /// Sets the function that names the ship whose link lies between this node and a peer, or a
+    /// seed without a known key. Failing dials across such a link are limited.
     ///
     /// Only the first call has an effect. The function must not call this transport.
     #[doc(hidden)]
@@ -368,7 +375,8 @@ impl Transport {
         self.shared.counters.stats(open)
     }
 
-    /// Sends or queues a frame. Never waits. Frames that cannot be sent are dropped and counted. Must be called within a tokio runtime.
+    /// Sends or queues a frame. Never waits. Frames that cannot be sent are dropped and counted.
+    /// Must be called within a tokio runtime.
     pub fn send(&self, to: &Destination, channel: Channel, bytes: Bytes) -> SendOutcome {
         let shared = &self.shared;
         if bytes.is_empty() || bytes.len() > STREAM_LIMIT {
@@ -379,7 +387,8 @@ impl Transport {
             shared.counters.discarded(DiscardReason::Blocked, 1);
             return SendOutcome::Dropped;
         }
-        // A ship seldom asks its seeds. Its dials of a former key at the same address must not cost it that chance.
+        // A ship seldom asks its seeds. Its dials of a former key at the same address must not cost
+        // it that chance.
         if to.key.is_none() && shared.ship_links.ship_towards(None).is_some() {
             shared.connection_table().end_backoffs(&to.addresses);
         }
@@ -404,7 +413,8 @@ impl Transport {
         outcome
     }
 
-    /// Closes all connections, notifies the peers, and frees the port. Returns when all tasks have ended.
+    /// Closes all connections, notifies the peers, and frees the port. Returns when all tasks have
+    /// ended.
     pub async fn close(&self) {
         let shared = &self.shared;
         shared.close_all();
@@ -414,7 +424,8 @@ impl Transport {
         shared.wait_until_ended().await;
     }
 
-    /// Stops without notifying the peers, like a crash, and frees the port. Returns when all tasks have ended.
+    /// Stops without notifying the peers, like a crash, and frees the port. Returns when all tasks
+    /// have ended.
     pub async fn abort(&self) {
         self.shared.socket.close();
         self.shared.close_all();
@@ -428,7 +439,8 @@ enum Enrollments {
     Disabled,
     /// They are sent to the enrollment server.
     Enabled(mpsc::Sender<quinn::Connection>),
-    /// They are refused, because the transport is closed. A receiver that is requested later ends immediately.
+    /// They are refused, because the transport is closed. A receiver that is requested later ends
+    /// immediately.
     Closed,
 }
 
@@ -601,7 +613,8 @@ mod tests {
             }
             drop(transport);
             assert_eq!(shared.strong_count(), 0, "crash: {is_crash}");
-            // quinn frees the endpoint, with megabytes of buffers, when all connections are drained (RFC 9000 section 10.2).
+            // quinn frees the endpoint, with megabytes of buffers, when all connections are drained
+            // (RFC 9000 section 10.2).
             let freed = async {
                 while socket.strong_count() > 0 {
                     tokio::time::sleep(Duration::from_millis(10)).await;

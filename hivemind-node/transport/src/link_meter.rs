@@ -1,4 +1,5 @@
-//! Measures the round trip of a connection and the progress of its frames. A connection without large frames has no timer.
+//! Measures the round trip of a connection and the progress of its frames. A connection without
+//! large frames has no timer.
 
 use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -25,7 +26,8 @@ const MAX_PEERS: usize = 16_384;
 pub(super) struct LinkReports {
     waiting: Mutex<BTreeMap<PublicKey, LinkReport>>,
     added: Notify,
-    /// When a transfer to or from each peer last stalled, although other packets of that peer arrived.
+    /// When a transfer to or from each peer last stalled, although other packets of that peer
+    /// arrived.
     pub(super) stalls: watch::Sender<BTreeMap<PublicKey, Instant>>,
 }
 
@@ -145,7 +147,8 @@ impl LinkMeter {
         }
     }
 
-    /// Reports on a connection. Returns when an incoming frame has made no progress for `frame_timeout` and some round trips.
+    /// Reports on a connection. Returns when an incoming frame has made no progress for
+    /// `frame_timeout` and some round trips.
     pub(super) async fn run(
         &self,
         quic: &Connection,

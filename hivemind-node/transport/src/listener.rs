@@ -16,8 +16,9 @@ use super::tls::{Protocol, peer_public_key, protocol_of};
 
 /// Limits the handshakes in progress.
 ///
-/// Anyone can start a handshake, and a stalled one takes seconds. So if all slots are in use, the address with the most handshakes loses
-/// its oldest one. Known peers have their own slots, which unknown clients cannot use.
+/// Anyone can start a handshake, and a stalled one takes seconds. So if all slots are in use, the
+/// address with the most handshakes loses its oldest one. Known peers have their own slots, which
+/// unknown clients cannot use.
 struct HandshakeSlots {
     known: FairSlotPool<SocketAddr>,
     others: FairSlotPool<SocketAddr>,
@@ -97,7 +98,8 @@ async fn handle_incoming(
     slot: PoolSlot<SocketAddr>,
     arrivals: Arc<AtomicUsize>,
 ) {
-    // The round trip is unknown until the handshake is almost complete. A stalled handshake loses its slot sooner if another needs it.
+    // The round trip is unknown until the handshake is almost complete. A stalled handshake loses
+    // its slot sooner if another needs it.
     let limit = shared.settings.handshake_timeout.saturating_mul(5);
     let handshake = tokio::time::timeout(limit, complete_handshake(&shared, incoming, &arrivals));
     let result = tokio::select! {
@@ -112,7 +114,8 @@ async fn handle_incoming(
     }
 }
 
-/// Completes the handshake. Returns `None` if it is an enrollment connection, which is passed to the enrollment server.
+/// Completes the handshake. Returns `None` if it is an enrollment connection, which is passed to
+/// the enrollment server.
 async fn complete_handshake(
     shared: &Arc<Shared>,
     incoming: quinn::Incoming,

@@ -1,4 +1,5 @@
-//! Polls a part of a task only if that part was woken. `select!` polls all its branches, whichever has woken the task.
+//! Polls a part of a task only if that part was woken. `select!` polls all its branches, whichever
+//! has woken the task.
 
 use std::future::poll_fn;
 use std::pin::Pin;

@@ -1,4 +1,5 @@
-//! Simulates network partitions, for tests and for the commands `isolate` and `heal` of hivemind-lite.
+//! Simulates network partitions, for tests and for the commands `isolate` and `heal` of
+//! hivemind-lite.
 
 use std::collections::BTreeSet;
 use std::sync::{Arc, PoisonError, RwLock};
@@ -7,7 +8,8 @@ use hivemind_core::ids::PublicKey;
 
 /// Blocks frames to and from certain peers. Clones share the filter.
 ///
-/// Blocked frames are dropped silently in both directions, as in a broken network. Connections stay open.
+/// Blocked frames are dropped silently in both directions, as in a broken network. Connections stay
+/// open.
 #[derive(Clone, Debug, Default)]
 pub struct PartitionFilter {
     allowed: Arc<RwLock<Option<BTreeSet<PublicKey>>>>,
@@ -24,8 +26,8 @@ impl PartitionFilter {
         self.set(None);
     }
 
-    /// Returns whether frames between this node and a peer are allowed. If the key is not known yet, they are: the filter is checked again
-    /// when it is known.
+    /// Returns whether frames between this node and a peer are allowed. If the key is not known
+    /// yet, they are: the filter is checked again when it is known.
     pub fn passes(&self, key: Option<&PublicKey>) -> bool {
         let allowed = self.allowed.read().unwrap_or_else(PoisonError::into_inner);
         key.is_none_or(|key| allowed.as_ref().is_none_or(|allowed| allowed.contains(key)))

@@ -1,7 +1,7 @@
 //! Finds out without a handshake whether packets reach a node.
 //!
-//! A path probe looks like a packet of an unknown connection. Each node answers it with a smaller stateless reset (RFC 9000 section 10.3).
-//! The answer is not authenticated, so it is only a hint.
+//! A path probe looks like a packet of an unknown connection. Each node answers it with a smaller
+//! stateless reset (RFC 9000 section 10.3). The answer is not authenticated, so it is only a hint.
 
 use std::io;
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
@@ -16,7 +16,8 @@ use super::udp_socket::ClosableSocket;
 
 /// The size of a small probe in bytes. An unanswered handshake costs about 7,000.
 ///
-/// No smaller packet gets a reset. The reset for a larger probe would get a reset too, and so on, each one byte shorter.
+/// No smaller packet gets a reset. The reset for a larger probe would get a reset too, and so on,
+/// each one byte shorter.
 const SMALL: usize = 22;
 /// QUIC needs a path for UDP payloads of this size (RFC 9000 section 14).
 const LARGE: usize = 1_200;
@@ -32,7 +33,8 @@ const MTU_INTERVAL: Duration = Duration::from_millis(200);
 /// The number of small probes in that check. Large ones get twice as many chances.
 const MTU_ATTEMPTS: u32 = 5;
 
-/// Probes an address until any packet comes from it, or the socket is closed. Each probe waits until `may_probe` allows it.
+/// Probes an address until any packet comes from it, or the socket is closed. Each probe waits
+/// until `may_probe` allows it.
 pub(super) async fn wait_for_path(
     socket: &ClosableSocket,
     address: SocketAddr,
@@ -57,14 +59,16 @@ pub async fn has_listener(address: SocketAddr) -> bool {
     matches!(is_answered(address, SMALL, MTU_ATTEMPTS).await, Ok(true))
 }
 
-/// Whether the machine at `address` answers that no program has this port (ICMP). Takes at most 200 ms.
+/// Whether the machine at `address` answers that no program has this port (ICMP). Takes at most 200
+/// ms.
 pub async fn is_port_closed(address: SocketAddr) -> bool {
     is_answered(address, SMALL, 1)
         .await
         .is_err_and(|error| error.kind() == io::ErrorKind::ConnectionRefused)
 }
 
-/// Whether small packets reach the node at `address`, but not the large ones of QUIC. Takes at most 3 s.
+/// Whether small packets reach the node at `address`, but not the large ones of QUIC. Takes at most
+/// 3 s.
 pub async fn has_small_mtu(address: SocketAddr) -> bool {
     has_listener(address).await
         && !is_answered(address, LARGE, 2 * MTU_ATTEMPTS)

@@ -1,6 +1,7 @@
 //! quinn's runtime for tokio, with timers that do not wake an idle thread for nothing.
 //!
-//! Almost each packet postpones the timer of its connection. tokio only notes a later deadline, and still wakes up at the former one.
+//! Almost each packet postpones the timer of its connection. tokio only notes a later deadline, and
+//! still wakes up at the former one.
 
 use std::io;
 use std::net::UdpSocket;

@@ -1,10 +1,13 @@
-//! Tells the random loss of a radio link or a long path from congestion, in the manner of TCP Veno (Fu and Liew, 2003).
+//! Tells the random loss of a radio link or a long path from congestion, in the manner of TCP Veno
+//! (Fu and Liew, 2003).
 //!
-//! CUBIC shrinks its window after each loss. At 2 % loss and 600 ms, it then sends about 100 kbit/s, however fast the link is.
+//! CUBIC shrinks its window after each loss. At 2 % loss and 600 ms, it then sends about 100
+//! kbit/s, however fast the link is.
 
 use std::time::Duration;
 
-/// Each loss counts if the window is larger, in bytes. This limits the advantage over other traffic.
+/// Each loss counts if the window is larger, in bytes. This limits the advantage over other
+/// traffic.
 const MAX_WINDOW: u64 = 128 << 10;
 /// At most one byte in this many counts as lost at random. A full link without a queue loses more.
 const BYTES_PER_LOST_BYTE: u64 = 20;
@@ -25,7 +28,8 @@ impl RandomLoss {
         self.has_queue = round_trip > min_round_trip * 5 / 4;
     }
 
-    /// Returns whether the window may stay as it is. Without lost bytes, a router has reported congestion (ECN).
+    /// Returns whether the window may stay as it is. Without lost bytes, a router has reported
+    /// congestion (ECN).
     pub(super) fn excuse(&mut self, lost_bytes: u64, window: u64) -> bool {
         let is_random = lost_bytes > 0
             && !self.has_queue

@@ -18,7 +18,8 @@ pub(super) struct PendingFrames {
 impl PendingFrames {
     /// Adds a frame, and drops frames above the limits. Returns the number of dropped frames.
     ///
-    /// The oldest datagram is dropped first, because SWIM repeats its messages. If there are no datagrams, the new frame is dropped.
+    /// The oldest datagram is dropped first, because SWIM repeats its messages. If there are no
+    /// datagrams, the new frame is dropped.
     pub(super) fn push(
         &mut self,
         channel: Channel,
@@ -70,7 +71,8 @@ pub(super) struct QueueFull;
 
 /// Creates a queue for at most `max_bytes` bytes of frames.
 pub(super) fn queue(max_bytes: usize) -> (FrameSender, FrameReceiver) {
-    // A channel allocates its slots on demand. Their number only limits frames that are smaller than a slot.
+    // A channel allocates its slots on demand. Their number only limits frames that are smaller
+    // than a slot.
     let (frames_in, frames_out) = mpsc::channel(max_bytes / size_of::<Bytes>() + 1);
     let queued_bytes = Arc::new(AtomicUsize::new(0));
     (
@@ -99,7 +101,8 @@ impl FrameSender {
 }
 
 impl FrameReceiver {
-    /// Waits for frames, and returns up to `max` of them. Returns `None` if the sender was dropped. Cancel safe.
+    /// Waits for frames, and returns up to `max` of them. Returns `None` if the sender was dropped.
+    /// Cancel safe.
     pub(super) async fn receive_batch(&mut self, max: usize) -> Option<Vec<Bytes>> {
         let mut batch = Vec::new();
         if self.frames.recv_many(&mut batch, max).await == 0 {

@@ -57,13 +57,15 @@ pub enum ConnectionRefusal {
     NoCertificate,
     /// Another CA issued the peer's certificate, or the peer says so about ours.
     OtherCa,
-    /// The handshake failed for another reason, or timed out. Examples are random data, another protocol, or a port scan.
+    /// The handshake failed for another reason, or timed out. Examples are random data, another
+    /// protocol, or a port scan.
     Handshake,
     /// The peer does not have the key that was dialed.
     OtherKey,
     /// The node connected to itself.
     SelfConnection,
-    /// There are too many connections or handshakes. The peer is told that the node is busy, and retries soon.
+    /// There are too many connections or handshakes. The peer is told that the node is busy, and
+    /// retries soon.
     TooMany,
     /// The peer sent an invalid frame, for example a truncated one.
     Malformed,

@@ -1,4 +1,5 @@
-//! TLS and QUIC configuration: TLS 1.3 with certificates on both sides, the ALPN protocols, and the QUIC limits.
+//! TLS and QUIC configuration: TLS 1.3 with certificates on both sides, the ALPN protocols, and the
+//! QUIC limits.
 
 use std::sync::{Arc, PoisonError, RwLock};
 use std::time::Duration;
@@ -35,17 +36,20 @@ pub(super) const STREAM_WINDOW: u32 = 1 << 20;
 pub(super) const CONNECTION_WINDOW: u32 = 4 << 20;
 /// Maximum size of unread datagrams, and of unsent ones, in bytes. The oldest are dropped.
 const DATAGRAM_BUFFER: usize = 256 << 10;
-/// A peer may leave this many packets unacknowledged for up to 25 ms, so that its answer carries the acknowledgement. With QUIC's default
-/// of one, a notice and the next request already cost a packet more. A higher value would stall a small congestion window.
+/// A peer may leave this many packets unacknowledged for up to 25 ms, so that its answer carries
+/// the acknowledgement. With QUIC's default of one, a notice and the next request already cost a
+/// packet more. A higher value would stall a small congestion window.
 const UNACKNOWLEDGED_PACKETS: u32 = 2;
-/// The same across the link of a ship. At 128 kbit/s, packets are 80 ms apart, so each would get its own acknowledgement after 25 ms.
-/// QUIC shortens the delay to the round trip.
+/// The same across the link of a ship. At 128 kbit/s, packets are 80 ms apart, so each would get
+/// its own acknowledgement after 25 ms. QUIC shortens the delay to the round trip.
 const SHIP_UNACKNOWLEDGED_PACKETS: u32 = 3;
 const SHIP_ACKNOWLEDGEMENT_DELAY: Duration = Duration::from_millis(250);
-/// A handshake is repeated after three of these. With QUIC's default, that would happen while its packets wait for a busy link.
+/// A handshake is repeated after three of these. With QUIC's default, that would happen while its
+/// packets wait for a busy link.
 const SHIP_ROUND_TRIP: Duration = Duration::from_millis(500);
 const CONNECTION_ID_LEN: usize = 8;
-/// The time between searches for a larger MTU. On a path through a tunnel, each search loses three full packets in each direction.
+/// The time between searches for a larger MTU. On a path through a tunnel, each search loses three
+/// full packets in each direction.
 const MTU_SEARCH_INTERVAL: Duration = Duration::from_hours(6);
 
 /// Why an identity cannot be used.
@@ -77,8 +81,8 @@ pub(super) struct QuicConfigs {
 
 /// Both ends of a connection that a ship opens. They save bytes instead of time.
 ///
-/// The shore must choose before it sees a certificate. So a ship starts with a short connection id, while all others have quinn's 20 bytes.
-/// That hint grants nothing, and needs no authentication.
+/// The shore must choose before it sees a certificate. So a ship starts with a short connection id,
+/// while all others have quinn's 20 bytes. That hint grants nothing, and needs no authentication.
 #[derive(Debug)]
 pub(super) struct ShipConfigs {
     pub(super) client: ClientConfig,
@@ -97,7 +101,8 @@ impl ShipConfigs {
         transport
             .ack_frequency_config(Some(acknowledgements))
             .initial_rtt(SHIP_ROUND_TRIP);
-        // The search costs 3 kB, and larger packets save 1 %. Most connections of a ship carry too little for that.
+        // The search costs 3 kB, and larger packets save 1 %. Most connections of a ship carry too
+        // little for that.
         transport.mtu_discovery_config(None);
         let transport = Arc::new(transport);
         server.transport_config(transport.clone());
@@ -172,7 +177,8 @@ pub(super) struct CertificateResolver {
 struct Current {
     /// Certificates for peers, which know the CA.
     for_peers: Arc<CertifiedKey>,
-    /// Certificates for nodes that enroll, with the CA certificate, because they know only its fingerprint.
+    /// Certificates for nodes that enroll, with the CA certificate, because they know only its
+    /// fingerprint.
     for_enrollment: Arc<CertifiedKey>,
     validity: Option<Validity>,
     identity: NodeIdentity,
@@ -301,7 +307,8 @@ fn acknowledgements_after(unacknowledged_packets: u32) -> AckFrequencyConfig {
 
 fn transport(settings: &TransportSettings) -> TransportConfig {
     let mut transport = TransportConfig::default();
-    // With more than half of the range from 1,200 to 1,452 bytes, a new connection needs one probe of full size instead of four.
+    // With more than half of the range from 1,200 to 1,452 bytes, a new connection needs one probe
+    // of full size instead of four.
     transport.mtu_discovery_config(Some(
         quinn::MtuDiscoveryConfig::default()
             .minimum_change(127)
@@ -327,8 +334,9 @@ fn transport(settings: &TransportSettings) -> TransportConfig {
 
 /// Creates the endpoint configuration.
 ///
-/// The key for stateless resets (RFC 9000 section 10.3) is derived from the node's key. So a restarted process can answer packets of old
-/// connections with a reset, and peers notice the restart immediately.
+/// The key for stateless resets (RFC 9000 section 10.3) is derived from the node's key. So a
+/// restarted process can answer packets of old connections with a reset, and peers notice the
+/// restart immediately.
 fn endpoint(identity: &NodeIdentity) -> EndpointConfig {
     let seed = hmac::sign(
         &hmac::Key::new(hmac::HMAC_SHA256, identity.keys().pkcs8()),
@@ -336,7 +344,8 @@ fn endpoint(identity: &NodeIdentity) -> EndpointConfig {
     );
     let mut endpoint =
         EndpointConfig::new(Arc::new(hmac::Key::new(hmac::HMAC_SHA256, seed.as_ref())));
-    // Resets also answer path probes. After an outage, thousands of hosts wait for one, and the default allows 50 a second.
+    // Resets also answer path probes. After an outage, thousands of hosts wait for one, and the
+    // default allows 50 a second.
     endpoint.min_reset_interval(Duration::from_micros(200));
     endpoint.cid_generator(|| Box::new(RandomConnectionIds(SystemRandom::new())));
     endpoint

@@ -18,7 +18,8 @@ use tokio::sync::oneshot;
 /// Requested size of the socket buffers, in bytes, for traffic bursts. The system may grant less.
 const BUFFER_BYTES: usize = 2 << 20;
 
-/// The number of quinn's 32 buffers that receive. With UDP GRO, each has 92 KiB, which take memory only when they are used.
+/// The number of quinn's 32 buffers that receive. With UDP GRO, each has 92 KiB, which take memory
+/// only when they are used.
 const USED_BUFFERS: usize = 8;
 
 /// Opens the socket. A socket on `[::]` also receives IPv4, regardless of the system's default.
@@ -36,7 +37,8 @@ pub fn open(listen: SocketAddr) -> io::Result<UdpSocket> {
 
 /// A socket that can be closed while an endpoint uses it.
 ///
-/// `Endpoint::rebind` could replace the socket instead. But quinn panics if a connection is reset at that moment.
+/// `Endpoint::rebind` could replace the socket instead. But quinn panics if a connection is reset
+/// at that moment.
 #[derive(Debug)]
 pub(super) struct ClosableSocket {
     address: SocketAddr,
@@ -63,8 +65,8 @@ impl ClosableSocket {
         })
     }
 
-    /// Stops all sending and receiving, so that the endpoint looks to its peers like a crashed process. The port is free as soon as
-    /// [`is_closed`](Self::is_closed).
+    /// Stops all sending and receiving, so that the endpoint looks to its peers like a crashed
+    /// process. The port is free as soon as [`is_closed`](Self::is_closed).
     pub(super) fn close(&self) {
         self.socket
             .write()
@@ -135,7 +137,8 @@ impl ClosableSocket {
             // An error is about one earlier packet, and must not end the endpoint.
             let _ = socket.try_io(Interest::READABLE, || {
                 count = self.state.recv((&*socket).into(), bufs, meta)?;
-                // An unused buffer shows that the socket is empty. Telling tokio so saves the system call that would find nothing.
+                // An unused buffer shows that the socket is empty. Telling tokio so saves the
+                // system call that would find nothing.
                 if count < bufs.len() {
                     Err(io::ErrorKind::WouldBlock.into())
                 } else {
@@ -196,7 +199,8 @@ impl AsyncUdpSocket for ClosableSocket {
     }
 }
 
-/// Waits until a [`ClosableSocket`] is writable. It only refers to the open socket during that time.
+/// Waits until a [`ClosableSocket`] is writable. It only refers to the open socket during that
+/// time.
 struct WritablePoller {
     socket: Arc<ClosableSocket>,
     pending: Option<Writable>,

@@ -1,4 +1,5 @@
-//! Limits what a host of a ship spends on dials that fail. All its dials ashore share one link, so they share the limits.
+//! Limits what a host of a ship spends on dials that fail. All its dials ashore share one link, so
+//! they share the limits.
 //!
 //! | the shore | the host sends |
 //! |---|---|
@@ -16,20 +17,24 @@ use tokio::time::Instant;
 use super::connection_table::DialTarget;
 use super::stats::ConnectionRefusal;
 
-/// The time between two probes of voters and seeds. It decides how soon a link is used after its return.
+/// The time between two probes of voters and seeds. It decides how soon a link is used after its
+/// return.
 const PROBE_INTERVAL: Duration = Duration::from_secs(1);
-/// The same for other members. They have their own limit, because a firewall may hide them for good.
+/// The same for other members. They have their own limit, because a firewall may hide them for
+/// good.
 const MINOR_PROBE_INTERVAL: Duration = Duration::from_secs(8);
 /// The number of probes that need not wait.
 const PROBE_BURST: u32 = 8;
 /// The time between two handshakes without an answered probe. A firewall may drop only the probes.
 const BLIND_INTERVAL: Duration = Duration::from_mins(10);
-/// For this time after its start, a host expects a working link, and saves the round trip of a probe.
+/// For this time after its start, a host expects a working link, and saves the round trip of a
+/// probe.
 const START_TIME: Duration = Duration::from_secs(5);
 /// After the first handshake, the protocol needs this time to notice that the link has returned.
 const RETURN_TIME: Duration = Duration::from_secs(2);
 const REFUSED_INTERVAL: Duration = Duration::from_mins(3);
-/// This many handshakes that fail without a reason count as a refusal. The path may be too narrow for their packets.
+/// This many handshakes that fail without a reason count as a refusal. The path may be too narrow
+/// for their packets.
 const MAX_FAILURES: u32 = 4;
 /// If this many voters refuse the certificate or the version, the others will do so too.
 const AGREEING_VOTERS: usize = 2;
@@ -116,7 +121,8 @@ impl UplinkPace {
         }
     }
 
-    /// The link may have failed during the earlier handshakes with this target, so these say nothing about it.
+    /// The link may have failed during the earlier handshakes with this target, so these say
+    /// nothing about it.
     pub(super) fn on_silence(&mut self, dial: UplinkDial) {
         self.failures.remove(&dial);
         self.silent.insert(dial.kind);
@@ -127,7 +133,8 @@ impl UplinkPace {
         self.silent.contains(&kind)
     }
 
-    /// Whether a dial that began at this time was only an attempt to reach the shore, and another one has got the answer.
+    /// Whether a dial that began at this time was only an attempt to reach the shore, and another
+    /// one has got the answer.
     pub(super) fn is_superfluous(&self, dial: UplinkDial, started: Instant) -> bool {
         let is_refused = !self.refusing_voters.is_empty()
             && self

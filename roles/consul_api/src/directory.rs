@@ -183,7 +183,8 @@ impl Host {
         }: CatalogInstance<'_>,
         is_host_drained: bool,
     ) {
-        // Clients of Consul choose only by the checks, so these must not pass with the results of a former process.
+        // Clients of Consul choose only by the checks, so these must not pass with the results of a
+        // former process.
         let is_outdated = entry.awaits_check
             && !is_host_drained
             && health.is_some_and(|health| health.status != HealthStatus::Failing);
@@ -195,7 +196,8 @@ impl Host {
                     output: String::new(),
                 };
             }
-            // A client can choose the id of a check in a host file. Neither result may hide the other.
+            // A client can choose the id of a check in a host file. Neither result may hide the
+            // other.
             while self.checks.contains_key(&check_id) {
                 check_id.push('+');
             }
@@ -231,7 +233,8 @@ impl Host {
     }
 }
 
-/// Whether the daemon of a host runs. While it restarts, nothing checks its services, and the whole machine may be off.
+/// Whether the daemon of a host runs. While it restarts, nothing checks its services, and the whole
+/// machine may be off.
 pub(crate) fn is_up(view: &View, node: NodeId) -> bool {
     // Only the voters can end an announced restart, but this node knows that it is back.
     let is_restarting = node != view.node && view.is_restarting(node);
@@ -239,7 +242,8 @@ pub(crate) fn is_up(view: &View, node: NodeId) -> bool {
 }
 
 impl Directory {
-    /// The hosts with this name, or else the member that it [stands for](hivemind_sections::catalog::names::hosts_of_node).
+    /// The hosts with this name, or else the member that it
+    /// [stands for](hivemind_sections::catalog::names::hosts_of_node).
     #[cfg(feature = "io")]
     pub(crate) fn hosts_named(&self, name: &str) -> Hosts {
         let named = |name: &str| {

@@ -67,7 +67,8 @@ fn create(settings: &RoleSettings) -> Result<InstalledRole, SettingError> {
     create_beside_consul(settings, None)
 }
 
-/// The role. It leaves the addresses with `standby_port` to Consul's agent, until its [`DnsHandle`] takes them.
+/// The role. It leaves the addresses with `standby_port` to Consul's agent, until its [`DnsHandle`]
+/// takes them.
 ///
 /// # Errors
 /// A setting is invalid.
@@ -266,13 +267,21 @@ impl Apply<Zone> for DnsServer {
             )
         });
         let checked = results.into_iter().map(|(address, result)| match result {
-            Ok(()) if is_running && address.port() != 0 => {
-                (CheckStatus::Warn, format!("the running daemon does not use {address}: restart it to apply roles.dns_processor.listen"))
-            }
+            Ok(()) if is_running && address.port() != 0 => (
+                CheckStatus::Warn,
+                format!("the running daemon does not use {address}: restart it to apply roles.dns_processor.listen"),
+            ),
             Ok(()) => (CheckStatus::Ok, format!("{address} is free")),
-            Err(DnsBindError::AddressInUse { .. }) if is_running => (CheckStatus::Ok, format!("{address} is used by the daemon")),
-            Err(DnsBindError::NotLocal { .. }) if has_any => (CheckStatus::Warn, missing_address(&address)),
-            Err(error) => (CheckStatus::Fail, format!("roles.dns_processor.listen: {error}")),
+            Err(DnsBindError::AddressInUse { .. }) if is_running => {
+                (CheckStatus::Ok, format!("{address} is used by the daemon"))
+            }
+            Err(DnsBindError::NotLocal { .. }) if has_any => {
+                (CheckStatus::Warn, missing_address(&address))
+            }
+            Err(error) => (
+                CheckStatus::Fail,
+                format!("roles.dns_processor.listen: {error}"),
+            ),
         });
         checked
             .chain(unused)
@@ -283,25 +292,61 @@ impl Apply<Zone> for DnsServer {
 
 fn metrics(statistics: &Statistics) -> Vec<Metric> {
     [
-        ("hivemind_dns_answers_total", "DNS responses with records.", statistics.answers),
-        ("hivemind_dns_no_data_total", "DNS responses for a name without records of the queried type.", statistics.no_data),
-        ("hivemind_dns_nxdomain_total", "DNS responses for a name that does not exist.", statistics.nx_domain),
+        (
+            "hivemind_dns_answers_total",
+            "DNS responses with records.",
+            statistics.answers,
+        ),
+        (
+            "hivemind_dns_no_data_total",
+            "DNS responses for a name without records of the queried type.",
+            statistics.no_data,
+        ),
+        (
+            "hivemind_dns_nxdomain_total",
+            "DNS responses for a name that does not exist.",
+            statistics.nx_domain,
+        ),
         (
             "hivemind_dns_servfail_total",
             "DNS responses with SERVFAIL, because the zone is not complete yet, or the host names of a service do not resolve.",
             statistics.serv_fail,
         ),
-        ("hivemind_dns_refused_total", "DNS responses with REFUSED, for a name or type that is not served.", statistics.refused),
-        ("hivemind_dns_truncated_total", "Truncated DNS responses.", statistics.truncated),
-        ("hivemind_dns_limited_total", "DNS responses truncated by the reflection limit.", statistics.limited),
-        ("hivemind_dns_malformed_total", "Packets that are not valid DNS queries.", statistics.malformed + statistics.form_err),
-        ("hivemind_dns_unsent_total", "DNS responses that the operating system did not send.", statistics.unsent),
+        (
+            "hivemind_dns_refused_total",
+            "DNS responses with REFUSED, for a name or type that is not served.",
+            statistics.refused,
+        ),
+        (
+            "hivemind_dns_truncated_total",
+            "Truncated DNS responses.",
+            statistics.truncated,
+        ),
+        (
+            "hivemind_dns_limited_total",
+            "DNS responses truncated by the reflection limit.",
+            statistics.limited,
+        ),
+        (
+            "hivemind_dns_malformed_total",
+            "Packets that are not valid DNS queries.",
+            statistics.malformed + statistics.form_err,
+        ),
+        (
+            "hivemind_dns_unsent_total",
+            "DNS responses that the operating system did not send.",
+            statistics.unsent,
+        ),
         (
             "hivemind_dns_connections_displaced_total",
             "TCP connections closed to make room for newer ones.",
             statistics.connections_displaced,
         ),
-        ("hivemind_dns_connections_dropped_total", "TCP connections closed because the client was slow.", statistics.connections_dropped),
+        (
+            "hivemind_dns_connections_dropped_total",
+            "TCP connections closed because the client was slow.",
+            statistics.connections_dropped,
+        ),
     ]
     .map(|(name, help, value)| Metric { name, help, value })
     .to_vec()

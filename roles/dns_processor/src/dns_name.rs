@@ -8,7 +8,8 @@ use std::sync::Arc;
 use domain::base::Name;
 use thiserror::Error;
 
-/// Maximum size of a name in wire format, in bytes, including the root label (RFC 1035 section 2.3.4).
+/// Maximum size of a name in wire format, in bytes, including the root label (RFC 1035 section
+/// 2.3.4).
 pub const MAX_NAME: usize = 255;
 /// Maximum size of a label, in bytes (RFC 1035 section 2.3.4).
 pub const MAX_LABEL: usize = 63;
@@ -103,8 +104,8 @@ impl fmt::Debug for DnsName {
     }
 }
 
-/// A name with its labels in reverse order and without the root. The keys of all names below a name start with its key,
-/// so that they follow it in an ordered map.
+/// A name with its labels in reverse order and without the root. The keys of all names below a name
+/// start with its key, so that they follow it in an ordered map.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub(crate) struct NameKey(Box<[u8]>);
 
@@ -189,7 +190,8 @@ impl KeyBuf {
     }
 }
 
-/// Iterates over the labels of a name or key, each with its length byte. Ends at the root label or the end of the bytes.
+/// Iterates over the labels of a name or key, each with its length byte. Ends at the root label or
+/// the end of the bytes.
 pub(crate) fn labels(bytes: &[u8]) -> impl Iterator<Item = &[u8]> {
     let mut rest = bytes;
     std::iter::from_fn(move || match rest.first() {

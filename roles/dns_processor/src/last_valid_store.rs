@@ -1,4 +1,5 @@
-//! Stores the last valid sections of hosts in a file, so that they survive a restart. Without any, there is no file.
+//! Stores the last valid sections of hosts in a file, so that they survive a restart. Without any,
+//! there is no file.
 
 use std::path::PathBuf;
 use std::{fs, io};
@@ -10,7 +11,8 @@ use hivemind_types::wire::host_config::Section;
 
 use crate::zone::{LastValidSections, Zone};
 
-/// Maximum size of the file, in bytes. Only reached if very many hosts publish invalid sections; then some hosts are omitted.
+/// Maximum size of the file, in bytes. Only reached if very many hosts publish invalid sections;
+/// then some hosts are omitted.
 const MAX_FILE_SIZE: usize = 16 << 20;
 /// Upper bound for the names and lengths that are stored with a section, in bytes.
 const SECTION_OVERHEAD: usize = 256;
@@ -26,7 +28,8 @@ pub struct LastValidStore {
 }
 
 impl LastValidStore {
-    /// Reads the file, if it exists. If it cannot be read, the store is empty: the hosts are served again when their files are corrected.
+    /// Reads the file, if it exists. If it cannot be read, the store is empty: the hosts are served
+    /// again when their files are corrected.
     pub fn open(path: PathBuf) -> Self {
         let stored = match fs::read(&path) {
             Ok(bytes) => decode(&bytes).unwrap_or_else(|| {
@@ -51,7 +54,8 @@ impl LastValidStore {
         &self.stored
     }
 
-    /// Stores the last valid sections of `zone`, if they have changed. After an error, the next call tries again.
+    /// Stores the last valid sections of `zone`, if they have changed. After an error, the next
+    /// call tries again.
     pub(crate) async fn update(&mut self, zone: &Zone) {
         let last_valid_sections = zone.last_valid_sections();
         if last_valid_sections == self.stored {

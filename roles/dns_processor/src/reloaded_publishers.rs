@@ -17,7 +17,8 @@ impl ReloadedPublishers {
         *self.0.lock().unwrap_or_else(PoisonError::into_inner) = Some(rules);
     }
 
-    /// The zone with which a restarted server would begin. `None` if `last` has the current setting.
+    /// The zone with which a restarted server would begin. `None` if `last` has the current
+    /// setting.
     pub(crate) fn new_zone(&self, last: &Zone) -> Option<Zone> {
         let current = self.0.lock().unwrap_or_else(PoisonError::into_inner);
         let rules = std::slice::from_ref(current.as_ref()?);

@@ -24,7 +24,8 @@ pub const NAME: &str = "dns_processor";
 /// The name of the role that publishes the sections.
 const HOST_ROLE: &str = "host";
 
-/// The role `dns_processor`. It computes the [`Zone`]; a [`Server`](crate::server::Server) answers queries from it.
+/// The role `dns_processor`. It computes the [`Zone`]; a [`Server`](crate::server::Server) answers
+/// queries from it.
 #[derive(Clone, Debug)]
 pub struct DnsProcessor {
     /// The zone before any config has arrived.
@@ -44,7 +45,8 @@ impl DnsProcessor {
         }
     }
 
-    /// Starts with the [last valid sections](crate::zone::LastValidSections) from before a restart. They are set before the node starts.
+    /// Starts with the [last valid sections](crate::zone::LastValidSections) from before a restart.
+    /// They are set before the node starts.
     #[cfg(feature = "io")]
     #[must_use]
     pub(crate) fn with_last_valid(self, last_valid: Arc<OnceLock<Vec<LastValidSections>>>) -> Self {
@@ -113,7 +115,8 @@ impl Role for DnsProcessor {
             OrdSet::new()
         };
         if Viewpoint::may_have_moved(view, changed) {
-            // Update the last zone instead of replacing it: it has the last valid sections of hosts with invalid ones.
+            // Update the last zone instead of replacing it: it has the last valid sections of hosts
+            // with invalid ones.
             let removed: Vec<_> = last
                 .members()
                 .filter(|node| !is_present(view, *node))
@@ -152,7 +155,8 @@ fn is_present(view: &View, node: NodeId) -> bool {
         || (node.is_outside() && view.registered.contains_key(&node))
 }
 
-/// Updates current members first and removed ones last, so that a host that joined again inherits its last valid sections.
+/// Updates current members first and removed ones last, so that a host that joined again inherits
+/// its last valid sections.
 fn set_members(
     edit: &mut ZoneEdit,
     view: &View,
@@ -250,7 +254,8 @@ fn published_sections(
         .collect()
 }
 
-/// Like [`host_of`], for a host for which programs have registered services. Also returns these services.
+/// Like [`host_of`], for a host for which programs have registered services. Also returns these
+/// services.
 fn registered_host_of(
     view: &View,
     node: NodeId,
@@ -288,7 +293,8 @@ fn registered_host_of(
             .cluster_state
             .member(node)
             .map_or(u64::MAX, |member| member.first_joined.0),
-        // The registry is not part of the config, but its changes must change the serial number of the zone too.
+        // The registry is not part of the config, but its changes must change the serial number of
+        // the zone too.
         seq: Seq(config_seq.wrapping_add(registered.revision)),
         sections,
         readiness: host.readiness.unwrap_or(Readiness::Down),
@@ -305,8 +311,9 @@ fn registered_host_of(
     ))
 }
 
-/// The name server data of a member with this role. Assumes that it answers DNS on the same addresses as it listens for peers. Behind NAT,
-/// it only serves its own network, so only the servers of its ship name it.
+/// The name server data of a member with this role. Assumes that it answers DNS on the same
+/// addresses as it listens for peers. Behind NAT, it only serves its own network, so only the
+/// servers of its ship name it.
 fn server_of(view: &View, node: NodeId) -> Option<NameServer> {
     let member = view
         .cluster_state

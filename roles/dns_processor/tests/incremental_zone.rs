@@ -117,7 +117,8 @@ fn change() -> impl Strategy<Value = Change> {
 }
 
 fn published_host(number: u64, seq: u64, host: &Host) -> PublishedHost {
-    // The order of joins is the reverse of the order of ids, so that the test notices if they are confused.
+    // The order of joins is the reverse of the order of ids, so that the test notices if they are
+    // confused.
     PublishedHost {
         seq: Seq(seq),
         ..host.published(&format!("h{number}"), 100 - number)
@@ -535,7 +536,8 @@ impl TestView {
         );
     }
 
-    /// Publishes the valid records of a host. With an invalid section, the result would not depend on the view only.
+    /// Publishes the valid records of a host. With an invalid section, the result would not depend
+    /// on the view only.
     fn publish(&mut self, id: NodeId, host: &Host) {
         let mut good = host.clone();
         let owners: Vec<_> = good

@@ -315,7 +315,8 @@ async fn a_client_that_sends_an_incomplete_query_is_dropped_before_a_silent_one(
     server.stop().await;
 }
 
-/// Connects from the address `client`, and waits for the response to a query, so that the connection is accepted.
+/// Connects from the address `client`, and waits for the response to a query, so that the
+/// connection is accepted.
 async fn connect_from(client: Ipv4Addr, server: SocketAddr) -> TcpStream {
     let socket = TcpSocket::new_v4().expect("a socket");
     socket.bind((client, 0).into()).expect("a free port");

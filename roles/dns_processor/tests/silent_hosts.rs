@@ -1,4 +1,5 @@
-//! Which instances of silent hosts clients get. Each step also compares DNS with the proxies, and an update with a new start.
+//! Which instances of silent hosts clients get. Each step also compares DNS with the proxies, and
+//! an update with a new start.
 
 use std::collections::BTreeSet;
 use std::net::IpAddr;

@@ -1,4 +1,5 @@
-//! The answers of a server depend on its site: near names, the private addresses of ships, and hosts out of reach.
+//! The answers of a server depend on its site: near names, the private addresses of ships, and
+//! hosts out of reach.
 
 use std::sync::Arc;
 
@@ -21,7 +22,8 @@ use hivemind_types::wire::member_info::{MemberInfo, RoleSpec};
 
 use crate::fixture::{Host, ask, cname, node, record, service};
 
-/// The name, site and address of each host, from the number 1 on. Each is a DNS server, and runs `web` with its site as a tag.
+/// The name, site and address of each host, from the number 1 on. Each is a DNS server, and runs
+/// `web` with its site as a tag.
 const HOSTS: [(&str, &str, &str); 7] = [
     ("oslo1", "oslo", "10.1.0.1"),
     ("near", "oslo", "10.1.0.2"),

@@ -1,4 +1,5 @@
-//! The zone follows from what hosts publish: active data, rejected data, and the services of unreachable hosts.
+//! The zone follows from what hosts publish: active data, rejected data, and the services of
+//! unreachable hosts.
 
 use std::net::Ipv4Addr;
 
@@ -194,7 +195,8 @@ fn stored_last_valid_sections_are_active_again_after_a_restart() {
             .is_empty()
     );
 
-    // A valid section replaces the stored one. A section that was withdrawn does not return with the next invalid one.
+    // A valid section replaces the stored one. A section that was withdrawn does not return with
+    // the next invalid one.
     let corrected = with_host(&now, 10, Some(host.published("a", 10)));
     assert_eq!(
         (corrected.rejected(), corrected.last_valid_sections()),

@@ -49,7 +49,8 @@ impl fmt::Display for CheckResult {
     }
 }
 
-/// Checks files, and all host files of folders. Each file must describe one host, and no two files the same one.
+/// Checks files, and all host files of folders. Each file must describe one host, and no two files
+/// the same one.
 ///
 /// A file can have any extension here. A folder without host files is an error.
 pub fn check(paths: &[PathBuf], rules: &HostFileRules) -> CheckResult {

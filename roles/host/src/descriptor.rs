@@ -1,4 +1,5 @@
-//! The role `host` for programs: its settings, and the half that watches the folder of host files and publishes their content.
+//! The role `host` for programs: its settings, and the half that watches the folder of host files
+//! and publishes their content.
 
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -59,7 +60,8 @@ fn create(settings: &RoleSettings) -> Result<InstalledRole, SettingError> {
     }))
 }
 
-/// The role for a cluster on one machine, such as `hivemind-lite`: it publishes loopback addresses, and nothing before it has any content.
+/// The role for a cluster on one machine, such as `hivemind-lite`: it publishes loopback addresses,
+/// and nothing before it has any content.
 pub fn role_for_one_machine(folder: PathBuf, rules: HostFileRules) -> InstalledRole {
     install(HostSettings {
         folder,
@@ -114,7 +116,8 @@ struct HostFolder {
     facts: watch::Sender<ClusterFacts>,
     /// Why inotify is not available, if so. `None` before the start.
     inotify_error: Option<watch::Receiver<InotifyError>>,
-    /// Changes the services on request. `None` before the start, and if the node has no data folder.
+    /// Changes the services on request. `None` before the start, and if the node has no data
+    /// folder.
     registry: Option<Arc<ServiceRegistry>>,
 }
 
@@ -161,12 +164,14 @@ impl Apply<Option<ClusterFacts>> for HostFolder {
             }
         });
         self.running = Some((stop, task));
-        // The node starts after this. It must not return to the cluster with the results in the config on its disk.
+        // The node starts after this. It must not return to the cluster with the results in the
+        // config on its disk.
         let _ = started.await;
         Ok(())
     }
 
-    /// Passes the facts on, and reports that inotify is not available. The node calls this again until it is.
+    /// Passes the facts on, and reports that inotify is not available. The node calls this again
+    /// until it is.
     async fn apply(&mut self, facts: Arc<Option<ClusterFacts>>) -> Result<(), WatchError> {
         if let Some(facts) = *facts {
             self.facts.send_replace(facts);
@@ -215,7 +220,8 @@ impl Apply<Option<ClusterFacts>> for HostFolder {
     }
 }
 
-/// The task of a started role. After a failure, it continues with the files, as after a crash of the node.
+/// The task of a started role. After a failure, it continues with the files, as after a crash of
+/// the node.
 struct RoleTask {
     node: RoleContext,
     settings: HostSettings,
@@ -252,7 +258,8 @@ impl RoleTask {
         Ok((watch, first))
     }
 
-    /// Publishes changes, and carries out requests. Returns if the watch fails, or when the role stops.
+    /// Publishes changes, and carries out requests. Returns if the watch fails, or when the role
+    /// stops.
     async fn run(&mut self, stop_signal: &watch::Receiver<()>) {
         let starting = self.starting.take();
         if self.watch.is_none() {

@@ -1,7 +1,8 @@
 //! Finds the instances that flap. Each of their changes would reload all proxies.
 //!
-//! An *outage* begins when a healthy instance fails or is removed, without a drain. After [`OUTAGES`] of them, the instance is *held*: it is
-//! published as flapping until it has not changed for a while. That time doubles whenever it turns out to be too short.
+//! An *outage* begins when a healthy instance fails or is removed, without a drain. After
+//! [`OUTAGES`] of them, the instance is *held*: it is published as flapping until it has not
+//! changed for a while. That time doubles whenever it turns out to be too short.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -23,7 +24,8 @@ const CALM: Duration = Duration::from_mins(3);
 /// Both identities of all instances, and as many of removed ones.
 const MAX_HISTORIES: usize = 4 * MAX_INSTANCES;
 
-/// A program that registers again can have another id, or another port. So each instance has both identities.
+/// A program that registers again can have another id, or another port. So each instance has both
+/// identities.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 enum Identity {
     Key(ServiceKey),
@@ -242,7 +244,8 @@ mod tests {
         services.is_flapping(&services.entries[0])
     }
 
-    /// Lets a healthy instance fail once. Returns for how many seconds it is held after its recovery.
+    /// Lets a healthy instance fail once. Returns for how many seconds it is held after its
+    /// recovery.
     async fn hold_after_outage(detector: &mut FlapDetector) -> u32 {
         is_held(detector, web(80, true));
         is_held(detector, web(80, false));

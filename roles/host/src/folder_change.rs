@@ -65,7 +65,8 @@ impl<Host> FolderUpdate<Host> {
 pub(crate) struct ReportedErrors(BTreeMap<PathBuf, Vec<HostFileError>>);
 
 impl ReportedErrors {
-    /// Takes all current errors, and adds those of files whose errors changed, and the corrected files, to `change`.
+    /// Takes all current errors, and adds those of files whose errors changed, and the corrected
+    /// files, to `change`.
     pub(crate) fn update(&mut self, current: Vec<HostFileError>, change: &mut FolderUpdate) {
         let mut by_file: BTreeMap<PathBuf, Vec<HostFileError>> = BTreeMap::new();
         for error in current {

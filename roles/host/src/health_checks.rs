@@ -1,7 +1,8 @@
 //! The results of all health checks of this host, and when they are published.
 //!
-//! A result counts only for the process that it saw. If an instance may have a new one, its results are discarded, and its checks are *awaited*
-//! until each has a new result. An awaited check is published as failing, but is not a problem.
+//! A result counts only for the process that it saw. If an instance may have a new one, its results
+//! are discarded, and its checks are *awaited* until each has a new result. An awaited check is
+//! published as failing, but is not a problem.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
@@ -24,13 +25,16 @@ use crate::flapping::{FlapDetector, SavedHistory};
 use crate::probe_slots::ProbeSlots;
 use crate::probe_task::{ProbeTask, Results, RunningProbe, Start};
 
-/// A change of health is published at once. Further changes within this time after it are published together.
+/// A change of health is published at once. Further changes within this time after it are published
+/// together.
 const PUBLISH_INTERVAL: Duration = Duration::from_secs(1);
 
-/// A new reason alone, such as another error message of a check that already failed, is published at most this often.
+/// A new reason alone, such as another error message of a check that already failed, is published
+/// at most this often.
 const OUTPUT_INTERVAL: Duration = Duration::from_secs(30);
 
-/// Most awaited results arrive within this time. Readers then see one change instead of two, or none.
+/// Most awaited results arrive within this time. Readers then see one change instead of two, or
+/// none.
 const QUICK_RESULTS: Duration = Duration::from_millis(200);
 
 const NO_REPORT: &str = "no report yet";
@@ -254,7 +258,8 @@ impl HealthChecks {
         self.is_host_drained
     }
 
-    /// Follows the drain of the whole host. Returns whether it has ended, which starts all probes again.
+    /// Follows the drain of the whole host. Returns whether it has ended, which starts all probes
+    /// again.
     pub(crate) fn set_host_drained(&mut self, is_drained: bool) -> bool {
         let is_resumed = self.is_host_drained && !is_drained;
         if is_resumed {
@@ -273,8 +278,8 @@ impl HealthChecks {
         }
     }
 
-    /// Continues after a former process. Until its first result, each probe has the saved one, or is awaited. Call [`set`](Self::set) before
-    /// this, and again afterwards.
+    /// Continues after a former process. Until its first result, each probe has the saved one, or
+    /// is awaited. Call [`set`](Self::set) before this, and again afterwards.
     pub(crate) fn restore(&mut self, saved: SavedChecks) {
         for key in &saved.awaited {
             if !self.probes.contains_key(key) {
@@ -356,12 +361,14 @@ impl HealthChecks {
             .expect("this has the sender");
     }
 
-    /// Lets the next [`accept`](Self::accept) take a new status without a delay, because a client waits for it.
+    /// Lets the next [`accept`](Self::accept) take a new status without a delay, because a client
+    /// waits for it.
     pub(crate) fn hurry(&mut self) {
         self.next_status = Instant::now();
     }
 
-    /// When the latest results may be published, and whether a status has changed. `None` if they are not new.
+    /// When the latest results may be published, and whether a status has changed. `None` if they
+    /// are not new.
     fn due(&self, latest: &Results) -> Option<(Instant, bool)> {
         if *latest == self.accepted {
             return None;
@@ -373,7 +380,8 @@ impl HealthChecks {
             .accepted
             .iter()
             .any(|(key, old)| latest.get(key).is_some_and(|new| is_important(old, new)));
-        // A first result is not a change. If the service fails right after it, that is published at once too.
+        // A first result is not a change. If the service fails right after it, that is published at
+        // once too.
         let due = match latest.keys().any(|key| !self.accepted.contains_key(key)) {
             true => Instant::now(),
             false if has_new_status => self.next_status,
@@ -409,7 +417,8 @@ impl HealthChecks {
         true
     }
 
-    /// Waits until new results are [accepted](Self::accept), or an instance no longer flaps. Cancel safe.
+    /// Waits until new results are [accepted](Self::accept), or an instance no longer flaps. Cancel
+    /// safe.
     pub(crate) async fn changed(&mut self) {
         loop {
             let now = Instant::now();
@@ -445,8 +454,9 @@ impl HealthChecks {
         }
     }
 
-    /// The services with the accepted results. A service is never published as passing before that is known. While a check has no result, the
-    /// service keeps the results in `published`, and a new one is left out. `None` if that happens before this process has published anything.
+    /// The services with the accepted results. A service is never published as passing before that
+    /// is known. While a check has no result, the service keeps the results in `published`, and a
+    /// new one is left out. `None` if that happens before this process has published anything.
     pub(crate) fn to_publish(
         &self,
         definitions: &ServiceDefinitions,
@@ -528,7 +538,8 @@ impl HealthChecks {
         services
     }
 
-    /// Marks the instances that readers should hold back although their checks pass. Call it for all that is published, with its drains.
+    /// Marks the instances that readers should hold back although their checks pass. Call it for
+    /// all that is published, with its drains.
     pub(crate) fn hold_back(&mut self, services: &mut HostServices) {
         if self.is_host_drained {
             // Readers can hear of the resume before this host does.
@@ -544,7 +555,8 @@ impl HealthChecks {
         self.failures.get(key).map(|failure| failure.since)
     }
 
-    /// The failing checks of the published services that are not drained, and the flapping ones. A problem stays the same while a check fails.
+    /// The failing checks of the published services that are not drained, and the flapping ones. A
+    /// problem stays the same while a check fails.
     pub(crate) fn problems(&self, published: &HostServices) -> Vec<Symptom> {
         let entries = by_key(&published.entries);
         let describe = |(key, failure): (&CheckKey, &Failure)| {

@@ -1,4 +1,5 @@
-//! Runs the health checks of a host for a program that reads the host files itself, such as `hivemind-lite`.
+//! Runs the health checks of a host for a program that reads the host files itself, such as
+//! `hivemind-lite`.
 
 use hivemind_sections::catalog::{HostServices, Probe};
 use hivemind_supervisor::ProblemSources;
@@ -8,7 +9,8 @@ use hivemind_types::wire::host_config::Section;
 use crate::file::{HostDefinition, HostFile};
 use crate::health_checks::{HealthChecks, Reports};
 
-/// The running health checks of one host. Services that would report their own health count as having no check.
+/// The running health checks of one host. Services that would report their own health count as
+/// having no check.
 pub struct HostChecker {
     checks: HealthChecks,
     host: HostDefinition,
@@ -20,7 +22,8 @@ pub struct HostChecker {
 }
 
 impl HostChecker {
-    /// Starts the checks of `host`. Call it within a tokio runtime. `problems` gets the failing checks.
+    /// Starts the checks of `host`. Call it within a tokio runtime. `problems` gets the failing
+    /// checks.
     pub fn new(host: HostDefinition, problems: ProblemReporter) -> Self {
         let sources = ProblemSources::new(problems);
         let checks = HealthChecks::new(sources.clone());
@@ -53,12 +56,14 @@ impl HostChecker {
         self.host = host;
     }
 
-    /// Says whether an operator has drained the host. When that ends, each instance waits for a new result of its checks.
+    /// Says whether an operator has drained the host. When that ends, each instance waits for a new
+    /// result of its checks.
     pub fn set_drained(&mut self, is_drained: bool) {
         self.checks.set_host_drained(is_drained);
     }
 
-    /// Waits until the host or the results of its checks have changed, and returns the sections to publish. Cancel safe.
+    /// Waits until the host or the results of its checks have changed, and returns the sections to
+    /// publish. Cancel safe.
     pub async fn next_sections(&mut self) -> Vec<Section> {
         let services = self.next_services().await;
         self.host.sections(&services)

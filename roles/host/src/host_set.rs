@@ -1,6 +1,7 @@
 //! The hosts of a folder in which each file describes one host.
 //!
-//! An error in a file does not remove its host: the last valid version stays active until the file is corrected or removed.
+//! An error in a file does not remove its host: the last valid version stays active until the file
+//! is corrected or removed.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
@@ -59,8 +60,8 @@ impl HostSet {
             .collect()
     }
 
-    /// Updates the hosts from files that were read again and files that were removed. Other files keep their state.
-    /// Paths that are not [host files](is_host_file) are ignored.
+    /// Updates the hosts from files that were read again and files that were removed. Other files
+    /// keep their state. Paths that are not [host files](is_host_file) are ignored.
     pub fn update(
         &mut self,
         mut read: BTreeMap<PathBuf, FileContent>,
@@ -117,12 +118,12 @@ impl HostSet {
         change
     }
 
-    /// Activates the latest version of each file, unless another file has the same host name. Returns the files
-    /// that lost such a conflict, each with the file that has the name.
+    /// Activates the latest version of each file, unless another file has the same host name.
+    /// Returns the files that lost such a conflict, each with the file that has the name.
     ///
-    /// The file that is already active under a name keeps it. Otherwise the first file by name gets it. The loser falls
-    /// back to its active version, whose name may conflict with a third file. Each round adds at least one loser, and a
-    /// loser never leaves the list, so the loop ends.
+    /// The file that is already active under a name keeps it. Otherwise the first file by name gets
+    /// it. The loser falls back to its active version, whose name may conflict with a third file.
+    /// Each round adds at least one loser, and a loser never leaves the list, so the loop ends.
     fn activate_latest(&mut self) -> BTreeMap<PathBuf, PathBuf> {
         let mut losers: BTreeMap<PathBuf, PathBuf> = BTreeMap::new();
         loop {

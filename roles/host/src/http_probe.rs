@@ -21,7 +21,8 @@ const MAX_REQUESTS: usize = 10;
 /// Requests the URL of one health check.
 #[derive(Default)]
 pub(crate) struct HttpProbe {
-    /// `None` before the first request, and after a failed TLS handshake: the certificates that the system trusts may have changed.
+    /// `None` before the first request, and after a failed TLS handshake: the certificates that the
+    /// system trusts may have changed.
     sender: Option<HttpSender>,
 }
 
@@ -77,7 +78,8 @@ impl Step {
     }
 
     fn follow(&mut self, status: StatusCode, target: CheckUrl) {
-        // Headers may contain passwords. They stay dropped, or another server could choose a request that has them.
+        // Headers may contain passwords. They stay dropped, or another server could choose a
+        // request that has them.
         if !redirect::is_same_server(&self.url, &target) {
             self.headers.clear();
             self.server_name = None;

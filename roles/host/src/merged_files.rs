@@ -1,7 +1,7 @@
 //! The one host that all files of a folder describe together.
 //!
-//! The host changes as a whole. While any file has an error or conflicts with another, the published version stays,
-//! also after a restart.
+//! The host changes as a whole. While any file has an error or conflicts with another, the
+//! published version stays, also after a restart.
 
 use std::collections::{BTreeMap, BTreeSet};
 #[cfg(feature = "io")]
@@ -16,7 +16,8 @@ use crate::file::{HostDefinition, HostFile, HostFileError, HostFileRules, Parsed
 use crate::file_content::{FileContent, is_host_file};
 use crate::folder_change::{FolderChange, FolderUpdate, ReportedErrors};
 
-/// A host that is merged from several files, in the order of their names. It does not access the file system: the caller reads the files.
+/// A host that is merged from several files, in the order of their names. It does not access the
+/// file system: the caller reads the files.
 #[derive(Debug)]
 pub struct MergedHost {
     name: NodeName,
@@ -24,7 +25,8 @@ pub struct MergedHost {
     files: BTreeMap<PathBuf, Result<ParsedFile, Vec<HostFileError>>>,
     active: ActiveVersion,
     reported: ReportedErrors,
-    /// The last successful `merge_with`, until any file changes. A registration tries its file out, stores it, and then sets it.
+    /// The last successful `merge_with`, until any file changes. A registration tries its file out,
+    /// stores it, and then sets it.
     trial: Option<Box<Trial>>,
 }
 
@@ -72,11 +74,11 @@ impl MergedHost {
         }
     }
 
-    /// Updates the host from files that were read again and files that were removed. Other files keep their state.
-    /// Paths that are not [host files](is_host_file) are ignored.
+    /// Updates the host from files that were read again and files that were removed. Other files
+    /// keep their state. Paths that are not [host files](is_host_file) are ignored.
     ///
-    /// [`FolderUpdate::removed`] contains the host if there are no files. This includes the first call: it withdraws what
-    /// an earlier process published.
+    /// [`FolderUpdate::removed`] contains the host if there are no files. This includes the first
+    /// call: it withdraws what an earlier process published.
     pub fn update(
         &mut self,
         mut read: BTreeMap<PathBuf, FileContent>,
@@ -152,7 +154,8 @@ impl MergedHost {
         Err(errors)
     }
 
-    /// Continues with the version that was active before a restart, until the files are valid together.
+    /// Continues with the version that was active before a restart, until the files are valid
+    /// together.
     #[cfg(feature = "io")]
     pub(crate) fn continue_with(&mut self, host: HostDefinition) {
         self.active = ActiveVersion::Host(Box::new(host));

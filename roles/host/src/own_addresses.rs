@@ -6,8 +6,9 @@ use hivemind_net::{is_local_address, is_private};
 
 use crate::file::HostFile;
 
-/// A message about an address in the host files of this machine that probably belongs to another one. `advertised` are the addresses at
-/// which other nodes reach this one. Public addresses are often translated on the way (NAT), so only private ones count.
+/// A message about an address in the host files of this machine that probably belongs to another
+/// one. `advertised` are the addresses at which other nodes reach this one. Public addresses are
+/// often translated on the way (NAT), so only private ones count.
 pub fn foreign_address(host: &HostFile, advertised: &[IpAddr]) -> Option<String> {
     // In a cluster on a single machine, the addresses are only examples.
     if advertised.iter().all(IpAddr::is_loopback) {

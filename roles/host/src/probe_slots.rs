@@ -1,4 +1,5 @@
-//! Limits the probes that run at once, so that hanging checks leave the node the open files that it needs for its disk.
+//! Limits the probes that run at once, so that hanging checks leave the node the open files that it
+//! needs for its disk.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
@@ -42,7 +43,8 @@ impl ProbeSlots {
         }
     }
 
-    /// Waits until a probe may run. Its check keeps its result meanwhile, because the delay says nothing about the service.
+    /// Waits until a probe may run. Its check keeps its result meanwhile, because the delay says
+    /// nothing about the service.
     pub(crate) async fn turn_for(&self, probe: &Probe) -> SemaphorePermit<'_> {
         let files = if matches!(probe, Probe::Program(_)) {
             FILES_OF_PROGRAM

@@ -19,7 +19,8 @@ use crate::probe_slots::ProbeSlots;
 use crate::program_probe;
 
 const MIN_INTERVAL: Duration = Duration::from_secs(1);
-/// The delays between probes while a resumed instance warms up. Each is used for [`WARM_UP_PROBES`] failures.
+/// The delays between probes while a resumed instance warms up. Each is used for [`WARM_UP_PROBES`]
+/// failures.
 const WARM_UP: Backoff = Backoff::new(MIN_INTERVAL, Duration::from_hours(1));
 const WARM_UP_PROBES: u32 = 10;
 
@@ -37,7 +38,8 @@ pub(crate) struct ProbeTask {
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Start {
     New,
-    /// Its instance may have a new process. If the check was failing, it still needs all its successes.
+    /// Its instance may have a new process. If the check was failing, it still needs all its
+    /// successes.
     Recheck {
         was_failing: bool,
     },
@@ -47,7 +49,8 @@ pub(crate) enum Start {
 pub(crate) struct RunningProbe {
     pub(crate) task: ProbeTask,
     _abort: JoinSet<()>,
-    /// An aborted task can still run for a moment on another thread. It reports only while this exists.
+    /// An aborted task can still run for a moment on another thread. It reports only while this
+    /// exists.
     _permit: Arc<()>,
 }
 
@@ -64,7 +67,8 @@ impl ProbeTask {
         }
     }
 
-    /// Sends a check that was written as a path to the address that the host publishes, if there is one.
+    /// Sends a check that was written as a path to the address that the host publishes, if there is
+    /// one.
     pub(crate) fn at(mut self, published: Option<IpAddr>) -> Self {
         if let Probe::Url(probe) = &mut self.check.probe
             && probe.asks_published_address
@@ -121,7 +125,8 @@ impl ProbeTask {
             )
             .await
         {
-            // The last result may be old. And while a check has none, the host publishes nothing after a start.
+            // The last result may be old. And while a check has none, the host publishes nothing
+            // after a start.
             report(Health {
                 status: HealthStatus::Failing,
                 output: "the task that runs the check has failed".to_owned(),
@@ -138,7 +143,8 @@ impl ProbeTask {
             ..State::default()
         };
         let mut is_warming_up = start != Start::New;
-        // The first result is needed at once. Then the checks of many hosts that started together spread over the interval.
+        // The first result is needed at once. Then the checks of many hosts that started together
+        // spread over the interval.
         let mut next_check = Instant::now() + interval.mul_f64(random_fraction());
         loop {
             let no_answer = |_| {

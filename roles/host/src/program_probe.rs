@@ -69,7 +69,8 @@ const INTERPRETERS: [&str; 12] = [
     "ash", "bash", "dash", "ksh", "lua", "node", "perl", "php", "python", "ruby", "sh", "zsh",
 ];
 
-/// The files that a command executes: its program, and the programs and scripts among its arguments. Others are data.
+/// The files that a command executes: its program, and the programs and scripts among its
+/// arguments. Others are data.
 fn programs(command: &[String]) -> Vec<PathBuf> {
     let Some((program, arguments)) = command.split_first() else {
         return Vec::new();

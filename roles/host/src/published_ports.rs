@@ -1,6 +1,8 @@
-//! Finds published addresses that refuse connections although the check of their port passes, because the program listens elsewhere.
+//! Finds published addresses that refuse connections although the check of their port passes,
+//! because the program listens elsewhere.
 //!
-//! This only reports. Clients may still reach the program, for example through a rule of the firewall, so no answer changes.
+//! This only reports. Clients may still reach the program, for example through a rule of the
+//! firewall, so no answer changes.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::future::pending;
@@ -21,7 +23,8 @@ use tokio::sync::watch;
 use tokio::task::JoinSet;
 use tokio::time::{sleep, timeout};
 
-/// The time between two rounds. A port must refuse in two of them. By then, a usual check has noticed a program that has ended.
+/// The time between two rounds. A port must refuse in two of them. By then, a usual check has
+/// noticed a program that has ended.
 const INTERVAL: Duration = Duration::from_secs(15);
 /// The own kernel refuses at once. A longer wait means that the program is busy.
 const TIMEOUT: Duration = Duration::from_millis(200);

@@ -1,4 +1,5 @@
-//! The loop of the role: it follows the host files, the requests of clients and the health checks, and publishes the result.
+//! The loop of the role: it follows the host files, the requests of clients and the health checks,
+//! and publishes the result.
 
 use std::collections::BTreeMap;
 use std::path::PathBuf;
@@ -137,7 +138,8 @@ impl<'a> Publisher<'a> {
         self.services.hand_over().await;
     }
 
-    /// Returns only if the watch fails. `facts` changes when the node first knows them, and with each drain and resume of the host.
+    /// Returns only if the watch fails. `facts` changes when the node first knows them, and with
+    /// each drain and resume of the host.
     pub(crate) async fn run(
         &mut self,
         requests: &mut mpsc::Receiver<Request>,
@@ -236,7 +238,8 @@ impl<'a> Publisher<'a> {
             self.settle().await;
             self.publish_changes().await;
         }
-        // A client may also wait until a role has decoded the new config, which takes about as long again.
+        // A client may also wait until a role has decoded the new config, which takes about as long
+        // again.
         self.answered_at = Instant::now() + started_at.elapsed();
         for (mut response, only_reads, reply) in responses {
             match (&mut response, &self.outcome) {
@@ -270,7 +273,8 @@ impl<'a> Publisher<'a> {
                 .push(problem);
         }
         self.services.has_changed = true;
-        // Without any host file, the host still publishes its addresses, so that it has a name in DNS.
+        // Without any host file, the host still publishes its addresses, so that it has a name in
+        // DNS.
         let empty =
             (!update.removed.is_empty()).then(|| HostFile::empty(self.node.name.clone()).into());
         let mut contents = empty.into_iter().chain(update.changed);
@@ -342,7 +346,8 @@ impl<'a> Publisher<'a> {
     fn report_problems(&mut self) {
         let file = self.host.as_ref().map(|host| &host.file);
         let foreign = file.and_then(|file| foreign_address(file, &self.node.addresses));
-        // The machine may get the address later, for example from a VPN. And no watch covers the data folder.
+        // The machine may get the address later, for example from a VPN. And no watch covers the
+        // data folder.
         if foreign.is_some()
             || self.services.has_failed_to_settle()
             || self
@@ -448,8 +453,8 @@ fn log_health(before: &HostServices, now: &HostServices) {
     }
 }
 
-/// Returns the version of the config, or why it was refused. `is_new_content`: whether the host files or registered services changed, and not only
-/// the health of services.
+/// Returns the version of the config, or why it was refused. `is_new_content`: whether the host
+/// files or registered services changed, and not only the health of services.
 async fn publish(
     node: &RoleContext,
     sections: Vec<Section>,

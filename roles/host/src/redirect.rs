@@ -4,7 +4,8 @@ use std::fmt::Write as _;
 
 use crate::file::check_url::{CheckUrl, Scheme};
 
-/// Resolves the header `Location` of an answer from `base` (RFC 3986, section 5.2). `None` unless it leads to a valid URL of HTTP.
+/// Resolves the header `Location` of an answer from `base` (RFC 3986, section 5.2). `None` unless
+/// it leads to a valid URL of HTTP.
 pub(crate) fn target(base: &CheckUrl, location: &[u8]) -> Option<CheckUrl> {
     let location = percent_encoded(location);
     let reference = location.split('#').next().unwrap_or_default();
@@ -27,7 +28,8 @@ pub(crate) fn target(base: &CheckUrl, location: &[u8]) -> Option<CheckUrl> {
     })
 }
 
-/// Whether the headers of a check may go to `target`: it is the server of the check, or its host has moved the check to HTTPS.
+/// Whether the headers of a check may go to `target`: it is the server of the check, or its host
+/// has moved the check to HTTPS.
 pub(crate) fn is_same_server(check: &CheckUrl, target: &CheckUrl) -> bool {
     match (check.scheme, target.scheme) {
         (Scheme::Http, Scheme::Https) => check.host().eq_ignore_ascii_case(target.host()),

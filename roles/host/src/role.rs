@@ -5,7 +5,8 @@ use hivemind_sections::{DnsSection, HostSection, HttpSection, Section};
 use hivemind_types::role::{Role, RoleSpec};
 use hivemind_types::view::View;
 
-/// The pure half of the role `host`. It only declares what the role publishes, since there is no state to apply.
+/// The pure half of the role `host`. It only declares what the role publishes, since there is no
+/// state to apply.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct HostRole;
 

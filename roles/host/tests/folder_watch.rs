@@ -204,7 +204,8 @@ async fn a_removed_folder_keeps_its_hosts_until_a_new_one_replaces_it() {
     watched.wait_for_web1("10.0.0.6").await;
 }
 
-/// Creates a file outside the watched folder with the address 10.0.0.7, and a link to it in the folder.
+/// Creates a file outside the watched folder with the address 10.0.0.7, and a link to it in the
+/// folder.
 async fn link_file(watched: &mut Watched) -> (TempDir, PathBuf) {
     let elsewhere = tempfile::tempdir().expect("create a temporary folder");
     let target = elsewhere.path().join("db1");
@@ -214,7 +215,8 @@ async fn link_file(watched: &mut Watched) -> (TempDir, PathBuf) {
     (elsewhere, target)
 }
 
-/// Waits until the host `db1` has `address`, for less time than the periodic scan needs to find the change.
+/// Waits until the host `db1` has `address`, for less time than the periodic scan needs to find the
+/// change.
 async fn wait_for_db1_event(watched: &mut Watched, address: &str) {
     let change = async { while addresses(&watched.next().await) != [format!("db1 {address}")] {} };
     timeout(EVENT_TIMEOUT, change)

@@ -1,4 +1,5 @@
-//! All files of a folder describe one host together. An error in one of them never withdraws what is published.
+//! All files of a folder describe one host together. An error in one of them never withdraws what
+//! is published.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
@@ -428,7 +429,8 @@ proptest! {
     ) {
         let (mut host, mut files) = (new_host(), BTreeMap::new());
         let mut published: Option<HostFile> = None;
-        // Each edit removes one of three files, makes it invalid, or gives it a service on one of a few ports.
+        // Each edit removes one of three files, makes it invalid, or gives it a service on one of a
+        // few ports.
         for (file, edit) in edits {
             let path = format!("{file}.toml");
             let change = match edit {

@@ -40,7 +40,8 @@ async fn serve<F: Future<Output = ()> + Send + 'static>(
     address
 }
 
-/// `/STATUS/REST` redirects to `/REST`, or to `REST` if that is a URL. `/STATUS` only answers. `/echo` describes the request.
+/// `/STATUS/REST` redirects to `/REST`, or to `REST` if that is a URL. `/STATUS` only answers.
+/// `/echo` describes the request.
 async fn answer_http(stream: TcpStream) {
     let mut stream = BufReader::new(stream);
     let mut head = String::new();

@@ -1,5 +1,5 @@
-//! The role `hosts_file`: writes the names and addresses of all hosts to a file in the format of `/etc/hosts`, for programs that do not use
-//! DNS.
+//! The role `hosts_file`: writes the names and addresses of all hosts to a file in the format of
+//! `/etc/hosts`, for programs that do not use DNS.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;

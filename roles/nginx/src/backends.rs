@@ -22,9 +22,11 @@ pub(crate) struct Backends {
     pub(crate) backups: Vec<Backend>,
 }
 
-/// The directives `server`, each with its line break. A loop of the template over thousands of instances would take most of the time.
+/// The directives `server`, each with its line break. A loop of the template over thousands of
+/// instances would take most of the time.
 ///
-/// nginx does not judge the instances itself (`max_fails`): a few requests on which each instance fails would stop the service.
+/// nginx does not judge the instances itself (`max_fails`): a few requests on which each instance
+/// fails would stop the service.
 fn server_lines(backends: &[Backend], flag: &str) -> String {
     let mut lines = String::with_capacity(backends.len() * 80);
     for Backend { address, weight } in backends {

@@ -1,4 +1,5 @@
-//! The TLS certificates of routes. nginx uses copies of the operator's files, so that a damaged or missing file never stops a site.
+//! The TLS certificates of routes. nginx uses copies of the operator's files, so that a damaged or
+//! missing file never stops a site.
 
 use std::collections::BTreeMap;
 use std::os::unix::fs::DirBuilderExt as _;
@@ -13,8 +14,8 @@ use x509_parser::time::ASN1Time;
 use crate::hash::short_hash;
 use crate::settings::Certificate;
 
-/// Operators are warned this long before a certificate expires, in seconds: 7 days. If it is valid for less than 28 days in total, they are
-/// warned in the last quarter.
+/// Operators are warned this long before a certificate expires, in seconds: 7 days. If it is valid
+/// for less than 28 days in total, they are warned in the last quarter.
 const EXPIRY_WARNING: i64 = 7 * 24 * 3600;
 /// The advice if the operator's files are at fault.
 const CORRECT_FILES: &str = "correct the files";
@@ -24,7 +25,8 @@ const CORRECT_FILES: &str = "correct the files";
 pub(crate) struct Certificates {
     /// The operator's files: `NAME.pem` and `NAME.key`, or the folder `NAME` as Certbot creates it.
     folder: PathBuf,
-    /// The copies. The name of each contains the hash of its content, so that the configuration changes when a certificate is renewed.
+    /// The copies. The name of each contains the hash of its content, so that the configuration
+    /// changes when a certificate is renewed.
     copies: PathBuf,
     /// Copies that nginx refuses, with the reason.
     refused: BTreeMap<PathBuf, String>,
@@ -57,7 +59,8 @@ impl Certificates {
         }
     }
 
-    /// Finds the files for a certificate that a route names. If those of the operator are not valid, the last valid ones are used.
+    /// Finds the files for a certificate that a route names. If those of the operator are not
+    /// valid, the last valid ones are used.
     pub(crate) fn find(&self, name: &str) -> FoundCertificate {
         let (reason, advice) = match self.read_valid(name) {
             Ok(source) => match self.copy(name, &source) {

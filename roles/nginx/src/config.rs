@@ -1,4 +1,5 @@
-//! Computes what nginx has to do: server names, paths, and the instances that get their requests. It is the data of the template.
+//! Computes what nginx has to do: server names, paths, and the instances that get their requests.
+//! It is the data of the template.
 //!
 //! Equal input gives an equal configuration.
 
@@ -33,7 +34,8 @@ pub struct ProxyConfig {
     pub(crate) services: LazyList<Service>,
     /// Sorted by name.
     pub(crate) servers: LazyList<Server>,
-    /// The length of the longest server name, in bytes. The hash tables of nginx must have space for it.
+    /// The length of the longest server name, in bytes. The hash tables of nginx must have space
+    /// for it.
     longest_name: usize,
     /// Whether the operator's own files set the size of nginx's hash table of server names.
     has_server_names_hash: bool,
@@ -71,8 +73,8 @@ impl ProxyConfig {
             .any(|location| location.path == path)
     }
 
-    /// Computes the configuration. Also returns the lasting problems that the hosts have to solve. `webroot` is the folder with the files of
-    /// ACME clients such as Certbot.
+    /// Computes the configuration. Also returns the lasting problems that the hosts have to solve.
+    /// `webroot` is the folder with the files of ACME clients such as Certbot.
     pub fn new(
         data: &ProxyData,
         settings: &ConfigSettings,

@@ -18,7 +18,8 @@ pub struct ProxyData {
     pub hosts: Vec<Arc<HostRoutes>>,
     /// The instances of the services that the routes name, sorted by service and host.
     pub instances: Vec<Instance>,
-    /// Instances of these services that get no requests, because their address leads to the machine of the proxy.
+    /// Instances of these services that get no requests, because their address leads to the machine
+    /// of the proxy.
     #[serde(default)]
     pub local_instances: Vec<LocalInstance>,
 }
@@ -31,7 +32,8 @@ pub struct NearRoutes {
     pub positions: BTreeMap<NodeName, BTreeSet<usize>>,
     /// The instances of their services in the nearest site, sorted by service and host.
     pub instances: Vec<Instance>,
-    /// For a service with such instances on only one host, those of the next site. They get the requests that this host fails.
+    /// For a service with such instances on only one host, those of the next site. They get the
+    /// requests that this host fails.
     pub backups: Vec<Instance>,
     /// The other options of the routes of each host, by position.
     #[serde(default)]
@@ -44,7 +46,8 @@ pub struct NearRoutes {
     /// The hosts that went down before they published a history.
     #[serde(default)]
     pub(crate) down_without_history: BTreeSet<NodeName>,
-    /// The hosts with an invalid section and no earlier one. Their routes only keep requests away from other services.
+    /// The hosts with an invalid section and no earlier one. Their routes only keep requests away
+    /// from other services.
     #[serde(default)]
     pub(crate) placeholders: BTreeSet<NodeName>,
 }
@@ -52,9 +55,11 @@ pub struct NearRoutes {
 /// What the addresses of the served instances do not say about their hosts.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Layout {
-    /// The host of each instance that shares it with another one of its service. Containers can have addresses of their own.
+    /// The host of each instance that shares it with another one of its service. Containers can
+    /// have addresses of their own.
     pub(crate) shared_hosts: BTreeMap<SocketAddr, NodeName>,
-    /// The services with an instance for which nginx would get several addresses from DNS. It may listen only at the first.
+    /// The services with an instance for which nginx would get several addresses from DNS. It may
+    /// listen only at the first.
     pub(crate) multihomed_services: BTreeSet<String>,
 }
 
@@ -166,7 +171,8 @@ impl NearRoutes {
             .try_for_each(Instance::check)
     }
 
-    /// Like [`ProxyData::loses_instance_in`]. That includes the return of requests to a nearer site.
+    /// Like [`ProxyData::loses_instance_in`]. That includes the return of requests to a nearer
+    /// site.
     pub(crate) fn loses_instance_in(&self, next: &NearRoutes) -> bool {
         loses_instance(&self.instances, &next.instances)
     }

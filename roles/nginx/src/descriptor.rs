@@ -184,7 +184,8 @@ fn config_settings(settings: &RoleSettings) -> Result<ConfigSettings, SettingErr
         let mut addresses = settings.get(name, |value| value.addresses(port))?;
         addresses.retain(|address| has_ipv6 || address.is_ipv4());
         if !hivemind_net::internal::has_ipv6_loopback() {
-            // nginx could not bind `[::1]`. It can bind `[::]`, but a reload is verified through the first address.
+            // nginx could not bind `[::1]`. It can bind `[::]`, but a reload is verified through
+            // the first address.
             addresses.retain(|address| address.is_ipv4() || !address.ip().is_loopback());
             addresses.sort_by_key(|address| address.is_ipv6());
         }

@@ -1,4 +1,5 @@
-//! The handle of the running role: it takes reloaded settings, and says what nginx does with the routes of a name.
+//! The handle of the running role: it takes reloaded settings, and says what nginx does with the
+//! routes of a name.
 
 use std::net::SocketAddr;
 use std::sync::Arc;

@@ -2,7 +2,8 @@
 
 use crate::config::ProxyConfig;
 
-/// The problems of a configuration. `own_text` is the result of the operator's template, which may be older than an option.
+/// The problems of a configuration. `own_text` is the result of the operator's template, which may
+/// be older than an option.
 pub(crate) fn problems(config: &ProxyConfig, own_text: Option<&str>) -> Vec<String> {
     let mut problems = Vec::new();
     let is_used = |option| {
@@ -12,10 +13,7 @@ pub(crate) fn problems(config: &ProxyConfig, own_text: Option<&str>) -> Vec<Stri
             .any(|service| service.options.names().any(|name| name == option))
     };
     if is_used("grpc") && !config.options.has_http2() {
-        problems.push(
-            "a route has `grpc = true`, but this proxy has no HTTP/2; use nginx 1.19.7 or newer, with `roles.nginx.http2 = true`"
-                .to_owned(),
-        );
+        problems.push("a route has `grpc = true`, but this proxy has no HTTP/2; use nginx 1.19.7 or newer, with `roles.nginx.http2 = true`".to_owned());
     }
     let Some(text) = own_text else {
         return problems;

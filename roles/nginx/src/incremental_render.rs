@@ -1,7 +1,9 @@
-//! Renders the built-in template, but only the upstreams and servers that have changed since the last time.
+//! Renders the built-in template, but only the upstreams and servers that have changed since the
+//! last time.
 //!
-//! The template is divided into its loop over the services, its loop over the servers, and the rest. The text of an item of a loop depends only on
-//! the item and on the settings. That is not known of an operator's template, which is always rendered as a whole.
+//! The template is divided into its loop over the services, its loop over the servers, and the
+//! rest. The text of an item of a loop depends only on the item and on the settings. That is not
+//! known of an operator's template, which is always rendered as a whole.
 
 use std::collections::HashMap;
 use std::ops::Range;
@@ -22,7 +24,8 @@ const END_OF_LOOP: &str = "{% endfor %}\n";
 /// Renders the built-in template. [`render`] gives the same text.
 #[derive(Debug)]
 pub struct IncrementalRenderer {
-    /// The template with a separator instead of the loop over the services. The loop over the servers follows it.
+    /// The template with a separator instead of the loop over the services. The loop over the
+    /// servers follows it.
     frame: Template,
     services: Loop<Service>,
     servers: Loop<Server>,
@@ -119,8 +122,9 @@ struct Loop<T> {
 }
 
 impl<T: Clone + PartialEq> Loop<T> {
-    /// Renders the items that have changed, and forgets removed ones. `items` are sorted by name, and `list` is their place in the
-    /// configuration. Returns false if an item contains the separator.
+    /// Renders the items that have changed, and forgets removed ones. `items` are sorted by name,
+    /// and `list` is their place in the configuration. Returns false if an item contains the
+    /// separator.
     fn update(
         &mut self,
         items: &[T],

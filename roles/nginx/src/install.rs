@@ -1,6 +1,8 @@
-//! Installs a configuration: renders it, lets nginx test it, replaces the file, reloads nginx, and waits until a worker uses it.
+//! Installs a configuration: renders it, lets nginx test it, replaces the file, reloads nginx, and
+//! waits until a worker uses it.
 //!
-//! If nginx refuses the configuration, the routes that cause it are left out, and everything else goes live.
+//! If nginx refuses the configuration, the routes that cause it are left out, and everything else
+//! goes live.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs::{self, OpenOptions};
@@ -33,7 +35,8 @@ const RELOAD_TIMEOUT: Duration = Duration::from_secs(10);
 const RESTART_TIME: Duration = Duration::from_secs(5);
 /// The number of server names that a problem of a certificate lists.
 const LISTED_NAMES: usize = 3;
-/// How many routes and certificates are excluded because an error message names them. After that, a binary search finds the others.
+/// How many routes and certificates are excluded because an error message names them. After that, a
+/// binary search finds the others.
 const MAX_GUESSES: usize = 16;
 
 /// The paths of nginx and its files.
@@ -55,7 +58,8 @@ pub struct InstallFiles {
 
 /// Why no configuration was installed. nginx keeps the last one.
 ///
-/// The texts fit the daemon and the service `hivemind-nginx`. They name no setting that only one of them has.
+/// The texts fit the daemon and the service `hivemind-nginx`. They name no setting that only one of
+/// them has.
 #[derive(Debug, Error)]
 pub enum InstallError {
     /// nginx is missing, too old, stopped, or not accessible.
@@ -164,7 +168,8 @@ impl Installer {
         Installer { clients, ..self }
     }
 
-    /// Checks whether an installation would find nginx and its files, without changing anything. Returns the version of nginx.
+    /// Checks whether an installation would find nginx and its files, without changing anything.
+    /// Returns the version of nginx.
     ///
     /// # Errors
     /// [`InstallError`], as an installation would.
@@ -187,7 +192,8 @@ impl Installer {
         Ok(nginx.version)
     }
 
-    /// Tests everything again that nginx has refused, because the reason may be gone. nginx may have been upgraded, too.
+    /// Tests everything again that nginx has refused, because the reason may be gone. nginx may
+    /// have been upgraded, too.
     pub fn retry_refused(&mut self) {
         self.nginx = None;
         self.refused = RefusedRoutes::default();
@@ -220,7 +226,8 @@ impl Installer {
             result,
             Err(InstallError::Program(ProgramError::NotReloaded(_)))
         );
-        // If HTTPS has worked before, the port belongs to nginx, and the reload has failed for another reason.
+        // If HTTPS has worked before, the port belongs to nginx, and the reload has failed for
+        // another reason.
         if is_not_reloaded
             && self.taken_port.is_none()
             && !last.contains("ssl_certificate")
@@ -367,7 +374,8 @@ impl Installer {
         })
     }
 
-    /// Renders the configuration, and lets nginx test it like [`test_rendered`](Self::test_rendered).
+    /// Renders the configuration, and lets nginx test it like
+    /// [`test_rendered`](Self::test_rendered).
     async fn test(
         &mut self,
         data: &ProxyData,
@@ -379,8 +387,8 @@ impl Installer {
             .await
     }
 
-    /// Lets nginx test the configuration, and leaves out the server names that other sites have. The inner error is the reason why nginx
-    /// refuses it.
+    /// Lets nginx test the configuration, and leaves out the server names that other sites have.
+    /// The inner error is the reason why nginx refuses it.
     async fn test_rendered(
         &mut self,
         mut rendered: Rendered,
@@ -429,7 +437,8 @@ impl Installer {
                     .filter(|route| !self.refused.paths.contains_key(route));
                 match path {
                     Some(route) => drop(self.refused.paths.insert(route, reason)),
-                    // nginx refuses even the status 503 at this path, or another part of the server.
+                    // nginx refuses even the status 503 at this path, or another part of the
+                    // server.
                     None => drop(self.refused.names.insert(name, reason)),
                 }
             } else {
@@ -440,7 +449,8 @@ impl Installer {
                 Err(next) => reason = next,
             }
         }
-        // Otherwise, a binary search: leave out all server names, add them again in groups, and divide each group that nginx refuses.
+        // Otherwise, a binary search: leave out all server names, add them again in groups, and
+        // divide each group that nginx refuses.
         self.refused.paths.clear();
         self.refused.names.clear();
         let names: Vec<String> = self
@@ -475,7 +485,8 @@ impl Installer {
         Ok(())
     }
 
-    /// The server name whose part of the configuration contains the line that a message of nginx names, and the path if it is in a location.
+    /// The server name whose part of the configuration contains the line that a message of nginx
+    /// names, and the path if it is in a location.
     fn named_route(&self, rendered: &Rendered, reason: &str) -> Option<(String, Option<String>)> {
         let (before, line) = reason.rsplit_once(':')?;
         let line: usize = line
@@ -577,7 +588,8 @@ impl Candidate {
         Ok(candidate)
     }
 
-    /// Lets nginx test a configuration. Returns the server names that several sites have. The inner error is the reason why nginx refuses it.
+    /// Lets nginx test a configuration. Returns the server names that several sites have. The inner
+    /// error is the reason why nginx refuses it.
     async fn test(&self, config: &ConfigText) -> Result<Result<Vec<String>, String>, InstallError> {
         fs::write(&self.config, &config.text)
             .map_err(|error| file_error("write", &self.config, error))?;

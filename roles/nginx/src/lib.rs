@@ -1,4 +1,5 @@
-//! The role `nginx`: sends HTTP requests to the services of the cluster with the nginx of the machine.
+//! The role `nginx`: sends HTTP requests to the services of the cluster with the nginx of the
+//! machine.
 //!
 //! | step | where |
 //! |---|---|
@@ -7,7 +8,8 @@
 //! | the template becomes a configuration file | [`render`], [`IncrementalRenderer`] |
 //! | nginx tests and loads it | [`Installer`] |
 //!
-//! Only the last step has effects. It needs the feature `io`. `docs/reference/nginx.md` is the manual.
+//! Only the last step has effects. It needs the feature `io`. `docs/reference/nginx.md` is the
+//! manual.
 
 mod backends;
 #[cfg(feature = "io")]

@@ -1,4 +1,5 @@
-//! Reads the operator's main configuration file of nginx: where it includes the file of hivemind, and where the process id is.
+//! Reads the operator's main configuration file of nginx: where it includes the file of hivemind,
+//! and where the process id is.
 
 use std::ffi::OsStr;
 use std::ops::Range;
@@ -49,7 +50,8 @@ impl MainFile {
         }
     }
 
-    /// Whether this file, or one that it includes, sets the size of the hash table of server names. Ignores the file of hivemind.
+    /// Whether this file, or one that it includes, sets the size of the hash table of server names.
+    /// Ignores the file of hivemind.
     pub(crate) fn sets_server_names_hash(&self, file: &Path) -> bool {
         let sets = |directives: &[Directive]| {
             directives
@@ -69,7 +71,8 @@ impl MainFile {
                 .any(|path| path != file && read(&path).is_ok_and(|text| sets(&directives(&text))))
     }
 
-    /// Returns the text of a copy that includes `candidate` instead of `file`. `None` if this file does not include `file`.
+    /// Returns the text of a copy that includes `candidate` instead of `file`. `None` if this file
+    /// does not include `file`.
     ///
     /// The copy must be in the same folder, because nginx resolves relative paths from there.
     pub(crate) fn with_candidate(

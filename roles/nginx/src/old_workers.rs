@@ -1,4 +1,5 @@
-//! Notices if the workers of former configurations pile up. After a reload, a worker runs until its last connection ends.
+//! Notices if the workers of former configurations pile up. After a reload, a worker runs until its
+//! last connection ends.
 
 use std::fs;
 use std::num::NonZero;
@@ -10,14 +11,16 @@ const MANY_RELOADS: usize = 4;
 /// Fewer old workers are never a problem, because they need little memory.
 const MANY_WORKERS: usize = 16;
 
-/// Says what to do if nginx has many old workers. `per_reload` is the number of workers of one configuration, or `None` for one per CPU.
+/// Says what to do if nginx has many old workers. `per_reload` is the number of workers of one
+/// configuration, or `None` for one per CPU.
 pub(crate) fn problem(pid_file: &Path, per_reload: Option<usize>) -> Option<String> {
     let per_reload = per_reload.unwrap_or_else(|| available_parallelism().map_or(1, NonZero::get));
     let limit = per_reload.saturating_mul(MANY_RELOADS).max(MANY_WORKERS);
     if count(pid_file)? < limit {
         return None;
     }
-    // The text has the limit instead of the count, because it must stay the same while the problem lasts.
+    // The text has the limit instead of the count, because it must stay the same while the problem
+    // lasts.
     Some(format!(
         "nginx has {limit} or more old workers, which keep their memory until their WebSockets and streams end; each reload adds some; \
          set `worker_shutdown_timeout 10m;` in nginx.conf, or avoid reloads with `roles.nginx.resolver`"

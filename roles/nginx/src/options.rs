@@ -1,4 +1,5 @@
-//! What the configuration depends on besides [`ConfigSettings`](crate::ConfigSettings): further settings, and the installed nginx.
+//! What the configuration depends on besides [`ConfigSettings`](crate::ConfigSettings): further
+//! settings, and the installed nginx.
 
 use std::fmt;
 use std::net::IpAddr;
@@ -10,7 +11,8 @@ use serde::{Deserialize, Serialize};
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct ClientSettings {
-    /// The proxies in front of nginx, whose headers `X-Forwarded-For` and `X-Forwarded-Proto` are believed. Default: none.
+    /// The proxies in front of nginx, whose headers `X-Forwarded-For` and `X-Forwarded-Proto` are
+    /// believed. Default: none.
     pub trusted_proxies: Vec<Network>,
     /// Whether clients can use HTTP/2 over TLS, if nginx has it. Default: yes.
     pub http2: bool,
@@ -46,7 +48,8 @@ impl FromStr for Network {
             })?;
             Some(Network { address, prefix })
         });
-        network.ok_or_else(|| format!("`{text:.64}` is not an address or a network; examples: 192.0.2.1, 10.0.0.0/8, fd00::/8"))
+        network
+            .ok_or_else(|| format!("`{text:.64}` is not an address or a network; examples: 192.0.2.1, 10.0.0.0/8, fd00::/8"))
     }
 }
 
@@ -70,7 +73,8 @@ pub(crate) struct TemplateOptions {
     trusted_proxies: Vec<String>,
     /// How HTTP/2 is switched on: by a `directive`, as a parameter of `listen`, or `none`.
     http2: &'static str,
-    /// Whether nginx reuses its connections to instances unless an upstream says `keepalive 0`. Older versions refuse that.
+    /// Whether nginx reuses its connections to instances unless an upstream says `keepalive 0`.
+    /// Older versions refuse that.
     has_default_keepalive: bool,
     /// Whether nginx can divide requests among groups of instances. Some small builds cannot.
     has_split_clients: bool,

@@ -1,11 +1,14 @@
 //! Decides which route gets a server name and path, if several hosts publish them.
 //!
-//! 1. A server name belongs to the host that has published it longest. If `publishers` has a rule for the name, each path has its own owner.
-//! 2. A route that the owner has changed or removed stays while other hosts still publish it, unless only the new one works.
-//! 3. If the certificate of that route is not usable, a route to the same service with a usable one replaces it.
+//! 1. A server name belongs to the host that has published it longest. If `publishers` has a rule
+//!    for the name, each path has its own owner.
+//! 2. A route that the owner has changed or removed stays while other hosts still publish it,
+//!    unless only the new one works.
+//! 3. If the certificate of that route is not usable, a route to the same service with a usable one
+//!    replaces it.
 //!
-//! The ages come from the [history](hivemind_sections::internal::RouteHistory) that each host publishes. They do not depend on
-//! what this proxy has seen before.
+//! The ages come from the [history](hivemind_sections::internal::RouteHistory) that each host
+//! publishes. They do not depend on what this proxy has seen before.
 
 use std::collections::{BTreeMap, HashSet};
 
@@ -39,7 +42,8 @@ impl Resources<'_> {
         self.is_usable(claim) && self.services.contains(claim.route.service.as_str())
     }
 
-    /// Chooses among the claims for one path, which are sorted by age. `None` if no host may add this path.
+    /// Chooses among the claims for one path, which are sorted by age. `None` if no host may add
+    /// this path.
     fn choose<'c, 'a>(&self, claims: &'c [Claim<'a>], owner: &Claim<'_>) -> Option<&'c Claim<'a>> {
         let own = claims
             .iter()
@@ -115,8 +119,8 @@ pub(crate) fn winning_claims<'a>(
     winners
 }
 
-/// Version 0.1.2 passed a name on while its host was down, and an upgrade must not undo that. So a host that went down with that
-/// version ranks after the other routes from before the upgrade.
+/// Version 0.1.2 passed a name on while its host was down, and an upgrade must not undo that. So a
+/// host that went down with that version ranks after the other routes from before the upgrade.
 fn keep_former_successors(claims: &mut [Claim<'_>], near: &NearRoutes) {
     let undated = claims
         .iter()

@@ -1,4 +1,5 @@
-//! An nginx that belongs to one program: it runs as the current user, with all of its files in one folder.
+//! An nginx that belongs to one program: it runs as the current user, with all of its files in one
+//! folder.
 
 use std::net::{SocketAddr, TcpListener};
 use std::path::{Path, PathBuf};

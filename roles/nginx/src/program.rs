@@ -22,7 +22,8 @@ const MIN_VERSION: [u32; 3] = [1, 16, 0];
 const TEST_TIMEOUT: Duration = Duration::from_secs(60);
 /// The time limit for one request to the running nginx.
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(1);
-/// The pause between two requests for the generation. nginx starts new workers about 100 ms before the old ones stop.
+/// The pause between two requests for the generation. nginx starts new workers about 100 ms before
+/// the old ones stop.
 const GENERATION_POLL: Duration = Duration::from_millis(5);
 
 /// Why nginx cannot be used.
@@ -124,8 +125,9 @@ impl Program {
         })
     }
 
-    /// Tests a main configuration file. Returns the server names that several sites have: nginx only warns, and sends the requests to the site
-    /// that it reads first. The inner error is the reason why nginx refuses the file.
+    /// Tests a main configuration file. Returns the server names that several sites have: nginx
+    /// only warns, and sends the requests to the site that it reads first. The inner error is the
+    /// reason why nginx refuses the file.
     pub(crate) async fn test(
         &self,
         main_file: &Path,
@@ -155,7 +157,8 @@ impl Program {
                 .filter_map(|rest| rest.split('"').next());
             return Ok(Ok(conflicts.map(str::to_owned).collect()));
         }
-        // nginx may write its process id before the reason: `28309#28309: `. The text of a problem must stay the same while it lasts.
+        // nginx may write its process id before the reason: `28309#28309: `. The text of a problem
+        // must stay the same while it lasts.
         let is_process_id = |text: &str| {
             text.split('#')
                 .all(|part| !part.is_empty() && part.bytes().all(|byte| byte.is_ascii_digit()))

@@ -30,22 +30,25 @@ use crate::settings::ConfigSettings;
 
 /// A removed instance waits at most this long, whatever the settings say: it may fail requests.
 const REMOVAL_DELAY: Duration = Duration::from_millis(20);
-/// After a reload, the old workers of nginx accept requests for about 100 ms. This leaves room for a busy machine.
+/// After a reload, the old workers of nginx accept requests for about 100 ms. This leaves room for
+/// a busy machine.
 const WORKER_OVERLAP: Duration = Duration::from_secs(1);
 /// The delays before retries after errors.
 const RETRIES: Backoff = Backoff::new(Duration::from_millis(250), MAX_BACKOFF);
-/// Longest delay between two retries. Also the time after which refused hosts and certificates are tested again.
+/// Longest delay between two retries. Also the time after which refused hosts and certificates are
+/// tested again.
 const MAX_BACKOFF: Duration = Duration::from_secs(30);
 
-/// When nginx gets changes, and when it is checked. Changes are collected, because each reload closes idle connections of clients.
+/// When nginx gets changes, and when it is checked. Changes are collected, because each reload
+/// closes idle connections of clients.
 #[derive(Clone, Copy, Debug)]
 pub struct Delays {
     /// nginx gets the changes when nothing has changed for this time.
     pub quiet: Duration,
     /// While changes do not end, nginx gets them after this time.
     pub longest: Duration,
-    /// Without changes of the cluster, the configuration is computed and compared after this time. So nginx gets an edited template and a renewed
-    /// certificate, and a stopped nginx is noticed.
+    /// Without changes of the cluster, the configuration is computed and compared after this time.
+    /// So nginx gets an edited template and a renewed certificate, and a stopped nginx is noticed.
     pub check: Duration,
 }
 
@@ -147,7 +150,8 @@ impl Apply<ProxyState> for Proxy {
         Ok(())
     }
 
-    /// Only passes the state on, because further changes must not wait for a reload that is in progress.
+    /// Only passes the state on, because further changes must not wait for a reload that is in
+    /// progress.
     async fn apply(&mut self, state: Arc<ProxyState>) -> Result<(), Infallible> {
         let (sender, _) = self
             .running
@@ -219,7 +223,8 @@ impl Apply<ProxyState> for Proxy {
     }
 }
 
-/// Adds what helps if the daemon itself configures nginx (`direct = true`). The service `hivemind-nginx` has all rights and fixed paths.
+/// Adds what helps if the daemon itself configures nginx (`direct = true`). The service
+/// `hivemind-nginx` has all rights and fixed paths.
 fn direct_error(error: &InstallError) -> String {
     // This nginx may run in a container, or without systemd.
     if let InstallError::Program(ProgramError::NotRunning { pid_file }) = error {
@@ -288,7 +293,8 @@ impl Routing {
         self.data.loses_instance_in(&next.data) || self.near.loses_instance_in(&next.near)
     }
 
-    /// The services that have other instances in `installed`. All of them, if it is unknown what nginx uses.
+    /// The services that have other instances in `installed`. All of them, if it is unknown what
+    /// nginx uses.
     fn changed_services(&self, installed: Option<&Routing>) -> Vec<String> {
         let before: BTreeSet<&Instance> = installed
             .into_iter()
@@ -449,7 +455,8 @@ impl Task {
         }
     }
 
-    /// Gives nginx the addresses of the instances, if its only DNS server stops with this daemon. The next start returns to DNS.
+    /// Gives nginx the addresses of the instances, if its only DNS server stops with this daemon.
+    /// The next start returns to DNS.
     async fn replace_own_resolver(&mut self) {
         let state = Arc::clone(&self.states.borrow());
         let resolvers = &mut self.target.settings().resolvers;
@@ -472,7 +479,8 @@ impl Task {
         }
     }
 
-    /// Waits until the changes end, or must not wait any longer. `None` while the node does not know all hosts.
+    /// Waits until the changes end, or must not wait any longer. `None` while the node does not
+    /// know all hosts.
     async fn collect(&mut self, installed: Option<&Routing>) -> Option<Routing> {
         let start = Instant::now();
         loop {

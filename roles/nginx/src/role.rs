@@ -1,4 +1,5 @@
-//! The pure half of the role: it collects the HTTP routes and the service instances from the node's view.
+//! The pure half of the role: it collects the HTTP routes and the service instances from the node's
+//! view.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
@@ -23,10 +24,12 @@ use crate::data::{HostRoutes, Instance, Layout, LocalInstance, NearRoutes, Proxy
 #[derive(Clone, Copy, Debug)]
 pub struct Nginx;
 
-/// Among how many hosts a host looks for equal routes to share. The routes of a service are usually on several of the oldest members.
+/// Among how many hosts a host looks for equal routes to share. The routes of a service are usually
+/// on several of the oldest members.
 const SHARED_AMONG: usize = 1000;
 
-/// What the cluster wants the proxies to do. Cheap to clone. An update only reads the hosts that changed, and the instances of their services.
+/// What the cluster wants the proxies to do. Cheap to clone. An update only reads the hosts that
+/// changed, and the instances of their services.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct ProxyState {
     /// Whether the node knows all hosts. Until then, nginx keeps its configuration.
@@ -45,7 +48,8 @@ pub struct ProxyState {
     unusable_hosts: OrdMap<NodeId, String>,
     /// The name of the proxy's host. `None` before it is a member.
     own_host: Option<NodeName>,
-    /// Whether all members run on this machine, as in `hivemind-lite`. Its own address is then a loopback address.
+    /// Whether all members run on this machine, as in `hivemind-lite`. Its own address is then a
+    /// loopback address.
     is_on_one_machine: bool,
 }
 
@@ -89,7 +93,8 @@ impl ProxyState {
         data
     }
 
-    /// The routes of the [data](Self::data) that prefer the nearest site or have other options, and their instances.
+    /// The routes of the [data](Self::data) that prefer the nearest site or have other options, and
+    /// their instances.
     pub fn near_routes(&self) -> NearRoutes {
         let mut near = NearRoutes::default();
         let mut services = BTreeSet::new();
@@ -143,7 +148,8 @@ impl ProxyState {
         self.unusable_hosts.values().cloned().collect()
     }
 
-    /// Notes whether the services of a host are missing in the instances because of what it publishes.
+    /// Notes whether the services of a host are missing in the instances because of what it
+    /// publishes.
     fn check_services(&mut self, view: &View, node: NodeId) {
         let may_be_unusable =
             self.instances.on_host(node).next().is_none() || view.registered.contains_key(&node);
@@ -206,8 +212,8 @@ impl ProxyState {
         }
     }
 
-    /// Whether requests for an instance would reach the machine of the proxy, although another host published it. Otherwise, any member
-    /// could make services available that listen only there.
+    /// Whether requests for an instance would reach the machine of the proxy, although another host
+    /// published it. Otherwise, any member could make services available that listen only there.
     fn is_forbidden(&self, instance: &ServiceInstance) -> bool {
         let is_local = match instance.address.ip() {
             IpAddr::V4(ip) => ip.is_loopback() || ip.is_link_local(),
@@ -239,7 +245,8 @@ impl ProxyState {
             return;
         }
         if let Some(host) = &mut host {
-            // Thousands of hosts publish a few hundred different sections. Less memory makes each update faster.
+            // Thousands of hosts publish a few hundred different sections. Less memory makes each
+            // update faster.
             let equal = self
                 .hosts
                 .values()
@@ -283,18 +290,23 @@ fn unusable_services(view: &View, node: NodeId) -> Option<String> {
             host.name
         ));
     }
-    host.lacks_address()
-        .then(|| format!("the services of {} get no requests, because it has no address; add `addresses` to its host file", host.name))
+    host.lacks_address().then(|| {
+        format!(
+            "the services of {} get no requests, because it has no address; add `addresses` to its host file",
+            host.name
+        )
+    })
 }
 
-/// The routes of a host, and their options. `None` if it has no routes for this proxy. If its section is
-/// invalid, the last valid one is still used.
+/// The routes of a host, and their options. `None` if it has no routes for this proxy. If its
+/// section is invalid, the last valid one is still used.
 fn host_routes(
     view: &View,
     node: NodeId,
     last: Option<&Arc<HttpSection>>,
 ) -> Option<(HostRoutes, HostOptions)> {
-    // A host that is down keeps its routes. Otherwise, their requests would reach a wildcard, a shorter path or a conflicting route.
+    // A host that is down keeps its routes. Otherwise, their requests would reach a wildcard, a
+    // shorter path or a conflicting route.
     let member = view.cluster_state.host(node)?;
     let config = &view
         .configs
@@ -345,13 +357,15 @@ fn host_routes(
     (!host.section.routes.is_empty() || host.error.is_some()).then_some((host, options))
 }
 
-/// Whether only its own ship can send requests to a host. Elsewhere, its routes would lack instances, or conflict with those of other ships.
+/// Whether only its own ship can send requests to a host. Elsewhere, its routes would lack
+/// instances, or conflict with those of other ships.
 fn is_private_to_other_ship(view: &View, member: &MemberInfo, config: &HostConfig) -> bool {
     let placement = Viewpoint::from(view).placement_of(member);
     if !placement.is_on_other_ship {
         return false;
     }
-    // The catalog also knows the registry, but lacks the addresses of a host that has just joined again.
+    // The catalog also knows the registry, but lacks the addresses of a host that has just joined
+    // again.
     let listed =
         CatalogHost::last_known(view, member.node).or_else(|| CatalogHost::of(view, member.node));
     let addresses = HostSection::of(config).unwrap_or_default().addresses;

@@ -16,7 +16,8 @@ pub(crate) struct RouteFaults {
     pub(crate) left_out: BTreeMap<NodeName, BTreeMap<String, String>>,
     /// The routes that have got both, but cannot be served.
     pub(crate) unavailable: BTreeMap<String, String>,
-    /// The problems with an id of their own, by their texts. The result of an installation has room only for texts.
+    /// The problems with an id of their own, by their texts. The result of an installation has room
+    /// only for texts.
     #[serde(default)]
     named: BTreeMap<String, Symptom>,
 }
@@ -50,7 +51,8 @@ impl Findings {
         self.faults.named.insert(symptom.message.clone(), symptom);
     }
 
-    /// Notes that the service of a route has no instance. The voters report a lost service with the same id.
+    /// Notes that the service of a route has no instance. The voters report a lost service with the
+    /// same id.
     pub(crate) fn add_missing_service(&mut self, claim: &Claim<'_>, message: String) {
         let symptom = Symptom::new(ProblemKind::Role, "unhealthy", message)
             .about(ProblemSubject::Service(claim.route.service.clone()));
@@ -72,7 +74,8 @@ impl Findings {
             .insert(route, reason);
     }
 
-    /// Notes that a route cannot be served. The caller adds the problem, since many routes can share one.
+    /// Notes that a route cannot be served. The caller adds the problem, since many routes can
+    /// share one.
     pub(crate) fn set_unavailable(&mut self, claim: &Claim<'_>, reason: String) {
         self.faults
             .unavailable

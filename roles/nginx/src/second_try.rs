@@ -1,8 +1,10 @@
-//! Makes the second try of a request go to another host, because the instances of one host often fail together.
+//! Makes the second try of a request go to another host, because the instances of one host often
+//! fail together.
 //!
-//! nginx repeats a request at any other instance of the same upstream. The order of the instances does not help: concurrent requests take
-//! their turns between the two tries. So the instances are divided into groups, in which no host occurs twice. Each group is an upstream,
-//! and gets a random share of the requests that matches its weights.
+//! nginx repeats a request at any other instance of the same upstream. The order of the instances
+//! does not help: concurrent requests take their turns between the two tries. So the instances are
+//! divided into groups, in which no host occurs twice. Each group is an upstream, and gets a random
+//! share of the requests that matches its weights.
 //!
 //! With the instances a1, a2, a3 on one host and b1, b2 on another:
 //!
@@ -26,7 +28,8 @@ use crate::hash::short_hash;
 const SHARE_STEPS: u64 = 10_000;
 /// As many as a host can publish instances. Further ones, from the registry, share these groups.
 const MAX_GROUPS: usize = 1024;
-/// The most backups of one group. Without a limit, the configuration would grow with the square of the instances.
+/// The most backups of one group. Without a limit, the configuration would grow with the square of
+/// the instances.
 const MAX_BACKUPS: usize = 8;
 
 /// Instances on different hosts.
@@ -52,7 +55,8 @@ fn host_of<'a>(instance: &Backend, layout: &'a Layout) -> Host<'a> {
         .map_or(Host::At(instance.address.ip()), Host::Named)
 }
 
-/// The first instance of each host, then the second of each, and so on. `None` if a second try has no other host.
+/// The first instance of each host, then the second of each, and so on. `None` if a second try has
+/// no other host.
 fn divide(
     instances: &[Backend],
     backups: &[Backend],
@@ -75,7 +79,8 @@ fn divide(
     }
 }
 
-/// After how many tries in a single upstream a request has reached two hosts. `None` if there is only one.
+/// After how many tries in a single upstream a request has reached two hosts. `None` if there is
+/// only one.
 pub(crate) fn tries_to_leave_a_host(
     instances: &[Backend],
     backups: &[Backend],
@@ -84,7 +89,8 @@ pub(crate) fn tries_to_leave_a_host(
     Some(divide(instances, backups, layout)?.len() + 1)
 }
 
-/// The groups of a service, or none if a single upstream does the same. `backups` are on other hosts than `instances`.
+/// The groups of a service, or none if a single upstream does the same. `backups` are on other
+/// hosts than `instances`.
 pub(crate) fn groups(instances: &[Backend], backups: &[Backend], layout: &Layout) -> Vec<Group> {
     let divided = divide(instances, backups, layout).unwrap_or_default();
     let [_, .., last] = &divided[..] else {
@@ -122,7 +128,8 @@ pub(crate) fn groups(instances: &[Backend], backups: &[Backend], layout: &Layout
 
 /// The variable of nginx that has the number of a request's group. `None` without groups.
 ///
-/// nginx warns about many variables, above all with long names. So services with equal shares define the same one.
+/// nginx warns about many variables, above all with long names. So services with equal shares
+/// define the same one.
 pub(crate) fn variable(groups: &[Group]) -> Option<String> {
     if groups.is_empty() {
         return None;

@@ -16,12 +16,14 @@ use crate::upstreams::{Target, Upstreams};
 pub(crate) struct Server {
     pub(crate) name: String,
     pub(crate) certificate: Option<Certificate>,
-    /// The certificate of the wildcard that includes this name, if the name has none of its own. HTTPS requests for the name are refused with
-    /// it. Otherwise, they would reach the service of the wildcard. If a name's certificate is not usable, any other one is used.
+    /// The certificate of the wildcard that includes this name, if the name has none of its own.
+    /// HTTPS requests for the name are refused with it. Otherwise, they would reach the service of
+    /// the wildcard. If a name's certificate is not usable, any other one is used.
     wildcard_certificate: Option<Certificate>,
     pub(crate) locations: Vec<Location>,
     folders: Vec<Folder>,
-    /// For a wildcard, regular expressions for the names below it that nginx refuses as servers of their own.
+    /// For a wildcard, regular expressions for the names below it that nginx refuses as servers of
+    /// their own.
     refused_names: Vec<String>,
 }
 
@@ -160,13 +162,17 @@ impl<'a> ServerBuilder<'a, '_> {
         match certificate {
             Some((certificate, Err(reason))) => {
                 self.lacking_certificate.insert(name);
-                unusable = Some(format!("the certificate `{certificate}` is not usable: {reason}"));
+                unusable = Some(format!(
+                    "the certificate `{certificate}` is not usable: {reason}"
+                ));
             }
-            Some((_, Ok(files))) if Some(files) != server_certificate => self.findings.problems.push(format!(
-                "the routes of `{name}` name different certificates; the one of `{path}` from host {} is not used; give all routes of a \
+            Some((_, Ok(files))) if Some(files) != server_certificate => {
+                self.findings.problems.push(format!(
+                    "the routes of `{name}` name different certificates; the one of `{path}` from host {} is not used; give all routes of a \
                  server name the same certificate",
-                host.host
-            )),
+                    host.host
+                ))
+            }
             Some(_) | None => {}
         }
         if claim.is_placeholder {
@@ -240,7 +246,8 @@ impl RefusedRoutes {
     }
 }
 
-/// Finds the servers without a certificate whose HTTPS requests would reach a wildcard. Those in `lacking` borrow any certificate.
+/// Finds the servers without a certificate whose HTTPS requests would reach a wildcard. Those in
+/// `lacking` borrow any certificate.
 fn set_wildcard_certificates(servers: &mut BTreeMap<&str, Server>, lacking: &BTreeSet<&str>) {
     let wildcards: HashMap<String, Certificate> = servers
         .iter()
@@ -287,7 +294,8 @@ fn set_refused_names(servers: &mut BTreeMap<&str, Server>, refused: &BTreeSet<&s
     }
 }
 
-/// The usable certificate of the oldest route of a server name. So a further path does not change it.
+/// The usable certificate of the oldest route of a server name. So a further path does not change
+/// it.
 fn certificate_of_name<'a>(
     claims: &[Claim<'_>],
     exclusions: &'a Exclusions,

@@ -1,7 +1,9 @@
-//! The systemd service `hivemind-nginx`, which installs configurations for a daemon that does not run as root.
+//! The systemd service `hivemind-nginx`, which installs configurations for a daemon that does not
+//! run as root.
 //!
-//! The daemon writes a request to a file in its data folder. systemd starts the service, which runs as root: it checks the request, installs
-//! the configuration, and writes a response. The daemon decides about routes and listen addresses, but not about files and programs.
+//! The daemon writes a request to a file in its data folder. systemd starts the service, which runs
+//! as root: it checks the request, installs the configuration, and writes a response. The daemon
+//! decides about routes and listen addresses, but not about files and programs.
 
 use std::fs::{self, OpenOptions};
 use std::io::{self, Read as _};
@@ -144,12 +146,14 @@ fn read_response(path: &Path) -> Option<Response> {
     serde_json::from_slice(&fs::read(path).ok()?).ok()
 }
 
-/// The service's side: installs the configurations that the daemon requests, and returns when it has installed the last one.
+/// The service's side: installs the configurations that the daemon requests, and returns when it
+/// has installed the last one.
 ///
 /// The daemon cannot choose `files`.
 ///
 /// # Errors
-/// The request cannot be read, the response cannot be written, or the last configuration was not installed.
+/// The request cannot be read, the response cannot be written, or the last configuration was not
+/// installed.
 pub async fn serve_requests(
     data_dir: &Path,
     response_file: &Path,
@@ -188,7 +192,8 @@ pub async fn serve_requests(
     }
 }
 
-/// Another user may write the request, so it is opened without following links, and without waiting.
+/// Another user may write the request, so it is opened without following links, and without
+/// waiting.
 fn read_request(path: &Path) -> Result<Request, InstallError> {
     let read = || {
         let flags = (OFlags::NOFOLLOW | OFlags::NONBLOCK).bits() as i32;
@@ -210,7 +215,8 @@ fn read_request(path: &Path) -> Result<Request, InstallError> {
     })
 }
 
-/// Checks what the daemon wrote with the limits that apply between hosts, and the owner of the template.
+/// Checks what the daemon wrote with the limits that apply between hosts, and the owner of the
+/// template.
 fn check(request: &Request, template: Option<&Path>) -> Result<(), String> {
     request
         .data

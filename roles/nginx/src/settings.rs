@@ -1,4 +1,5 @@
-//! What the machine of a proxy adds to the data of the cluster: its settings, its certificates, and what its nginx refuses.
+//! What the machine of a proxy adds to the data of the cluster: its settings, its certificates, and
+//! what its nginx refuses.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::SocketAddr;
@@ -16,13 +17,15 @@ pub struct ConfigSettings {
     pub listen_tls: Vec<SocketAddr>,
     /// Which hosts may publish which server names.
     pub publishers: PublisherRules,
-    /// The DNS servers that nginx asks for the addresses of services. Empty: the configuration contains the addresses.
+    /// The DNS servers that nginx asks for the addresses of services. Empty: the configuration
+    /// contains the addresses.
     pub resolvers: Vec<SocketAddr>,
     /// The zone of the cluster, without the final dot.
     pub zone: String,
     /// Maximum size of the body of a request, in MiB. 0: no limit.
     pub max_upload: u32,
-    /// How long an instance may send and accept nothing before nginx ends the request, in seconds. Also applies to WebSockets.
+    /// How long an instance may send and accept nothing before nginx ends the request, in seconds.
+    /// Also applies to WebSockets.
     pub idle_timeout: u64,
 }
 
@@ -53,7 +56,8 @@ pub struct Exclusions {
     pub refused: RefusedRoutes,
     /// The files of each certificate that a route names, or why they are not usable.
     pub certificates: BTreeMap<String, Result<Certificate, String>>,
-    /// Whether the operator's own files set the size of nginx's hash table of server names. nginx refuses a second value.
+    /// Whether the operator's own files set the size of nginx's hash table of server names. nginx
+    /// refuses a second value.
     pub server_names_hash: bool,
 }
 

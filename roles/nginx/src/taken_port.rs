@@ -1,7 +1,8 @@
 //! Remembers that another program has the port for HTTPS.
 //!
-//! `nginx -t` accepts a port that is in use, because nginx itself may have it. So only a failed reload shows the conflict, and that is too
-//! slow to repeat for each change. The service `hivemind-nginx` has no memory, so a comment in the configuration names the sockets on that
+//! `nginx -t` accepts a port that is in use, because nginx itself may have it. So only a failed
+//! reload shows the conflict, and that is too slow to repeat for each change. The service
+//! `hivemind-nginx` has no memory, so a comment in the configuration names the sockets on that
 //! port. HTTPS is tried again when these change.
 
 use std::collections::BTreeSet;

@@ -1,4 +1,5 @@
-//! Decides how the requests of a route reach its service: through which upstream of nginx, or through DNS.
+//! Decides how the requests of a route reach its service: through which upstream of nginx, or
+//! through DNS.
 
 use std::collections::{BTreeMap, HashMap, HashSet};
 
@@ -10,7 +11,8 @@ use crate::data::{Instance, Layout, NearRoutes, ProxyData};
 use crate::second_try::{self, Group};
 use crate::settings::ConfigSettings;
 
-/// How many instances get a request at most. With more, a request that makes an instance crash could stop the service.
+/// How many instances get a request at most. With more, a request that makes an instance crash
+/// could stop the service.
 const TRIES: usize = 2;
 /// The largest sum of the weights in a sticky upstream. nginx needs 2.5 KiB for each unit.
 const MAX_STICKY_WEIGHT: usize = 10_000;
@@ -64,7 +66,8 @@ impl Service {
     }
 }
 
-/// Divides by a power of two, so that the weights seldom change with the number of instances. Such a change moves clients.
+/// Divides by a power of two, so that the weights seldom change with the number of instances. Such
+/// a change moves clients.
 fn limit_weights(instances: &mut [Backend]) {
     let total: usize = instances.iter().map(|one| usize::from(one.weight)).sum();
     let divisor =
@@ -165,7 +168,8 @@ impl<'a> Upstreams<'a> {
         let Some(instances) = instances.get(service) else {
             return none;
         };
-        // DNS answers are near to the DNS server instead of this proxy, and only an upstream can have options.
+        // DNS answers are near to the DNS server instead of this proxy, and only an upstream can
+        // have options.
         if !is_near && options.is_default() && self.can_use_dns(service, instances) {
             let address = instances[0].address;
             let dns_name = format!(
@@ -203,7 +207,8 @@ impl<'a> Upstreams<'a> {
         }
     }
 
-    /// Whether DNS gives nginx exactly these instances. Its addresses have no port, and nginx can only ignore all IPv6 addresses or none.
+    /// Whether DNS gives nginx exactly these instances. Its addresses have no port, and nginx can
+    /// only ignore all IPv6 addresses or none.
     fn can_use_dns(&self, service: &str, instances: &[Backend]) -> bool {
         let first = instances[0].address;
         let is_like_first = |one: &Backend| {
@@ -220,7 +225,8 @@ impl<'a> Upstreams<'a> {
     }
 }
 
-/// Routes with different options share no upstream: a connection that was kept for HTTP/1.1 is of no use for gRPC.
+/// Routes with different options share no upstream: a connection that was kept for HTTP/1.1 is of
+/// no use for gRPC.
 ///
 /// The label of a service has no underscore, so the name is unique.
 fn upstream_name(service: &str, is_near: bool, options: RouteOptions) -> String {

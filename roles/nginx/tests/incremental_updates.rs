@@ -1,4 +1,5 @@
-//! The configuration after many changes is the same as one that is computed from the last view alone.
+//! The configuration after many changes is the same as one that is computed from the last view
+//! alone.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;

@@ -15,8 +15,8 @@ use hivemind_types::testing::fixture::{named_member, view_of};
 use hivemind_types::wire::host_config::{HostConfig, Section, SignedConfig};
 use hivemind_types::wire::member_info::MemberInfo;
 
-/// What a proxy sends requests to, if it listens for peers at `own_address`, and the hosts publish the service `web` at these addresses. The
-/// first host is the proxy itself.
+/// What a proxy sends requests to, if it listens for peers at `own_address`, and the hosts publish
+/// the service `web` at these addresses. The first host is the proxy itself.
 fn data(own_address: &str, published: &[&str]) -> ProxyData {
     let member = |number: usize| MemberInfo {
         addresses: vec![own_address.parse().unwrap()],

@@ -1,4 +1,5 @@
-//! The configuration that the role `nginx` computes. The tests with a real nginx are in `tests/system/nginx`.
+//! The configuration that the role `nginx` computes. The tests with a real nginx are in
+//! `tests/system/nginx`.
 #![allow(clippy::unwrap_used, reason = "a test's helpers fail as tests do")]
 
 mod configuration;

@@ -1,4 +1,5 @@
-//! Which route gets a server name and path. In each step, a new proxy must decide like a running one.
+//! Which route gets a server name and path. In each step, a new proxy must decide like a running
+//! one.
 
 use std::path::Path;
 use std::sync::Arc;
@@ -151,7 +152,8 @@ impl Cluster {
         self.state = Nginx.update(&self.view, &changed, &self.state);
     }
 
-    /// Compares all locations, in the form of [`http`]. `503` stands for the service if there is none.
+    /// Compares all locations, in the form of [`http`]. `503` stands for the service if there is
+    /// none.
     #[track_caller]
     fn expect(&self, expected: &[&str], problem_count: usize) {
         let files = |name: &str| {

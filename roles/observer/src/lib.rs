@@ -12,8 +12,9 @@ pub const ROLE: RoleDescriptor = RoleDescriptor {
     create: |_| Ok(Observer.into()),
 };
 
-/// Subscribes to the addresses, services and DNS records of all hosts. So the node receives the details of every member and every config,
-/// and its HTTP API can show them. The role has nothing to apply.
+/// Subscribes to the addresses, services and DNS records of all hosts. So the node receives the
+/// details of every member and every config, and its HTTP API can show them. The role has nothing
+/// to apply.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Observer;
 

@@ -1,4 +1,5 @@
-//! What simple clients rely on: connections that stay open, and refusals that arrive during an upload.
+//! What simple clients rely on: connections that stay open, and refusals that arrive during an
+//! upload.
 
 use std::time::Duration;
 

@@ -339,7 +339,8 @@ async fn a_fetch_is_one_request_that_acknowledges_and_returns_the_bodies() {
     let mut reader = client(&[proxy], "writer")
         .region("global")
         .consumer(name("jobs"), name("workers"));
-    // A job is only delivered after the acknowledgement of the one before, because they have the same subject.
+    // A job is only delivered after the acknowledgement of the one before, because they have the
+    // same subject.
     for number in 0..3 {
         let [(delivery, record)] = &within("a job", reader.next(1)).await.unwrap()[..] else {
             panic!("not one record")

@@ -127,7 +127,8 @@ async fn connections_over_the_limit_wait_until_silent_ones_are_closed() {
     drop(silent);
 }
 
-/// A cluster whose key `large` does not fit into the buffers of a connection. Only other clients end a connection that is not read.
+/// A cluster whose key `large` does not fit into the buffers of a connection. Only other clients
+/// end a connection that is not read.
 async fn cluster_with_large_key(
     tls: Option<Arc<rustls::ServerConfig>>,
     limits: HttpLimits,

@@ -1,4 +1,5 @@
-//! What each way to wait for a lock costs the region. The simulator tests the order, which depends on time.
+//! What each way to wait for a lock costs the region. The simulator tests the order, which depends
+//! on time.
 
 use std::net::SocketAddr;
 

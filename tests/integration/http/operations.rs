@@ -253,7 +253,8 @@ async fn every_operation_matches_the_openapi_document() {
             let needs_admin = operation["description"]
                 .as_str()
                 .is_some_and(|text| text.contains("the right `admin`"));
-            // Any credential may handle its own queued events. Without a loss to give up, the region is not asked.
+            // Any credential may handle its own queued events. Without a loss to give up, the
+            // region is not asked.
             if needs_admin
                 && !["/host/queue", "/host/set-aside", "/give-up"]
                     .iter()
@@ -337,7 +338,8 @@ async fn every_operation_matches_the_openapi_document() {
                 continue;
             }
             if path.contains("/ca/") {
-                // The test keeps the CA, so the cluster cannot rotate it, and no CA was replaced before.
+                // The test keeps the CA, so the cluster cannot rotate it, and no CA was replaced
+                // before.
                 assert_eq!(response.problem(), ApiErrorKind::Conflict, "{path}");
                 continue;
             }
@@ -347,7 +349,8 @@ async fn every_operation_matches_the_openapi_document() {
                 continue;
             }
             if path.contains("/regions/") && method != "get" && !path.contains("/leader/site") {
-                // The region `global` cannot be created, deleted or recovered, and no other voter can lead it.
+                // The region `global` cannot be created, deleted or recovered, and no other voter
+                // can lead it.
                 assert_eq!(response.status / 100, 4, "{path}: {response:?}");
                 continue;
             }
@@ -355,7 +358,8 @@ async fn every_operation_matches_the_openapi_document() {
                 && !path.contains("/key")
                 && !path.contains("/acknowledge")
             {
-                // The voters have a majority, so there is nothing to recover. A recovery has no dry run.
+                // The voters have a majority, so there is nothing to recover. A recovery has no dry
+                // run.
                 assert_eq!(
                     response.problem(),
                     if method == "post" {

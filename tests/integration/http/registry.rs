@@ -689,7 +689,8 @@ async fn a_repeated_write_succeeds_although_the_region_is_full_by_then() {
     }
 }
 
-/// If the response to a request for a lease was lost, the client sends the request again. Then it has the whole lifetime.
+/// If the response to a request for a lease was lost, the client sends the request again. Then it
+/// has the whole lifetime.
 #[tokio::test]
 async fn a_repeated_request_for_a_lease_renews_it() {
     let cluster = Cluster::open_for_writes().await;

@@ -110,7 +110,8 @@ async fn event_and_member_histories_survive_restarts() {
         voter.local_addr(),
         web1.local_addr(),
     );
-    // More events than the node stores between two full writes of the cluster state. In the middle, a new epoch begins.
+    // More events than the node stores between two full writes of the cluster state. In the middle,
+    // a new epoch begins.
     for round in 0..40 {
         commit(
             &voter,

@@ -87,7 +87,8 @@ async fn succeed(at: SocketAddr, method: &str, path: &str, body: &str) -> HttpRe
     response
 }
 
-/// Writes what a request to this path would change or delete, so that a second effect shows. Returns the id of the web-hook.
+/// Writes what a request to this path would change or delete, so that a second effect shows.
+/// Returns the id of the web-hook.
 async fn prepare(at: SocketAddr, path: &str) -> String {
     let writes: &[_] = match path {
         _ if path.starts_with("/app") && path.contains("web-hooks") => {
@@ -129,15 +130,18 @@ async fn prepare(at: SocketAddr, path: &str) -> String {
 
 async fn state(at: SocketAddr) -> Vec<Value> {
     let mut state = Vec::new();
-    for path in "streams/kv streams/registry streams/orders streams/orders/consumers streams/orders/protection streams/kv/versions sessions"
-        .split(' ')
-    {
-        state.push(succeed(at, "GET", &format!("/api/v1/{path}"), "").await.json());
+    for path in "streams/kv streams/registry streams/orders streams/orders/consumers streams/orders/protection streams/kv/versions sessions".split(' ') {
+        state.push(
+            succeed(at, "GET", &format!("/api/v1/{path}"), "")
+                .await
+                .json(),
+        );
     }
     state
 }
 
-/// What must be equal in a repeated answer. A lease begins again, because its holder counts from its last request.
+/// What must be equal in a repeated answer. A lease begins again, because its holder counts from
+/// its last request.
 fn answer(response: &HttpResponse) -> Value {
     let mut body: Value = serde_json::from_str(&response.body).unwrap();
     body.as_object_mut()
@@ -267,7 +271,8 @@ async fn each_repeated_write_has_one_effect_and_its_first_answer() {
             answer(&first),
             "{id}, after other writes"
         );
-        // A purge erases the saved answers. That is like a node that has failed between the change and its answer.
+        // A purge erases the saved answers. That is like a node that has failed between the change
+        // and its answer.
         succeed(at, "POST", "/api/v1/purge/none", "").await;
         assert_eq!(
             send().await.status,

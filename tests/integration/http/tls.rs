@@ -62,7 +62,8 @@ impl Server {
         }
     }
 
-    /// Sends a request to the node under this DNS name or address, with normal certificate verification.
+    /// Sends a request to the node under this DNS name or address, with normal certificate
+    /// verification.
     async fn get(
         &self,
         trusted: &TlsClient<'_>,

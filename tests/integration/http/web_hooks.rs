@@ -47,7 +47,8 @@ async fn a_web_hook_gets_every_change_until_it_is_deleted() {
     );
     assert!(notification.headers.starts_with("POST /hook HTTP/1.1\r\n"));
 
-    // A program registers again at each start. That repeats a change which is not settled yet, and changes nothing else.
+    // A program registers again at each start. That repeats a change which is not settled yet, and
+    // changes nothing else.
     get_until(
         cluster.at,
         "/api/v1/streams/registry/consumers",
@@ -124,7 +125,8 @@ async fn the_first_attempt_does_not_wait_for_a_write_to_the_consumer() {
     let query = hivemind_node::client::RegionQuery::Consumers {
         stream: StreamName::new("registry").unwrap(),
     };
-    // A new region takes up its features a moment after its start. An earlier consumer then needs one fetch, which could take the change.
+    // A new region takes up its features a moment after its start. An earlier consumer then needs
+    // one fetch, which could take the change.
     get_until(
         cluster.at,
         "/api/v1/streams/registry/consumers",
@@ -438,7 +440,8 @@ async fn receivers_that_never_answer_do_not_delay_another_one() {
 
 #[tokio::test]
 async fn a_hook_cannot_reach_what_its_client_cannot() {
-    // Each address leads to a socket of this test, in case a rule fails. The unit tests of the rules have the other special addresses.
+    // Each address leads to a socket of this test, in case a rule fails. The unit tests of the
+    // rules have the other special addresses.
     let listeners = [(); 2].map(|()| std::net::TcpListener::bind("127.0.0.1:0").unwrap());
     let [of_daemon, other] = listeners
         .each_ref()

@@ -1,4 +1,5 @@
-//! What only the Rust client has, through a node and over HTTP. `tests/system/libraries` has the stories that it shares with Python.
+//! What only the Rust client has, through a node and over HTTP. `tests/system/libraries` has the
+//! stories that it shares with Python.
 
 use std::time::Duration;
 

@@ -1,4 +1,5 @@
-//! Tests with several nodes in one process, over real sockets: bootstrap, joining, publishing and restarts.
+//! Tests with several nodes in one process, over real sockets: bootstrap, joining, publishing and
+//! restarts.
 
 use std::convert::Infallible;
 use std::path::Path;

@@ -1,4 +1,5 @@
-//! Tests with peers that violate the protocol. Each violation is refused and counted, and other peers are not affected.
+//! Tests with peers that violate the protocol. Each violation is refused and counted, and other
+//! peers are not affected.
 
 use std::io::{self, IoSliceMut};
 use std::net::{SocketAddr, UdpSocket};
@@ -325,7 +326,8 @@ async fn invalid_enrollment_requests_close_the_connection_and_reveal_no_key() {
         .wait_for_view(|view| view.cluster_state.is_voter(view.node))
         .await
         .expect("it runs");
-    // An invalid request, a request that is too large, and a request for the CA key without a certificate.
+    // An invalid request, a request that is too large, and a request for the CA key without a
+    // certificate.
     for bytes in [vec![0xff; 40], vec![0; 64 << 10], vec![2]] {
         let connection = endpoint
             .connect(node.local_addr(), "hivemind")
@@ -389,8 +391,8 @@ async fn both_sides_report_incompatible_wire_versions() {
     victim.assert_still_serves().await;
 }
 
-/// A socket that delivers only Retry packets (RFC 9000 section 17.2.5). So the client can validate its address, but all
-/// its handshakes stall.
+/// A socket that delivers only Retry packets (RFC 9000 section 17.2.5). So the client can validate
+/// its address, but all its handshakes stall.
 #[derive(Debug)]
 struct StallingSocket(Arc<dyn AsyncUdpSocket>);
 

@@ -1,4 +1,5 @@
-//! Clients read and change the same keys through all nodes, while voters crash and are cut off. The history must be linearizable.
+//! Clients read and change the same keys through all nodes, while voters crash and are cut off. The
+//! history must be linearizable.
 
 #[path = "../../sim/tests/injected_bugs/key_model.rs"]
 mod key_model;
@@ -18,7 +19,8 @@ use key_model::{Key, Operation, Response};
 
 const TIMEOUT: Duration = Duration::from_secs(120);
 const KEYS: [&str; 2] = ["settings/colour", "settings/size"];
-/// The number of operations of a client in one round. The tester searches for an order of all of them.
+/// The number of operations of a client in one round. The tester searches for an order of all of
+/// them.
 const OPERATIONS: u64 = 12;
 /// A client starts an operation once per this time.
 const INTERVAL: Duration = Duration::from_millis(40);
@@ -115,7 +117,8 @@ impl Client {
                 })
             }
         };
-        // Without a response, the operation stays in the history: it may have taken effect, or may still do so.
+        // Without a response, the operation stays in the history: it may have taken effect, or may
+        // still do so.
         response.is_ok_and(|response| {
             self.history[key]
                 .lock()
@@ -125,8 +128,8 @@ impl Client {
         })
     }
 
-    /// Runs the operations of one round, and counts them in `progress`. Ends after one whose outcome is unknown, because the tester must try
-    /// each of these at every place of the order.
+    /// Runs the operations of one round, and counts them in `progress`. Ends after one whose
+    /// outcome is unknown, because the tester must try each of these at every place of the order.
     async fn run_round(mut self, progress: Arc<watch::Sender<u64>>) {
         let mut interval = interval(INTERVAL);
         for step in 0..OPERATIONS {

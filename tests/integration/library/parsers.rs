@@ -1,4 +1,5 @@
-//! The properties of our own parsers, for seeded changes of valid inputs. Those of DNS queries are tests of the role.
+//! The properties of our own parsers, for seeded changes of valid inputs. Those of DNS queries are
+//! tests of the role.
 
 #[path = "../../fuzz/properties.rs"]
 mod properties;
@@ -8,7 +9,8 @@ use hivemind_core::rng::Rng;
 const SEED: u64 = 0x7061_7273_6572;
 const INPUTS: usize = 20_000;
 
-/// Changes an input at some places: removes bytes, or inserts random ones or a piece of any example.
+/// Changes an input at some places: removes bytes, or inserts random ones or a piece of any
+/// example.
 fn changed(examples: &[&[u8]], rng: &mut Rng) -> Vec<u8> {
     let mut below = |limit: usize| rng.below(limit as u64) as usize;
     let mut input = examples[below(examples.len())].to_vec();

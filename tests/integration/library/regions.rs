@@ -60,7 +60,8 @@ async fn propose(cluster: &TestCluster, command: Command) {
     assert!(matches!(outcome, Outcome::Committed { .. }), "{outcome:?}");
 }
 
-/// The names of the voters of `eu`, if all nodes agree about them, and the region does not need others.
+/// The names of the voters of `eu`, if all nodes agree about them, and the region does not need
+/// others.
 fn voters(views: &Views) -> Vec<String> {
     let of_view = |view: &hivemind_node::View| -> Option<Vec<String>> {
         let (_, region) = view.cluster_state.region(&eu())?;

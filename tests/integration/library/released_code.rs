@@ -1,5 +1,5 @@
-//! The examples of each release compile, and run if they need no cluster of their own. `tests/system/released/public_items.rs` checks
-//! all other public items.
+//! The examples of each release compile, and run if they need no cluster of their own.
+//! `tests/system/released/public_items.rs` checks all other public items.
 //!
 //! If this does not compile, a public item has changed. Restore it: new data goes into new types.
 //!
@@ -52,7 +52,8 @@ mod later_examples {
     }
 }
 
-/// The frozen program cannot build `Settings`, because it has one more field with the Cargo feature `injected-bugs`.
+/// The frozen program cannot build `Settings`, because it has one more field with the Cargo feature
+/// `injected-bugs`.
 #[test]
 fn the_settings_of_a_machine_have_no_new_field() {
     let text = format!("{:#?}", hivemind_node::Settings::default());

@@ -1,4 +1,5 @@
-//! A program with a state machine gets a second version: with the care that the manual asks for, and without it.
+//! A program with a state machine gets a second version: with the care that the manual asks for,
+//! and without it.
 
 use std::collections::{HashMap, HashSet};
 use std::net::SocketAddr;
@@ -17,7 +18,8 @@ use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use tempfile::TempDir;
 
-/// A program of this version. From the version `CHECKS_FROM` of the log on, it refuses to take more than is in stock.
+/// A program of this version. From the version `CHECKS_FROM` of the log on, it refuses to take more
+/// than is in stock.
 #[derive(Clone, Default, Serialize, Deserialize)]
 struct Stock<C, const VERSION: u32, const CHECKS_FROM: u32> {
     count: i64,
@@ -256,7 +258,8 @@ async fn status(node: &Node) -> ComparisonStatus {
         .unwrap_or_default()
 }
 
-/// Asks for rounds until a new one has this finding. If `is_trusted`, the operator chooses the copy of this node.
+/// Asks for rounds until a new one has this finding. If `is_trusted`, the operator chooses the copy
+/// of this node.
 async fn verify(node: &Node, is_trusted: bool, finding: ComparisonFinding) {
     let before = status(node).await.applied;
     until("the verdict", async || {
@@ -300,7 +303,8 @@ async fn the_version_rises_only_when_all_voters_support_it() {
         Err(StateMachineError::Refused(_))
     ));
 
-    // Before the rise, a host can go back. A voter that is down holds the version back, as an old one does.
+    // Before the rise, a host can go back. A voter that is down holds the version back, as an old
+    // one does.
     let n2 = hosts.restart::<First>(2, n2).await;
     let n0 = hosts.restart::<Second>(0, n0).await;
     until_count(&n2, -1).await;

@@ -107,7 +107,8 @@ impl Peer {
     }
 }
 
-/// Sends a frame repeatedly until the other side receives it, for tests in which frames may get lost.
+/// Sends a frame repeatedly until the other side receives it, for tests in which frames may get
+/// lost.
 async fn send_until_received(from: &Peer, to: &mut Peer, bytes: &'static [u8]) {
     let exchange = async {
         loop {

@@ -1,4 +1,5 @@
-//! The tool `hivemind` finds a lite of the same user, and lite is the tool and the daemon under their names.
+//! The tool `hivemind` finds a lite of the same user, and lite is the tool and the daemon under
+//! their names.
 
 use std::fs::{self, Permissions};
 use std::os::unix::fs::{MetadataExt as _, PermissionsExt as _};

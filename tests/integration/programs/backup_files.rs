@@ -49,7 +49,8 @@ fn names_in(host: &Host, folder: &str) -> BTreeSet<String> {
         .collect()
 }
 
-/// Passes bad copies of a backup of the host to a reader, with the file `key`. An encrypted one also comes with a wrong key and with none.
+/// Passes bad copies of a backup of the host to a reader, with the file `key`. An encrypted one
+/// also comes with a wrong key and with none.
 pub(crate) fn assert_bad_input_is_refused(
     host: &Host,
     name: &str,

@@ -1,4 +1,5 @@
-//! Lifetimes, rotations and uses of credentials, end dates, and the audit log. The rules for requests are tested on all routes.
+//! Lifetimes, rotations and uses of credentials, end dates, and the audit log. The rules for
+//! requests are tested on all routes.
 
 use std::net::SocketAddr;
 use std::time::Duration;

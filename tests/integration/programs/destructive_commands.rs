@@ -42,8 +42,9 @@ const PRECIOUS: [&str; 7] = [
     "consumer create precious precious",
 ];
 
-/// The commands that delete or replace something, and their exit statuses on a voter of a healthy cluster. `db1` has the only copy of the
-/// region `eu`. Words in capitals stand for values of that cluster. What a command may delete has the name `spare`.
+/// The commands that delete or replace something, and their exit statuses on a voter of a healthy
+/// cluster. `db1` has the only copy of the region `eu`. Words in capitals stand for values of that
+/// cluster. What a command may delete has the name `spare`.
 const DESTRUCTIVE: &[(&str, &str, i32)] = &[
     ("init", "", 1),
     ("join", "TOKEN", 1),
@@ -147,7 +148,8 @@ fn every_command_is_harmless_or_runs_against_a_healthy_cluster() {
     );
 }
 
-/// The statement that the test restore of a backup prints. It is made up here, because a real one needs a machine without a network.
+/// The statement that the test restore of a backup prints. It is made up here, because a real one
+/// needs a machine without a network.
 fn statement_of_test_restore(host: &Host) -> String {
     let file = hivemind_runtime::backup::BackupFile::decode(
         &fs::read(host.path("cluster.backup")).unwrap(),

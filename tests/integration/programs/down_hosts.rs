@@ -1,4 +1,5 @@
-//! A host that is down stays in all that people and monitoring read, and in nothing that routes traffic.
+//! A host that is down stays in all that people and monitoring read, and in nothing that routes
+//! traffic.
 
 use std::fs;
 use std::net::SocketAddr;
@@ -19,7 +20,8 @@ struct Reader {
     consul: SocketAddr,
 }
 
-/// What to read, and the texts that it has while `db1` is down. A path with `/v1` first is one of Consul.
+/// What to read, and the texts that it has while `db1` is down. A path with `/v1` first is one of
+/// Consul.
 const READINGS: [(&str, &[&str]); 13] = [
     ("members", &["db1"]),
     ("member show db1", &["db1", "host", "127.0.0.1"]),

@@ -30,7 +30,8 @@ impl Follower {
         }
     }
 
-    /// Reads events until a credential with this label is created. Returns the positions of all events, including the last one.
+    /// Reads events until a credential with this label is created. Returns the positions of all
+    /// events, including the last one.
     fn read_until_created(&mut self, label: &str) -> Vec<String> {
         let mut positions = Vec::new();
         for line in self.lines.by_ref() {

@@ -23,7 +23,8 @@ pub(crate) struct FaultyProxy {
 }
 
 impl FaultyProxy {
-    /// `intercept` gets the head of each request. It returns the response, or `None` to let the daemon answer.
+    /// `intercept` gets the head of each request. It returns the response, or `None` to let the
+    /// daemon answer.
     pub(crate) fn start(
         host: &Host,
         mut intercept: impl FnMut(&str) -> Option<String> + Send + 'static,

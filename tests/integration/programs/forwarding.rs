@@ -1,4 +1,5 @@
-//! Every command works on a plain host, which passes it on to a voter. The voter trusts only the credential.
+//! Every command works on a plain host, which passes it on to a voter. The voter trusts only the
+//! credential.
 
 use std::fs;
 
@@ -107,7 +108,8 @@ fn a_change_on_a_spare_voter_has_a_known_outcome_although_the_leader_has_just_st
             == 3
     });
     let (spare, _spare_daemon) = candidate("eu4");
-    // From this refusal, the spare voter learns which voter leads. Its next proposal would go there.
+    // From this refusal, the spare voter learns which voter leads. Its next proposal would go
+    // there.
     assert_eq!(spare.hivemind(&["token", "create"]).status, 1);
 
     leader_daemon.signal(Signal::STOP);
@@ -139,26 +141,63 @@ fn a_member_that_lies_gains_no_right() {
     host.join(&[&voter.create_token(&[])], "web1").success();
     tokio::runtime::Runtime::new().unwrap().block_on(async {
         let settings = NodeSettings::load(&host.path("node.toml")).unwrap();
-        let node =
-            Node::builder(settings.name).data_dir(settings.data_dir).listen(settings.listen).seeds(settings.seeds).start().await.unwrap();
-        let view = until(|| "no view".to_owned(), || node.handle().view().filter(|view| view.members().count() == 2));
-        let voters: Vec<_> = view.members().filter(|member| member.name.as_str() == "eu1").collect();
+        let node = Node::builder(settings.name)
+            .data_dir(settings.data_dir)
+            .listen(settings.listen)
+            .seeds(settings.seeds)
+            .start()
+            .await
+            .unwrap();
+        let view = until(
+            || "no view".to_owned(),
+            || {
+                node.handle()
+                    .view()
+                    .filter(|view| view.members().count() == 2)
+            },
+        );
+        let voters: Vec<_> = view
+            .members()
+            .filter(|member| member.name.as_str() == "eu1")
+            .collect();
         let status = async |request: &str, header: &str| {
             let mut stream = node.handle().open_tunnel(&voters, 3).await.unwrap().stream;
             let body = if request.starts_with("GET") { "" } else { "{}" };
-            let head = format!("{request} HTTP/1.1\r\nHost: localhost\r\nContent-Type: application/json\r\nContent-Length: {}", body.len());
-            stream.write_all(format!("{head}\r\n{header}\r\n\r\n{body}").as_bytes()).await.unwrap();
+            let head = format!(
+                "{request} HTTP/1.1\r\nHost: localhost\r\nContent-Type: application/json\r\nContent-Length: {}",
+                body.len()
+            );
+            stream
+                .write_all(format!("{head}\r\n{header}\r\n\r\n{body}").as_bytes())
+                .await
+                .unwrap();
             let mut start = [0; 12];
-            tokio::time::timeout(TIMEOUT, stream.read_exact(&mut start)).await.unwrap().unwrap();
+            tokio::time::timeout(TIMEOUT, stream.read_exact(&mut start))
+                .await
+                .unwrap()
+                .unwrap();
             String::from_utf8_lossy(&start[9..]).into_owned()
         };
-        for lie in ["X-Forwarded-For: 127.0.0.1", "Forwarded: for=unix", "Authorization: Bearer root"] {
-            for request in ["POST /api/v1/tokens", "GET /api/v1/tokens", "POST /api/v1/backup", "POST /api/v1/members/eu1/evict"] {
+        for lie in [
+            "X-Forwarded-For: 127.0.0.1",
+            "Forwarded: for=unix",
+            "Authorization: Bearer root",
+        ] {
+            for request in [
+                "POST /api/v1/tokens",
+                "GET /api/v1/tokens",
+                "POST /api/v1/backup",
+                "POST /api/v1/members/eu1/evict",
+            ] {
                 assert_eq!(status(request, lie).await, "401", "{request} with {lie}");
             }
         }
         let admin = format!("Authorization: Bearer {}", admin.trim());
-        for request in ["PUT /api/v1/kv/a", "POST /api/v1/host/settings/reload", "GET /api/v1/host/settings"] {
+        for request in [
+            "PUT /api/v1/kv/a",
+            "POST /api/v1/host/settings/reload",
+            "GET /api/v1/host/settings",
+        ] {
             assert_eq!(status(request, &admin).await, "403", "{request}");
         }
         assert_eq!(status("GET /api/v1/tokens", &admin).await, "200");

@@ -1,4 +1,5 @@
-//! What an operator sees of a region and of a state machine, on a daemon that has no copy of either.
+//! What an operator sees of a region and of a state machine, on a daemon that has no copy of
+//! either.
 
 use std::fs;
 

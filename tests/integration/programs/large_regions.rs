@@ -104,7 +104,8 @@ fn an_interrupted_backup_continues_and_restores_all_records() {
     assert_has_all(&host, &[]);
 
     let (path, partial) = (host.path("backup"), host.path("backup.partial"));
-    // Only complete files are kept, and the last one is cut below. After a crash, the records of the newest files are in memory for a while.
+    // Only complete files are kept, and the last one is cut below. After a crash, the records of
+    // the newest files are in memory for a while.
     let back_up = || {
         host.hivemind(&["backup", path.to_str().unwrap()]).success();
         fs::rename(&path, host.path("complete")).unwrap();

@@ -1,4 +1,5 @@
-//! After an attempt of unknown outcome, no refusal of a later attempt is reported as "nothing was changed".
+//! After an attempt of unknown outcome, no refusal of a later attempt is reported as "nothing was
+//! changed".
 
 use std::collections::BTreeSet;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -34,7 +35,8 @@ const REPEATED: &str = "kv set a 3, kv create b 1, kv delete a, kv delete --pref
     hook resume app/dm HOOK, stream append orders a, stream protect orders, stream set kv --versions 3,
     run --on eu1 --signing-key-file key -- true";
 
-/// Commands that repeat their change for many seconds. The lock also makes a new request afterwards.
+/// Commands that repeat their change for many seconds. The lock also makes a new request
+/// afterwards.
 const PATIENT: &str = "stream append orders a --queue, lock backup --ttl 1h --wait 1h -- true";
 
 /// Commands that send their change only once.
@@ -53,7 +55,8 @@ const SENT_ONCE: &str = "kv purge a, kv transaction steps.json, stream create ne
 const LOCAL: &str =
     "init, join, restore, backup, signing-key, install-nginx, run-locked, serve-commands";
 
-/// Commands that make a change only with failed work, lost records or a Consul. They send it like one of the commands above.
+/// Commands that make a change only with failed work, lost records or a Consul. They send it like
+/// one of the commands above.
 const NEED_MORE: &str =
     "consumer retry, runs retry, region salvage, import consul, consul switch, consul back";
 
@@ -77,7 +80,8 @@ fn all_refusals() -> Vec<String> {
         .collect()
 }
 
-/// A proxy that passes no change on. It closes the connection of the first one, and answers the others with one refusal after another.
+/// A proxy that passes no change on. It closes the connection of the first one, and answers the
+/// others with one refusal after another.
 struct LostChange {
     proxy: FaultyProxy,
     /// The heads of the changes.

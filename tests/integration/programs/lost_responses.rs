@@ -200,7 +200,8 @@ fn has_quorum(status: &Status) -> bool {
     !status.condition.degraded && status.leader.is_some()
 }
 
-/// Suspends the second voter, so that nothing can be committed, and starts to create a credential. Returns while the command waits.
+/// Suspends the second voter, so that nothing can be committed, and starts to create a credential.
+/// Returns while the command waits.
 fn start_command_without_quorum(first: &Host, second: &Process) -> Child {
     for _ in 0..50 {
         first.poll(&["status"], has_quorum);

@@ -1,4 +1,5 @@
-//! Many clients read at once. Equal reads share an answer, large ones take turns, and small ones pass them.
+//! Many clients read at once. Equal reads share an answer, large ones take turns, and small ones
+//! pass them.
 
 use std::io::{Read as _, Write as _};
 use std::net::{SocketAddr, TcpStream};

@@ -1,4 +1,5 @@
-//! The figures of a daemon in its metrics. `tests/system/hosts/monitoring.rs` has those of a cluster.
+//! The figures of a daemon in its metrics. `tests/system/hosts/monitoring.rs` has those of a
+//! cluster.
 
 use hivemind_test_support::host::{Host, send};
 

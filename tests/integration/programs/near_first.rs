@@ -1,4 +1,5 @@
-//! All readers of services answer for the site of their clients: two data centres, and two ships with the same private addresses.
+//! All readers of services answer for the site of their clients: two data centres, and two ships
+//! with the same private addresses.
 
 use std::fs;
 use std::net::SocketAddr;

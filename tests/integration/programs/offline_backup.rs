@@ -57,7 +57,8 @@ fn restore(host: &Host) -> (Host, Process) {
     (new, daemon)
 }
 
-/// Makes the write of the key `poison` undecodable, so that applying it panics. The node also forgets that it is committed. Returns its index.
+/// Makes the write of the key `poison` undecodable, so that applying it panics. The node also
+/// forgets that it is committed. Returns its index.
 fn poison_entry(host: &Host) -> u64 {
     let (mut storage, mut recovered, _) = Storage::open(&host.path("data"), &Vec::new).unwrap();
     let mut log = recovered.raft_logs.remove(&GLOBAL).unwrap();
@@ -72,7 +73,8 @@ fn poison_entry(host: &Host) -> u64 {
     let mut bytes = entries[0].bytes.to_vec();
     bytes[offset_in(&entries[0].bytes).unwrap()] = 0xff;
     entries[0].bytes = bytes.into();
-    // In protobuf, the last value of a field counts. This is the field of the commit index, with seven bits in each byte.
+    // In protobuf, the last value of a field counts. This is the field of the commit index, with
+    // seven bits in each byte.
     let commit = [0x18, (index - 1) as u8 | 0x80, ((index - 1) >> 7) as u8];
     let hard_state = [&log.hard_state.unwrap()[..], &commit].concat();
     storage

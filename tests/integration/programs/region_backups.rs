@@ -1,4 +1,5 @@
-//! The tool saves, restores and recovers a region of either content. The voters of the cluster are daemons.
+//! The tool saves, restores and recovers a region of either content. The voters of the cluster are
+//! daemons.
 
 use hivemind_test_support::content::Content;
 use hivemind_test_support::for_each_content;

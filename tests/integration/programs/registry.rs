@@ -224,7 +224,8 @@ fn a_command_stops_when_its_lock_cannot_be_renewed() {
     assert_eq!(lease, json!({ "name": "eu1" }));
     daemon.stop();
     assert_eq!(holder.wait(), Some(1));
-    // The output ends when no program has it open any more. The time limit of each wait is far below these 1,000 s.
+    // The output ends when no program has it open any more. The time limit of each wait is far
+    // below these 1,000 s.
     line.clear();
     output.read_to_string(&mut line).unwrap();
     assert_eq!(line, "");
@@ -273,7 +274,8 @@ fn is_running(process: u32) -> bool {
 #[test]
 fn no_program_of_a_command_outlives_its_lock() {
     let (host, _daemon) = Host::first_voter();
-    // The output ends when no program has it open any more. The time limit of each wait is far below these 1,000 s.
+    // The output ends when no program has it open any more. The time limit of each wait is far
+    // below these 1,000 s.
     host.hivemind(&["lock", "backup", "--", "sh", "-c", "sleep 1000 &"])
         .success();
     for signal in [Signal::INT, Signal::HUP, Signal::KILL, Signal::STOP] {

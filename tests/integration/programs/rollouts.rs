@@ -1,4 +1,5 @@
-//! `hivemind run --rollout` with real daemons. The application of a host is a file, and its check passes if that says `good`.
+//! `hivemind run --rollout` with real daemons. The application of a host is a file, and its check
+//! passes if that says `good`.
 
 use std::fs;
 use std::process::Stdio;

@@ -69,7 +69,8 @@ fn a_file_stays_aboard_until_its_run_ends_and_a_changed_one_starts_nothing() {
     );
     assert_eq!([status(&cluster.voter, &id), status(&two, &id)], [200, 403]);
 
-    // The voter has the signed content. So the refusal also shows that the second host copies from the first.
+    // The voter has the signed content. So the refusal also shows that the second host copies from
+    // the first.
     let forged = "forged".repeat(20_000).into_bytes();
     let checksums = [
         &(forged.len() as u64).to_le_bytes()[..],

@@ -37,7 +37,8 @@ impl Cluster {
         }
     }
 
-    /// A host whose daemon does not run yet. `commands` is the content of its table `commands`, with KEY for the key.
+    /// A host whose daemon does not run yet. `commands` is the content of its table `commands`,
+    /// with KEY for the key.
     pub(crate) fn add(&self, name: &str, commands: &str) -> Host {
         let host = Host::new();
         host.join(&[&self.voter.create_token(&[])], name).success();
@@ -106,7 +107,8 @@ impl Cluster {
         self.voter.poll(&["runs", "show", id], has_states)
     }
 
-    /// A script that counts its starts in a file, says that it runs, and ends when the file `go` exists.
+    /// A script that counts its starts in a file, says that it runs, and ends when the file `go`
+    /// exists.
     pub(crate) fn gated_script(&self) -> String {
         let (starts, go) = (self.voter.path("starts"), self.voter.path("go"));
         format!(
@@ -325,7 +327,8 @@ fn a_command_is_stopped_at_its_limits_and_when_it_is_cancelled() {
     );
     assert_eq!(large.metadata().unwrap().len(), 1 << 20);
 
-    // This one ignores SIGTERM, and has a child in another process group. The next run with its subject waits for it.
+    // This one ignores SIGTERM, and has a child in another process group. The next run with its
+    // subject waits for it.
     let child = cluster.voter.path("child");
     let id = cluster.detach(
         "--on web1",

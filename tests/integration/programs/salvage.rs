@@ -1,4 +1,5 @@
-//! Records that no voter can read are an error for their readers, until an operator restores them or gives them up.
+//! Records that no voter can read are an error for their readers, until an operator restores them
+//! or gives them up.
 
 use std::fs;
 use std::io::{Read as _, Write as _};
@@ -57,7 +58,8 @@ fn is_in_stored_snapshot(host: &Host, bytes: &[u8]) -> bool {
         })
 }
 
-/// Waits until a text is in a file of records that a snapshot names. Before, a restart would take it from the Raft log.
+/// Waits until a text is in a file of records that a snapshot names. Before, a restart would take
+/// it from the Raft log.
 fn place_in_files(host: &Host, text: &str) -> (PathBuf, u64) {
     let is_named = |file: &Path| {
         let name = file.file_name().unwrap().to_string_lossy();

@@ -105,7 +105,8 @@ impl Site {
         .unwrap()
     }
 
-    /// Adds an instance with a tag, metadata, a weight and, except in the registry, a check that waits for reports.
+    /// Adds an instance with a tag, metadata, a weight and, except in the registry, a check that
+    /// waits for reports.
     fn add(&self, source: Source, name: &str, address: Option<&str>) {
         let port = source.port();
         let id = source.id(name);
@@ -180,8 +181,8 @@ fn sources_in(text: &str) -> Vec<Source> {
         .collect()
 }
 
-/// The served instances of a service, as a text with their ports. A reader also asks for the options that it can see.
-/// `None` if its request fails.
+/// The served instances of a service, as a text with their ports. A reader also asks for the
+/// options that it can see. `None` if its request fails.
 type Reader = fn(&Site, &Node, &str) -> Option<String>;
 
 const READERS: [(&str, Reader); 7] = [
@@ -518,7 +519,9 @@ fn a_grant_reaches_only_instances_with_an_id_and_never_runs_a_program() {
     site.run(&format!(
         "service create my_web --port 2 --id b {http} --check-body 127 --check-successes 2"
     ));
-    site.run(&format!("service create other_web --port 3 --id c {http} --check-body absent --check-failures 1 --when-all-fail all"));
+    site.run(&format!(
+        "service create other_web --port 3 --id c {http} --check-body absent --check-failures 1 --when-all-fail all"
+    ));
     resolve_until(
         site.dns,
         "_my_web._tcp.service.hive SRV",

@@ -1,4 +1,5 @@
-//! The feature `sessions` through the tool: sessions, transactions, protected keys, and services with an id.
+//! The feature `sessions` through the tool: sessions, transactions, protected keys, and services
+//! with an id.
 
 use std::fs;
 

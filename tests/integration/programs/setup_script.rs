@@ -25,7 +25,8 @@ enum Repetition {
     Harmless,
 }
 
-/// The commands with `--ensure`: the name, the first arguments, other arguments for the same thing, and a repetition of the first ones.
+/// The commands with `--ensure`: the name, the first arguments, other arguments for the same thing,
+/// and a repetition of the first ones.
 const DEFINITIONS: [(&str, &str, &str, Repetition); 10] = [
     ("region create", "eu --voters 1", "eu --voters 3", Refused),
     (

@@ -7,7 +7,8 @@ use serde_json::Value;
 
 use crate::backup_files::tool;
 
-/// Exports a region on the last of its three hosts. Returns the exit statuses without and with `--allow-stale`.
+/// Exports a region on the last of its three hosts. Returns the exit statuses without and with
+/// `--allow-stale`.
 fn statuses_on_last_host(join_options: &[&str]) -> [i32; 2] {
     let (voter, voter_daemon) = Host::first_voter();
     let hosts = ["db1", "db2", "db3"].map(|name| {

@@ -1,4 +1,5 @@
-//! Clients that request large responses and do not read them, against a daemon with a limit on its memory.
+//! Clients that request large responses and do not read them, against a daemon with a limit on its
+//! memory.
 
 use std::fs;
 use std::io::{Read, Write};

@@ -14,7 +14,8 @@ use crate::sessions::{credential, run};
 
 const FILTER: &str = "*.event.syslogforwarding.>";
 
-/// Changes the settings of a host. Returns a function that sends a message to its socket, and waits while nothing listens there.
+/// Changes the settings of a host. Returns a function that sends a message to its socket, and waits
+/// while nothing listens there.
 fn enable_syslog(host: &Host, forward: &str) -> impl Fn(&str) + use<> {
     let socket = host.path("syslog.sock");
     host.edit_settings(

@@ -80,7 +80,8 @@ fn ties_outlast_a_restart_and_a_new_id_but_not_a_reboot() {
     voter.poll(&["members"], |members: &Value| members["total"] == 2);
     assert_eq!(exists("earlier"), [true; 2]);
 
-    // A test cannot change the boot id of the kernel, so the host and its entry get another former one.
+    // A test cannot change the boot id of the kernel, so the host and its entry get another former
+    // one.
     daemon.stop();
     fs::write(web.path("data/boot-1"), "0000000000000001\n").unwrap();
     let entry =

@@ -15,7 +15,8 @@ use serde_json::{Value, json};
 const TEMPLATE: &str =
     "{% for service in services %}\n{{ service.name }}={{ service.address }}\n{% endfor %}\n";
 
-/// A host that publishes the service `web` at these ports, with a template for the list of services.
+/// A host that publishes the service `web` at these ports, with a template for the list of
+/// services.
 fn start_host(ports: &[u16]) -> (Host, Process) {
     let host = Host::new();
     host.init_with(&["--roles", "host,observer"]).success();
@@ -77,7 +78,8 @@ impl Watcher {
         }
     }
 
-    /// Renders the template to the file `list`, and copies it to the file `loaded` if it does not contain port 666.
+    /// Renders the template to the file `list`, and copies it to the file `loaded` if it does not
+    /// contain port 666.
     fn start_with_file(host: &Host) -> Self {
         let [template, output, loaded] =
             ["list.j2", "list", "loaded"].map(|name| host.path(name).display().to_string());

@@ -140,7 +140,8 @@ fn commands_run_side_by_side_and_keep_their_records_beyond_the_timeout() {
     let mut started = [lines.next(), lines.next()].map(|line| line.unwrap().unwrap());
     started.sort();
     assert_eq!(started, ["a", "b"]);
-    // Another reader leaves the third record twice to its timeout. The first two would be due before it.
+    // Another reader leaves the third record twice to its timeout. The first two would be due
+    // before it.
     let others = run(reader(&host, &["--json", "--count", "3"])).success();
     assert_eq!(others.matches(r#""subject":"c""#).count(), 3, "{others}");
     fs::write(host.path("go"), "").unwrap();

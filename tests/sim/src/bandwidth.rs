@@ -1,8 +1,9 @@
 //! The bandwidth of links, and the send queues in front of them.
 //!
-//! A node can be behind a [`SlowLink`]. Its connections then take turns on its uplink and on its downlink, packet by packet.
-//! A connection sends its datagrams first, then its ordered frames, and then its bulk frames.
-//! Between other nodes, a frame is one event, and only large frames wait for each other.
+//! A node can be behind a [`SlowLink`]. Its connections then take turns on its uplink and on its
+//! downlink, packet by packet. A connection sends its datagrams first, then its ordered frames, and
+//! then its bulk frames. Between other nodes, a frame is one event, and only large frames wait for
+//! each other.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;
@@ -31,7 +32,8 @@ pub struct SlowLink {
     pub kbit_per_second: u64,
     /// The time that a packet travels.
     pub delay: Duration,
-    /// Packet loss, in parts per million. A stream sends a lost packet again, which delays its frame by a round trip.
+    /// Packet loss, in parts per million. A stream sends a lost packet again, which delays its
+    /// frame by a round trip.
     pub loss_ppm: u32,
 }
 
@@ -295,7 +297,8 @@ impl Bandwidth {
         Some(packet)
     }
 
-    /// Gives a packet the next turn on the sender's uplink and on the receiver's downlink. Returns when it has had both.
+    /// Gives a packet the next turn on the sender's uplink and on the receiver's downlink. Returns
+    /// when it has had both.
     fn occupy(&mut self, now: Time, from: Slot, to: Slot, bytes: u64) -> Time {
         let mut sent_at = now;
         if let Some(sender) = self.links.get_mut(&from) {

@@ -1,7 +1,8 @@
 //! A Byzantine member: it forges messages, within the limits of a node that has only its own key.
 //!
-//! It alters, invents, forks and replays events, and forges configs. It can omit, repeat or corrupt what others signed.
-//! What a node says about itself is not changed, because a member may say anything about itself.
+//! It alters, invents, forks and replays events, and forges configs. It can omit, repeat or corrupt
+//! what others signed. What a node says about itself is not changed, because a member may say
+//! anything about itself.
 
 use std::collections::VecDeque;
 
@@ -77,7 +78,8 @@ impl ByzantineMember {
         } else {
             result.frames.push(bytes);
         }
-        // A forged frame that exceeds a size limit is dropped, because a real attacker could not send it either.
+        // A forged frame that exceeds a size limit is dropped, because a real attacker could not
+        // send it either.
         result
             .frames
             .retain(|frame| Frame::decode(frame, channel).is_ok());

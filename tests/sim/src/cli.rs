@@ -21,14 +21,16 @@ const PROGRESS_INTERVAL: Duration = Duration::from_secs(1);
 /// Simulates a cluster in virtual time, and checks its invariants after every step.
 #[derive(Clone, Debug, Args)]
 pub struct SimArgs {
-    /// Number of nodes: 3 voters, about 4 % (2 to 10) DNS servers, the rest hosts [default: 48; chaos and overload: drawn from
-    /// the seed]. Clusters of more than 200 nodes start from prepared disks instead of joining one by one.
+    /// Number of nodes: 3 voters, about 4 % (2 to 10) DNS servers, the rest hosts [default: 48;
+    /// chaos and overload: drawn from the seed]. Clusters of more than 200 nodes start from
+    /// prepared disks instead of joining one by one.
     #[arg(long, value_parser = clap::value_parser!(u32).range(i64::from(SimRunOptions::MIN_NODES)..=200_000))]
     pub nodes: Option<u32>,
     /// Seed of all random choices; the same seed repeats the same run.
     #[arg(long, default_value_t = 1)]
     pub seed: u64,
-    /// Run several seeds in parallel and print totals: a range without its end, or a count that starts at --seed.
+    /// Run several seeds in parallel and print totals: a range without its end, or a count that
+    /// starts at --seed.
     #[arg(long, value_name = "A..B|COUNT")]
     pub seeds: Option<SeedRange>,
     /// Virtual seconds under load [default: until there are 200 samples; idle: 60; chaos: 20].
@@ -43,7 +45,8 @@ pub struct SimArgs {
     /// Print one JSON object per seed. `trace` is a hash over everything that happened.
     #[arg(long)]
     pub json: bool,
-    /// Print everything that these nodes do before the summary, for example voter1,host7. The run stays the same.
+    /// Print everything that these nodes do before the summary, for example voter1,host7. The run
+    /// stays the same.
     #[arg(long, value_name = "NODES", value_delimiter = ',', value_parser = |name: &str| NodeName::new(name), conflicts_with_all = ["seeds", "json"])]
     pub trace: Vec<NodeName>,
 }
@@ -103,8 +106,9 @@ impl SimArgs {
     }
 }
 
-/// Runs the program. Summaries go to `stdout`; progress and violations, with the command that replays them, go to `stderr`.
-/// Exit status: 0 without a violation, 1 with one, 2 if `stdout` cannot be written.
+/// Runs the program. Summaries go to `stdout`; progress and violations, with the command that
+/// replays them, go to `stderr`. Exit status: 0 without a violation, 1 with one, 2 if `stdout`
+/// cannot be written.
 pub fn run(args: &SimArgs, stdout: &mut dyn Write, stderr: &mut (dyn Write + Send)) -> ExitCode {
     match run_all(args, stdout, stderr) {
         Ok(true) => ExitCode::SUCCESS,
@@ -202,7 +206,8 @@ fn run_with_progress(
     })
 }
 
-/// Reads the real clock, for progress messages and cost figures only. Nothing in a simulation depends on it.
+/// Reads the real clock, for progress messages and cost figures only. Nothing in a simulation
+/// depends on it.
 #[expect(
     clippy::disallowed_methods,
     reason = "the cost of a simulation is in real time"

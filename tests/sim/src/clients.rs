@@ -1,4 +1,5 @@
-//! Simulated clients that read and propose at random nodes, so that the linearizability checker (S7) has operations to check.
+//! Simulated clients that read and propose at random nodes, so that the linearizability checker
+//! (S7) has operations to check.
 //!
 //! A register is the version number of one voter's addresses, which every node holds.
 
@@ -131,8 +132,8 @@ impl Clients {
         let client = &mut self.clients[index];
         client.pending = None;
         client.next_request_at = world.now() + pause;
-        // If the outcome is unknown, the operation may still take effect. A new client number keeps it separate from
-        // later requests.
+        // If the outcome is unknown, the operation may still take effect. A new client number keeps
+        // it separate from later requests.
         if matches!(
             replied,
             None | Some(Reply::Proposed(Outcome::OutcomeUnknown))
@@ -142,7 +143,8 @@ impl Clients {
         }
     }
 
-    /// Returns the member whose register to use. It is the first voter, until that member no longer votes.
+    /// Returns the member whose register to use. It is the first voter, until that member no longer
+    /// votes.
     fn choose_register(&mut self, world: &World) -> Option<NodeId> {
         let cluster_state = world.cluster_state()?;
         if !self

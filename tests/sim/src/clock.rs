@@ -1,4 +1,5 @@
-//! The two clocks of a simulated node: a monotonic clock that drifts, and a wall clock that can jump.
+//! The two clocks of a simulated node: a monotonic clock that drifts, and a wall clock that can
+//! jump.
 
 use std::time::Duration;
 
@@ -11,14 +12,16 @@ const MILLION: i128 = 1_000_000;
 /// Converts the virtual time of the world to the clocks of one node.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct SimClock {
-    /// How much faster than virtual time the monotonic clock runs, in parts per million. Negative: slower.
+    /// How much faster than virtual time the monotonic clock runs, in parts per million. Negative:
+    /// slower.
     drift_ppm: i32,
     /// Offset of the wall clock, in milliseconds.
     wall_offset_ms: i64,
 }
 
 impl SimClock {
-    /// Creates clocks whose monotonic clock runs `drift_ppm` parts per million fast, or slow if negative.
+    /// Creates clocks whose monotonic clock runs `drift_ppm` parts per million fast, or slow if
+    /// negative.
     pub fn with_drift(drift_ppm: i32) -> Self {
         SimClock {
             drift_ppm,
@@ -59,7 +62,8 @@ impl SimClock {
         }
         let nanos = local.since_origin().as_nanos() as i128;
         let guess = nanos * MILLION / (MILLION + i128::from(self.drift_ppm));
-        // Both conversions round down, so the guess can be a few nanoseconds early. A timer must never be early.
+        // Both conversions round down, so the guess can be a few nanoseconds early. A timer must
+        // never be early.
         let early = (guess - 2).max(0);
         let exact = (early..early + 6).find(|&nanos| self.local_time(time(nanos)) >= local);
         time(exact.expect("the guess is within two nanoseconds"))

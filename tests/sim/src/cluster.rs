@@ -1,4 +1,5 @@
-//! A test API over a simulated cluster: start, stop, isolate, publish, propose, read, and wait for a condition.
+//! A test API over a simulated cluster: start, stop, isolate, publish, propose, read, and wait for
+//! a condition.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -96,14 +97,15 @@ pub enum SimClusterError {
 /// The views of all running nodes that have one, by node name.
 pub type ViewsByName = BTreeMap<String, Arc<View>>;
 
-/// A simulated cluster. Every method that lets time pass returns the first violation that a checker finds.
+/// A simulated cluster. Every method that lets time pass returns the first violation that a checker
+/// finds.
 pub struct SimCluster {
     world: World,
 }
 
 impl SimCluster {
-    /// Starts a cluster. The first node bootstraps it; the others join through the voters. Returns at once, before the
-    /// cluster has formed.
+    /// Starts a cluster. The first node bootstraps it; the others join through the voters. Returns
+    /// at once, before the cluster has formed.
     ///
     /// # Errors
     /// [`SimClusterError::VotersFirst`], or a violation.
@@ -200,7 +202,8 @@ impl SimCluster {
     /// Makes a node leave the cluster, and waits until its process has stopped.
     ///
     /// # Errors
-    /// [`SimClusterError::UnexpectedReply`] if the leave is refused; otherwise as [`SimCluster::propose`].
+    /// [`SimClusterError::UnexpectedReply`] if the leave is refused; otherwise as
+    /// [`SimCluster::propose`].
     pub fn leave(&mut self, name: &str) -> Result<(), SimClusterError> {
         let slot = self.slot(name)?;
         let not_running = || SimClusterError::NotRunning(self.world.node(slot).name.clone());
@@ -256,7 +259,8 @@ impl SimCluster {
     /// Proposes a command at a node, and waits for the outcome.
     ///
     /// # Errors
-    /// The node does not run or stops, or a checker finds a violation. A refusal is an [`Outcome`], not an error.
+    /// The node does not run or stops, or a checker finds a violation. A refusal is an [`Outcome`],
+    /// not an error.
     pub fn propose(&mut self, name: &str, command: Command) -> Result<Outcome, SimClusterError> {
         let slot = self.slot(name)?;
         let request = self.world.propose(slot, command)?;
@@ -282,7 +286,8 @@ impl SimCluster {
     /// Changes the region `global` at a node.
     ///
     /// # Errors
-    /// The node does not run or stops, the region does not answer in time, or a checker finds a violation.
+    /// The node does not run or stops, the region does not answer in time, or a checker finds a
+    /// violation.
     pub fn change_region(
         &mut self,
         name: &str,
@@ -294,7 +299,8 @@ impl SimCluster {
         }
     }
 
-    /// Asks the region `global` at a node. The answer includes everything that was acknowledged before.
+    /// Asks the region `global` at a node. The answer includes everything that was acknowledged
+    /// before.
     ///
     /// # Errors
     /// As [`SimCluster::change_region`].
@@ -327,7 +333,8 @@ impl SimCluster {
         Ok((reply, decoded))
     }
 
-    /// Lets time pass until `is_met` returns true for the views of all running nodes. `condition` describes it for errors.
+    /// Lets time pass until `is_met` returns true for the views of all running nodes. `condition`
+    /// describes it for errors.
     ///
     /// # Errors
     /// [`SimClusterError::TimedOut`] after `timeout` of virtual time, or a violation.
@@ -392,7 +399,8 @@ impl SimCluster {
         zone.is_some_and(|zone| resolves(zone, host))
     }
 
-    /// Returns the active configs on a subscriber; `None` if the node does not run or does not subscribe.
+    /// Returns the active configs on a subscriber; `None` if the node does not run or does not
+    /// subscribe.
     pub fn active_configs(&self, name: &str) -> Option<&ConfigDirectory> {
         let slot = self.slot(name).ok()?;
         self.world.node(slot).process.as_ref()?.directory.as_ref()

@@ -75,7 +75,8 @@ impl Goal {
 }
 
 impl ConvergenceTimers {
-    /// Starts a measurement. `remaining` are the nodes that have not reached the goal. If there are none, it finishes at once.
+    /// Starts a measurement. `remaining` are the nodes that have not reached the goal. If there are
+    /// none, it finishes at once.
     pub fn start(
         &mut self,
         goal: Goal,
@@ -121,7 +122,8 @@ impl ConvergenceTimers {
             .count()
     }
 
-    /// Returns a measurement that exceeds [`CONVERGENCE_TIMEOUT`]: its goal, and one node that has not reached it.
+    /// Returns a measurement that exceeds [`CONVERGENCE_TIMEOUT`]: its goal, and one node that has
+    /// not reached it.
     pub fn overdue(&self, now: Time) -> Option<(&Goal, Slot)> {
         let timer = self
             .in_progress

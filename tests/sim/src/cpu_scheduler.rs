@@ -1,4 +1,5 @@
-//! CPU cores that all processes of a world share. Handling an input takes CPU time, and other processes wait meanwhile.
+//! CPU cores that all processes of a world share. Handling an input takes CPU time, and other
+//! processes wait meanwhile.
 //!
 //! A world without a CPU scheduler handles every input at the moment it arrives.
 
@@ -7,11 +8,12 @@ use std::time::Duration;
 
 use crate::network::Slot;
 
-/// All processes together start at most this many handshakes at the same time, like the nodes of one `hivemind-lite`.
+/// All processes together start at most this many handshakes at the same time, like the nodes of
+/// one `hivemind-lite`.
 const MAX_HANDSHAKES: usize = 16;
 
-/// CPU time of each kind of work on one core, transport included. The defaults are measured: a round trip over loopback takes
-/// 60 µs to 70 µs, a handshake 1.7 ms (quinn 0.11, release build).
+/// CPU time of each kind of work on one core, transport included. The defaults are measured: a
+/// round trip over loopback takes 60 µs to 70 µs, a handshake 1.7 ms (quinn 0.11, release build).
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct CpuCosts {
     /// Receive and handle a frame.
@@ -110,7 +112,8 @@ impl CpuScheduler {
         self.total_busy_time
     }
 
-    /// Returns whether a node may start a handshake now. If not, [`CpuScheduler::handshake_finished`] returns it later.
+    /// Returns whether a node may start a handshake now. If not,
+    /// [`CpuScheduler::handshake_finished`] returns it later.
     pub fn may_start_handshake(&mut self, slot: Slot) -> bool {
         let is_allowed = self.handshakes.len() < MAX_HANDSHAKES;
         if !is_allowed && !self.waiting_callers.contains(&slot) {
@@ -124,7 +127,8 @@ impl CpuScheduler {
         self.handshakes.insert((slot, number));
     }
 
-    /// Records that a handshake ended or no longer counts as recent. Returns the next node that may start one.
+    /// Records that a handshake ended or no longer counts as recent. Returns the next node that may
+    /// start one.
     pub fn handshake_finished(&mut self, slot: Slot, number: u64) -> Option<Slot> {
         if self.handshakes.remove(&(slot, number)) {
             self.waiting_callers.pop_front()
@@ -133,7 +137,8 @@ impl CpuScheduler {
         }
     }
 
-    /// Removes a stopped process and its handshakes. Returns the nodes that may start a handshake instead.
+    /// Removes a stopped process and its handshakes. Returns the nodes that may start a handshake
+    /// instead.
     pub fn process_stopped(&mut self, slot: Slot) -> Vec<Slot> {
         self.waiting_callers.retain(|caller| *caller != slot);
         let before = self.handshakes.len();

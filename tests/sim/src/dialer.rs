@@ -1,4 +1,5 @@
-//! Decides when a node dials its peers and which incoming handshakes it accepts, with the limits of the real transport.
+//! Decides when a node dials its peers and which incoming handshakes it accepts, with the limits of
+//! the real transport.
 //!
 //! The handshake steps themselves run in `world/handshakes.rs`.
 
@@ -12,17 +13,21 @@ use hivemind_core::time::Time;
 
 use crate::network::Slot;
 
-/// The limits of a node's transport. The defaults equal those of `hivemind_node::transport::TransportSettings`;
+/// The limits of a node's transport. The defaults equal those of
+/// `hivemind_node::transport::TransportSettings`;
 /// `tests/integration/scenarios/tests/simulated_cluster.rs` compares them.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct TransportLimits {
-    /// Largest number of connections of one node. Above it, an idle one is closed, or the new one is refused.
+    /// Largest number of connections of one node. Above it, an idle one is closed, or the new one
+    /// is refused.
     pub max_connections: usize,
-    /// Largest number of incoming handshakes at the same time from unknown peers, and again from known peers. Others are refused.
+    /// Largest number of incoming handshakes at the same time from unknown peers, and again from
+    /// known peers. Others are refused.
     pub max_handshakes: usize,
     /// Largest number of outgoing handshakes at the same time. Others wait.
     pub max_dials: usize,
-    /// Largest number of peers that are being dialed or wait for it. Frames for other peers are dropped.
+    /// Largest number of peers that are being dialed or wait for it. Frames for other peers are
+    /// dropped.
     pub max_pending_peers: usize,
     /// Largest number of frames that wait for one connection. The oldest datagram is dropped first.
     pub backlog_frames: usize,
@@ -51,7 +56,8 @@ impl Default for TransportLimits {
 pub enum RouteOutcome {
     /// The frame waits for a connection.
     Queued {
-        /// True for the first frame to this peer: a new attempt was queued. Call [`Dialer::start_next`].
+        /// True for the first frame to this peer: a new attempt was queued. Call
+        /// [`Dialer::start_next`].
         starts_dial: bool,
     },
     /// The frame is dropped because this node is at a limit. That says nothing about the peer.
@@ -77,7 +83,8 @@ enum DialState {
 /// A connection attempt that failed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct FailedDial {
-    /// True if the sender addressed the peer by its key. Then the machine learns that the peer was not reached.
+    /// True if the sender addressed the peer by its key. Then the machine learns that the peer was
+    /// not reached.
     pub by_key: bool,
 }
 
@@ -106,7 +113,8 @@ pub struct Dialer {
     backoffs: BTreeMap<Slot, PeerBackoff>,
     /// Incoming handshakes, with the time at which each is given up, and whether the peer is known.
     incoming: BTreeMap<Slot, (Time, bool)>,
-    /// Peers that have proven their keys, or that this node dialed by key. Their handshakes have a limit of their own.
+    /// Peers that have proven their keys, or that this node dialed by key. Their handshakes have a
+    /// limit of their own.
     known_peers: BTreeSet<Slot>,
 }
 
@@ -231,8 +239,8 @@ impl Dialer {
             .is_some_and(|dial| dial.state != DialState::Queued)
     }
 
-    /// Returns the frames that waited for a connection to the peer, in order. Call it when there is one, whichever side
-    /// opened it.
+    /// Returns the frames that waited for a connection to the peer, in order. Call it when there is
+    /// one, whichever side opened it.
     pub fn take_backlog(&mut self, to: Slot) -> VecDeque<(Channel, Bytes)> {
         self.backoffs.remove(&to);
         self.known_peers.insert(to);
@@ -257,7 +265,8 @@ impl Dialer {
         self.remove(to);
     }
 
-    /// Gives up an attempt. A peer that did not answer is not dialed for a while; a peer that refused can be dialed at once.
+    /// Gives up an attempt. A peer that did not answer is not dialed for a while; a peer that
+    /// refused can be dialed at once.
     pub fn give_up(
         &mut self,
         now: Time,
@@ -309,8 +318,8 @@ impl Dialer {
         true
     }
 
-    /// Returns whether the node is so busy that a peer must first prove its address, which takes another round trip
-    /// (RFC 9000 section 8.1.2).
+    /// Returns whether the node is so busy that a peer must first prove its address, which takes
+    /// another round trip (RFC 9000 section 8.1.2).
     pub fn is_busy(&self, limits: &TransportLimits) -> bool {
         self.incoming.len() > limits.max_handshakes / 2
     }

@@ -1,4 +1,5 @@
-//! The simulated disk of one node: an in-memory implementation of what `hivemind_core::storage` specifies.
+//! The simulated disk of one node: an in-memory implementation of what `hivemind_core::storage`
+//! specifies.
 
 mod log_faults;
 
@@ -37,10 +38,11 @@ pub struct SimDisk {
     /// The journal of the commands that the host has started.
     pub journal: Option<Vec<u8>>,
     pub(crate) cache: BTreeMap<Bytes, Bytes>,
-    /// A value of `cache` that is only the start of the real one, and the rest, which other disks have too.
+    /// A value of `cache` that is only the start of the real one, and the rest, which other disks
+    /// have too.
     shared_end: Option<(Bytes, Bytes)>,
-    /// The values that recent cache changes replaced, the oldest first. A power failure can restore them, although the
-    /// changes were acknowledged.
+    /// The values that recent cache changes replaced, the oldest first. A power failure can restore
+    /// them, although the changes were acknowledged.
     unsynced_changes: VecDeque<(Bytes, Option<Bytes>)>,
     pending: VecDeque<(WriteId, Vec<Write>)>,
     is_full: bool,
@@ -83,8 +85,8 @@ impl From<RecoveredState> for SimDisk {
 }
 
 impl SimDisk {
-    /// Submits a batch of writes. Batches become durable in order, by [`SimDisk::complete`]. Returns false if the disk is full;
-    /// then nothing is written.
+    /// Submits a batch of writes. Batches become durable in order, by [`SimDisk::complete`].
+    /// Returns false if the disk is full; then nothing is written.
     pub fn submit(&mut self, write_id: WriteId, writes: Vec<Write>) -> bool {
         if self.is_full {
             self.has_failed_write = true;
@@ -127,8 +129,9 @@ impl SimDisk {
         Ok(())
     }
 
-    /// Ends the oldest pending batch if it fails because of the logs of the regions. Any number of its writes to them may be durable
-    /// nevertheless, as after a failed sync. Its other writes succeed.
+    /// Ends the oldest pending batch if it fails because of the logs of the regions. Any number of
+    /// its writes to them may be durable nevertheless, as after a failed sync. Its other writes
+    /// succeed.
     pub fn fail_group_writes(&mut self, now: Time, rng: &mut Rng) -> Option<WriteId> {
         let is_failing = self.are_group_logs_closed || now < self.group_logs_fail_until;
         let (_, writes) = self
@@ -153,8 +156,9 @@ impl SimDisk {
         Some(write_id)
     }
 
-    /// Simulates a process crash or a power failure. Pending records survive up to a random point. A power failure also undoes
-    /// recent cache changes, which are not synced. Rarely, the whole cache is lost.
+    /// Simulates a process crash or a power failure. Pending records survive up to a random point.
+    /// A power failure also undoes recent cache changes, which are not synced. Rarely, the whole
+    /// cache is lost.
     pub fn crash(&mut self, rng: &mut Rng) -> CrashDamage {
         let mut damage = CrashDamage::default();
         let sizes = self
@@ -259,7 +263,8 @@ impl SimDisk {
             .copied()
     }
 
-    /// Returns whether the disk has the log of each Raft group in which the node took part under its id.
+    /// Returns whether the disk has the log of each Raft group in which the node took part under
+    /// its id.
     pub fn has_all_logs(&self) -> bool {
         self.identity
             .iter()
@@ -267,7 +272,8 @@ impl SimDisk {
             .all(|group| self.raft_logs.contains_key(group))
     }
 
-    /// The operating system writes the cache to the disk by itself, so that a power failure cannot undo its changes any more.
+    /// The operating system writes the cache to the disk by itself, so that a power failure cannot
+    /// undo its changes any more.
     pub fn write_back_cache(&mut self) {
         self.unsynced_changes.clear();
     }
@@ -307,7 +313,8 @@ impl SimDisk {
         self.raft_logs.values()
     }
 
-    /// Returns all bytes of the selected logs and slots, for a search. The files of a snapshot are like further entries.
+    /// Returns all bytes of the selected logs and slots, for a search. The files of a snapshot are
+    /// like further entries.
     pub fn logs_with_files(&self, is_selected: impl Fn(GroupId) -> bool) -> Vec<RecoveredRaftLog> {
         let content = |id: &FileId| {
             Some(RaftEntry {
@@ -360,7 +367,8 @@ impl SimDisk {
             )
     }
 
-    /// Saves memory: the cached cluster states of neighbors differ only in their first bytes. `ends` has the rest of those of other disks.
+    /// Saves memory: the cached cluster states of neighbors differ only in their first bytes.
+    /// `ends` has the rest of those of other disks.
     pub fn share_largest_value(&mut self, ends: &mut BTreeSet<Bytes>) {
         let Some(value) = self.cache.values_mut().max_by_key(|value| value.len()) else {
             return;
@@ -371,8 +379,8 @@ impl SimDisk {
         self.shared_end = ends.get(&end).map(|end| (value.clone(), end.clone()));
     }
 
-    /// Applies the first `durable` records of a write. A file that is replaced as a whole, and a Raft log batch with its
-    /// checksum, are applied completely or not at all.
+    /// Applies the first `durable` records of a write. A file that is replaced as a whole, and a
+    /// Raft log batch with its checksum, are applied completely or not at all.
     fn apply_some(&mut self, write: Write, durable: u64) {
         let whole = records(&write) <= durable;
         match write {
@@ -404,7 +412,8 @@ impl SimDisk {
             && (self.named_files.contains_key(group) || self.files.bytes() > 0)
         {
             let mut named = files_named_by(*group, snapshot).unwrap_or_default();
-            // The snapshot of a leader also names the damaged files that it has replaced. A follower never gets those.
+            // The snapshot of a leader also names the damaged files that it has replaced. A
+            // follower never gets those.
             if named.iter().any(|id| self.files.get(id).is_none())
                 && let Some(used) = region_in(snapshot)
                     .ok()

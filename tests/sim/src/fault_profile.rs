@@ -81,16 +81,19 @@ impl FaultLevel {
     }
 }
 
-/// The behaviour of links, disks and clocks, and the rates of faults. The default is a LAN without faults.
+/// The behaviour of links, disks and clocks, and the rates of faults. The default is a LAN without
+/// faults.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct FaultProfile {
     /// Smallest one-way latency.
     pub min_latency: Duration,
-    /// Limit of the one-way latency. Each packet has its own random latency, so datagrams can overtake each other.
+    /// Limit of the one-way latency. Each packet has its own random latency, so datagrams can
+    /// overtake each other.
     pub max_latency: Duration,
     /// Nanoseconds that each byte adds to the latency. 8 is 1 Gbit/s.
     pub byte_nanos: u64,
-    /// Packet loss, in parts per million. A lost datagram is gone; a stream is delayed by `retransmit` for each loss.
+    /// Packet loss, in parts per million. A lost datagram is gone; a stream is delayed by
+    /// `retransmit` for each loss.
     pub loss_ppm: u32,
     /// Datagrams that arrive twice, in parts per million.
     pub duplicate_ppm: u32,
@@ -98,8 +101,8 @@ pub struct FaultProfile {
     pub late_ppm: u32,
     /// Largest extra delay of a late packet.
     pub max_late: Duration,
-    /// Time until a lost packet of a stream is sent again: QUIC's probe timeout on a LAN plus 25 ms, the longest delay of an
-    /// acknowledgement (RFC 9002 section 6.2).
+    /// Time until a lost packet of a stream is sent again: QUIC's probe timeout on a LAN plus 25
+    /// ms, the longest delay of an acknowledgement (RFC 9002 section 6.2).
     pub retransmit: Duration,
     /// Time until an attempt to connect to an unreachable node is given up.
     pub connect_timeout: Duration,

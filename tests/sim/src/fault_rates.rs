@@ -3,7 +3,8 @@
 /// A kind of fault, or the repair of one.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum FaultKind {
-    /// Kill a few processes. Writes that are not durable are lost, possibly in the middle of a record.
+    /// Kill a few processes. Writes that are not durable are lost, possibly in the middle of a
+    /// record.
     Crash,
     /// Restart a few dead processes with their disks. Full disks get free space first.
     Restart,

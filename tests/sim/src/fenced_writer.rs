@@ -1,4 +1,5 @@
-//! A simulated client that writes with the tokens of current and former holders of a lease. No write may follow the next holder's lease.
+//! A simulated client that writes with the tokens of current and former holders of a lease. No
+//! write may follow the next holder's lease.
 
 use std::time::Duration;
 

@@ -1,5 +1,5 @@
-//! Counts faults and cluster changes during a run. The tests require minimum counts, because a run in which nothing
-//! happened proves nothing.
+//! Counts faults and cluster changes during a run. The tests require minimum counts, because a run
+//! in which nothing happened proves nothing.
 
 /// A kind of fault or cluster change that is counted.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]

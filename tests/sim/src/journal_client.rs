@@ -1,4 +1,5 @@
-//! A client of the [journal](crate::program). It sends commands and linearizable queries through all nodes that run the program.
+//! A client of the [journal](crate::program). It sends commands and linearizable queries through
+//! all nodes that run the program.
 
 use std::collections::BTreeMap;
 use std::time::Duration;

@@ -14,13 +14,15 @@ pub enum LatencyMetric {
     CaughtUp,
     /// From the start of a node until it is in the view of all running members.
     VisibleToAll,
-    /// From the crash of a host, or the loss of its incoming traffic, until no subscriber's DNS server returns its name.
+    /// From the crash of a host, or the loss of its incoming traffic, until no subscriber's DNS
+    /// server returns its name.
     RemovedFromDns,
     /// From the crash of a host until its removal is committed.
     LeaveCommitted,
     /// From the crash of the leader, and a client's request to another voter, until the answer.
     VoterAnsweredAfterLeaderCrash,
-    /// From the crash of the leader, and a client's request to a member that does not vote, until the answer.
+    /// From the crash of the leader, and a client's request to a member that does not vote, until
+    /// the answer.
     MemberAnsweredAfterLeaderCrash,
     /// From the crash of half of the nodes until 99.9 % of the others have applied the next event.
     AppliedAfterMassCrash,
@@ -30,7 +32,8 @@ pub enum LatencyMetric {
     AppliedAfter90PercentCrash,
     /// From the commit of an event until 99.9 % of the running members have applied it.
     EventAppliedByMost,
-    /// From the first of many starts, or the end of a partition, until the whole cluster is healthy.
+    /// From the first of many starts, or the end of a partition, until the whole cluster is
+    /// healthy.
     Healthy,
     /// From the first of many publications until all are active on all subscribers.
     AllConfigsActive,
@@ -142,7 +145,8 @@ impl LatencySamples {
 }
 
 impl Distribution {
-    /// Computes the distribution, or `None` without samples. Percentiles use the nearest rank, so each is one of the samples.
+    /// Computes the distribution, or `None` without samples. Percentiles use the nearest rank, so
+    /// each is one of the samples.
     pub fn of(mut samples: Vec<Duration>) -> Option<Self> {
         samples.sort_unstable();
         let rank = |percent: usize| samples[(samples.len() * percent).div_ceil(100).max(1) - 1];

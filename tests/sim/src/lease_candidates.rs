@@ -1,4 +1,5 @@
-//! Simulated clients that compete for a lease, like `hivemind lock`. No two may hold it at the same time.
+//! Simulated clients that compete for a lease, like `hivemind lock`. No two may hold it at the same
+//! time.
 
 use std::time::Duration;
 
@@ -35,7 +36,8 @@ struct Candidate {
     pending: Option<(Purpose, Time)>,
     /// The lease, as long as the candidate works.
     lease: Option<HeldLease>,
-    /// When it has finished, and ends the lease. `None`: it does not renew the lease, and works until its end.
+    /// When it has finished, and ends the lease. `None`: it does not renew the lease, and works
+    /// until its end.
     works_until: Option<Time>,
 }
 
@@ -63,7 +65,8 @@ impl LeaseCandidates {
         self.tokens.len() as u64
     }
 
-    /// Takes replies that have arrived, sends new requests, and checks that at most one candidate works.
+    /// Takes replies that have arrived, sends new requests, and checks that at most one candidate
+    /// works.
     ///
     /// # Errors
     /// A violation of S9, or one that another checker found.

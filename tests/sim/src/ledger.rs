@@ -1,6 +1,8 @@
-//! A client that fills a table and a log with records of one size. So the blocks of one file fit into the others.
+//! A client that fills a table and a log with records of one size. So the blocks of one file fit
+//! into the others.
 //!
-//! Each text that it writes is a unique *mark*, which a fault can find on a disk or in a frame. Other clients do not use its streams.
+//! Each text that it writes is a unique *mark*, which a fault can find on a disk or in a frame.
+//! Other clients do not use its streams.
 
 use std::time::Duration;
 

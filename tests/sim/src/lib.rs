@@ -1,4 +1,5 @@
-//! `hivemind-sim`: runs whole clusters of `hivemind-core` machines in virtual time, with faults drawn from a seed.
+//! `hivemind-sim`: runs whole clusters of `hivemind-core` machines in virtual time, with faults
+//! drawn from a seed.
 //!
 //! | module | job |
 //! |---|---|
@@ -15,7 +16,8 @@
 //! | [`cluster`] | a small API over a world, for tests |
 //! | [`scenario`], [`parallel_runs`], [`summary`], [`cli`] | what the program `hivemind-sim` runs and prints |
 //!
-//! A run is deterministic: one seed gives one trace. No decision reads a real clock or depends on the order of a hash map.
+//! A run is deterministic: one seed gives one trace. No decision reads a real clock or depends on
+//! the order of a hash map.
 
 pub mod bandwidth;
 pub mod byzantine_member;

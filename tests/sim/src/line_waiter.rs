@@ -1,4 +1,5 @@
-//! A simulated client that waits in a line. It has no timeout, so a lost wake-up leaves its work undone.
+//! A simulated client that waits in a line. It has no timeout, so a lost wake-up leaves its work
+//! undone.
 
 use hivemind_core::ids::RequestId;
 use hivemind_core::machine::Reply;

@@ -77,7 +77,8 @@ impl LinkFaults {
         });
     }
 
-    /// Loses `loss_ppm` parts per million of the packets from `from` to `to`, in addition to the general loss.
+    /// Loses `loss_ppm` parts per million of the packets from `from` to `to`, in addition to the
+    /// general loss.
     pub fn add_loss(&mut self, from: NodeSet, to: NodeSet, loss_ppm: u32) {
         self.active.push(LinkFault {
             from,
@@ -127,8 +128,8 @@ impl LinkFaults {
         lossy.map(|fault| fault.loss_ppm).max().unwrap_or(0)
     }
 
-    /// Returns when the link between two nodes was last cut, in either direction: `now` if it is cut, `None` if it was
-    /// not cut recently. A link that holds its packets counts as cut.
+    /// Returns when the link between two nodes was last cut, in either direction: `now` if it is
+    /// cut, `None` if it was not cut recently. A link that holds its packets counts as cut.
     pub fn last_disconnected(&self, one: Slot, other: Slot, now: Time) -> Option<Time> {
         if self.is_cut(one, other) || self.is_cut(other, one) {
             return Some(now);

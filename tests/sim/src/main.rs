@@ -10,7 +10,8 @@ use hivemind_sim::cli::{self, SimArgs};
 #[global_allocator]
 static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
 
-/// Simulates a hivemind cluster in virtual time, and checks its invariants. One seed always gives the same run.
+/// Simulates a hivemind cluster in virtual time, and checks its invariants. One seed always gives
+/// the same run.
 #[derive(Debug, Parser)]
 #[command(name = "hivemind-sim", version)]
 #[command(after_help = "Example:\n  hivemind-sim --scenario chaos --faults chaos --seeds 0..20")]

@@ -1,4 +1,5 @@
-//! The routers of nodes behind NAT. One lets a packet in only if its node has recently sent one to that peer.
+//! The routers of nodes behind NAT. One lets a packet in only if its node has recently sent one to
+//! that peer.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -33,7 +34,8 @@ impl Routers {
         self.mappings.values_mut().for_each(BTreeMap::clear);
     }
 
-    /// Returns whether a packet gets through. Each mapping has its own port, so two nodes behind NAT never reach each other.
+    /// Returns whether a packet gets through. Each mapping has its own port, so two nodes behind
+    /// NAT never reach each other.
     pub fn pass(&mut self, now: Time, from: Slot, to: Slot) -> bool {
         if let Some(mappings) = self.mappings.get_mut(&from) {
             mappings.insert(to, now);

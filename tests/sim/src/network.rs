@@ -1,13 +1,16 @@
-//! The simulated network: decides which frames arrive, when they arrive, and which connections break.
+//! The simulated network: decides which frames arrive, when they arrive, and which connections
+//! break.
 //!
 //! It behaves like a QUIC transport:
 //!
 //! - Datagrams can be lost, duplicated and reordered.
-//! - The ordered stream and the bulk stream of a pair of nodes each keep their order; loss delays them.
+//! - The ordered stream and the bulk stream of a pair of nodes each keep their order; loss delays
+//!   them.
 //! - Links have a bandwidth, and a full send queue drops frames (`bandwidth.rs`).
-//! - A connection belongs to one start of each process. If one side stops, the other notices by a timeout. If it
-//!   restarted, the other notices by a reset.
-//! - A cut link drops frames silently, in one direction. Existing connections survive it; new ones cannot be opened.
+//! - A connection belongs to one start of each process. If one side stops, the other notices by a
+//!   timeout. If it restarted, the other notices by a reset.
+//! - A cut link drops frames silently, in one direction. Existing connections survive it; new ones
+//!   cannot be opened.
 //! - A held link sends its frames when it is released. So frames on other links overtake them.
 //! - Nodes connect by handshakes, within the limits of the real transport (`dialer.rs`).
 
@@ -91,7 +94,8 @@ struct ConnectionState {
     last_ordered_at: Time,
     /// Arrival time of the last frame on the bulk stream.
     last_bulk_at: Time,
-    /// Time at which the connection breaks, once a frame could not be delivered. Until then all further frames are lost.
+    /// Time at which the connection breaks, once a frame could not be delivered. Until then all
+    /// further frames are lost.
     breaks_at: Option<Time>,
     /// Time of the last frame, in either direction.
     last_used_at: Time,
@@ -236,8 +240,8 @@ impl Network {
         self.connections[from.index()].contains_key(&to)
     }
 
-    /// Returns whether the connection from `from` to `to` has broken by `now`. False if a new connection has replaced
-    /// the broken one.
+    /// Returns whether the connection from `from` to `to` has broken by `now`. False if a new
+    /// connection has replaced the broken one.
     pub fn has_broken(&self, now: Time, from: Slot, to: Slot) -> bool {
         self.connections[from.index()]
             .get(&to)
@@ -253,7 +257,8 @@ impl Network {
         self.connections[from.index()].remove(&to);
     }
 
-    /// Returns the boot count of the process that a frame would reach, or `None` if the link is cut or a process is down.
+    /// Returns the boot count of the process that a frame would reach, or `None` if the link is cut
+    /// or a process is down.
     fn reachable_process(&self, from: Slot, to: Slot) -> Option<u32> {
         self.endpoints[to.index()].boot_count.filter(|_| {
             !self.link_faults.is_cut(from, to) && self.endpoints[from.index()].boot_count.is_some()
@@ -279,7 +284,8 @@ impl Network {
         Some(packet)
     }
 
-    /// Sends a frame on the connection between two nodes. Without one, the frame waits; see [`Delivery::NoConnection`].
+    /// Sends a frame on the connection between two nodes. Without one, the frame waits; see
+    /// [`Delivery::NoConnection`].
     pub fn send(
         &mut self,
         now: Time,
@@ -333,7 +339,8 @@ impl Network {
             return Delivery::Lost;
         }
         if let Some(breaks_at) = connection.breaks_at {
-            // A process that has restarted there does not know this connection, and resets it before the timeout.
+            // A process that has restarted there does not know this connection, and resets it
+            // before the timeout.
             let reset = now + self.round_trip(from, to);
             let is_reset = reset < breaks_at
                 && self.reachable_process(from, to).is_some()
@@ -368,7 +375,8 @@ impl Network {
             }
             // The reset cannot get through, so the connection times out.
             Some(_) if self.link_faults.is_cut(to, from) => now + self.profile.idle_timeout,
-            // The restarted process does not know this connection, and resets it (RFC 9000 section 10.3).
+            // The restarted process does not know this connection, and resets it (RFC 9000 section
+            // 10.3).
             Some(_) => now + self.round_trip(from, to),
             None if self.link_faults.is_cut(from, to) => return Delivery::Lost,
             None => now + self.profile.idle_timeout,
@@ -387,8 +395,9 @@ impl Network {
         self.link_faults.sites.are_together(from, to) || self.routers.pass(now, from, to)
     }
 
-    /// Records a frame at the receiving side of a connection. Returns false if that side has no connection and is not opening
-    /// one. The side that answered a handshake has the connection first.
+    /// Records a frame at the receiving side of a connection. Returns false if that side has no
+    /// connection and is not opening one. The side that answered a handshake has the connection
+    /// first.
     fn mark_used(&mut self, now: Time, slot: Slot, peer: Slot) -> bool {
         match self.connections[slot.index()].get_mut(&peer) {
             Some(connection) => {

@@ -87,7 +87,8 @@ pub struct SimNode {
     pub slow_disk: Option<(Duration, Time)>,
     /// An earlier copy of the disk, to restore later.
     pub disk_backup: Option<Box<SimDisk>>,
-    /// What the disk contained before it was last restored from a backup. Other nodes may know of later starts than the restored disk does.
+    /// What the disk contained before it was last restored from a backup. Other nodes may know of
+    /// later starts than the restored disk does.
     pub overwritten_disk: Option<Box<SimDisk>>,
     /// The monotonic and the wall clock.
     pub clock: SimClock,
@@ -175,7 +176,8 @@ pub struct SharedStartup {
 }
 
 impl SharedStartup {
-    /// With every fourth seed, regions keep all but a few records in files. With the others, they stay in memory, as small regions do.
+    /// With every fourth seed, regions keep all but a few records in files. With the others, they
+    /// stay in memory, as small regions do.
     pub fn uses_files(&self) -> bool {
         self.has_region && (self.has_file_faults || self.seed % 4 == 3)
     }
@@ -189,7 +191,8 @@ impl SharedStartup {
         }
     }
 
-    /// Whether the regions have workers and a [lane](hivemind_core::storage::Lane) on the disk, as in the daemon. A driver needs neither.
+    /// Whether the regions have workers and a [lane](hivemind_core::storage::Lane) on the disk, as
+    /// in the daemon. A driver needs neither.
     pub fn uses_workers(&self) -> bool {
         self.has_region && self.seed % 2 == 1
     }
@@ -281,8 +284,8 @@ impl SimNode {
         }
     }
 
-    /// Starts a process with the existing disk. Slot 0 bootstraps the cluster if `is_bootstrapped` is false. A disk that is
-    /// found empty later never bootstraps a second cluster.
+    /// Starts a process with the existing disk. Slot 0 bootstraps the cluster if `is_bootstrapped`
+    /// is false. A disk that is found empty later never bootstraps a second cluster.
     ///
     /// # Errors
     /// As [`Machine::new`].
@@ -396,8 +399,9 @@ impl SimNode {
         self.view().map(|view| view.node)
     }
 
-    /// Returns the durable log that the acknowledgments of the voter `id` in a group are about. An acknowledgment may still be on its way
-    /// when a backup overwrites the disk. It was true when it was sent, so the overwritten log counts until the restored one is longer.
+    /// Returns the durable log that the acknowledgments of the voter `id` in a group are about. An
+    /// acknowledgment may still be on its way when a backup overwrites the disk. It was true when
+    /// it was sent, so the overwritten log counts until the restored one is longer.
     pub fn acknowledged_log(&self, id: NodeId, group: GroupId) -> Option<&RecoveredRaftLog> {
         let current = self.disk.raft_log(group)?;
         let overwritten = self

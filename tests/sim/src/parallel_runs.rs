@@ -25,8 +25,8 @@ pub fn run_all(runs: impl Iterator<Item = SimRunOptions> + Send) -> Vec<RunResul
     results
 }
 
-/// Calls `run_one` for each of `runs` on several threads, and `take` for each result on this thread. Results are taken in the
-/// order of `runs`, each as soon as all earlier ones were taken.
+/// Calls `run_one` for each of `runs` on several threads, and `take` for each result on this
+/// thread. Results are taken in the order of `runs`, each as soon as all earlier ones were taken.
 ///
 /// # Errors
 /// The first error of `take`. No further run starts after it; runs in progress are waited for.

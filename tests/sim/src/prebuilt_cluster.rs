@@ -1,8 +1,10 @@
-//! Prepares the disks of a cluster that formed before the run, so that thousands of nodes need not join one by one.
+//! Prepares the disks of a cluster that formed before the run, so that thousands of nodes need not
+//! join one by one.
 //!
-//! Each disk has the contents that it would have after all nodes had joined and lost power at once. Voters have a
-//! snapshot, all others a cached cluster state. Hosts also have their own config, and subscribers all configs. The
-//! product's own code builds these contents from the events that joining would commit.
+//! Each disk has the contents that it would have after all nodes had joined and lost power at once.
+//! Voters have a snapshot, all others a cached cluster state. Hosts also have their own config, and
+//! subscribers all configs. The product's own code builds these contents from the events that
+//! joining would commit.
 
 use bytes::Bytes;
 use hivemind_core::cluster_state::ClusterState;
@@ -17,8 +19,8 @@ use hivemind_core::wire::member_info::MemberInfo;
 use crate::disk::SimDisk;
 use crate::node::{NodeKind, SharedStartup, SimNode};
 
-/// Writes the disks of `nodes`, and returns the cluster state that they share. The first node bootstrapped the cluster, and the
-/// first `voters` nodes vote. No process runs yet.
+/// Writes the disks of `nodes`, and returns the cluster state that they share. The first node
+/// bootstrapped the cluster, and the first `voters` nodes vote. No process runs yet.
 pub fn write_disks(shared: &SharedStartup, nodes: &mut [SimNode], voters: u64) -> ClusterState {
     let mut members = nodes.iter().map(|node| member_info(node, shared));
     let first = members.next().expect("a cluster has a first node");

@@ -38,7 +38,8 @@ impl ProcessDelay {
         self.delay = Some((by, until));
     }
 
-    /// Between `since` and `until`, the process repeatedly runs for `burst` and then pauses for `pause_length`.
+    /// Between `since` and `until`, the process repeatedly runs for `burst` and then pauses for
+    /// `pause_length`.
     pub fn starve(&mut self, since: Time, until: Time, burst: Duration, pause_length: Duration) {
         self.starved = Some(Starvation {
             since,
@@ -61,8 +62,9 @@ impl ProcessDelay {
         };
     }
 
-    /// Returns the time to which an input that arrives at `now` is deferred, or `None` if it is handled at once. An input that
-    /// `was_deferred` before is deferred again only by a pause that began meanwhile.
+    /// Returns the time to which an input that arrives at `now` is deferred, or `None` if it is
+    /// handled at once. An input that `was_deferred` before is deferred again only by a pause that
+    /// began meanwhile.
     pub fn defer(&mut self, now: Time, was_deferred: bool) -> Option<Time> {
         let until = match (self.stalled_until(now), self.delay) {
             (Some(end), _) => end,

@@ -1,5 +1,5 @@
-//! The inputs that wait for a process without a CPU core, in the order in which the real driver handles them
-//! (`hivemind-node/runtime/src/driver`).
+//! The inputs that wait for a process without a CPU core, in the order in which the real driver
+//! handles them (`hivemind-node/runtime/src/driver`).
 
 use std::collections::VecDeque;
 
@@ -18,7 +18,8 @@ pub enum InputKind {
     Frames,
 }
 
-/// Largest number of waiting frames. Further datagrams are lost; streams are not read meanwhile, so they lose nothing.
+/// Largest number of waiting frames. Further datagrams are lost; streams are not read meanwhile, so
+/// they lose nothing.
 const MAX_FRAMES: usize = 1_024;
 /// Number of frames that the driver handles before it checks its other inputs.
 const FRAMES_PER_TURN: u32 = 128;
@@ -33,8 +34,8 @@ pub struct ProcessQueue<T> {
     frames: VecDeque<T>,
     /// Number of frames to handle before the other inputs are checked.
     frames_left_in_turn: u32,
-    /// Number of frames that arrived before the timeout was found due. They are handled first, because a waiting answer must
-    /// not count as silence.
+    /// Number of frames that arrived before the timeout was found due. They are handled first,
+    /// because a waiting answer must not count as silence.
     frames_before_timeout: Option<usize>,
     /// True if the last input was a handshake step. Then the driver is next.
     last_was_handshake: bool,

@@ -1,4 +1,5 @@
-//! The state machine of a simulated program: a journal of all its commands. So its state shows a lost, repeated or reordered one.
+//! The state machine of a simulated program: a journal of all its commands. So its state shows a
+//! lost, repeated or reordered one.
 
 use std::sync::Arc;
 

@@ -1,5 +1,5 @@
-//! Simulated clients of the region `global`: writers, watchers, a client that holds a lease, and readers that share a consumer. They use any
-//! node, and go on at another one if it fails.
+//! Simulated clients of the region `global`: writers, watchers, a client that holds a lease, and
+//! readers that share a consumer. They use any node, and go on at another one if it fails.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -514,7 +514,8 @@ impl RegionClients {
         self.is_writing = is_writing;
     }
 
-    /// Returns a watcher that has not seen all records, or the consumer if it has not finished with them.
+    /// Returns a watcher that has not seen all records, or the consumer if it has not finished with
+    /// them.
     pub fn find_late_reader(&self, world: &World) -> Option<String> {
         if let Some(watcher) = self
             .watchers
@@ -534,7 +535,8 @@ impl RegionClients {
             .map(|record| format!("record {} is not processed: {status:?}", record.revision))
     }
 
-    /// After this time without faults and writes, [`RegionClients::find_late_reader`] must find none.
+    /// After this time without faults and writes, [`RegionClients::find_late_reader`] must find
+    /// none.
     pub fn catch_up_time(world: &World) -> Duration {
         world.settings().raft.proposal_timeout * 4 + ACK_TIMEOUT * 2 * MAX_ATTEMPTS
     }

@@ -1,6 +1,7 @@
 //! Simulated clients that repeat each transaction until they have two answers, from any nodes.
 //!
-//! Each client is the only writer of its key, and expects the revision of its last write. So a second effect, or none, makes a step fail.
+//! Each client is the only writer of its key, and expects the revision of its last write. So a
+//! second effect, or none, makes a step fail.
 
 use std::time::Duration;
 
@@ -94,7 +95,8 @@ impl Client {
 }
 
 impl RepeatingClients {
-    /// Creates clients that draw their pauses from `rng`. With `changes_keys`, each repetition has another key.
+    /// Creates clients that draw their pauses from `rng`. With `changes_keys`, each repetition has
+    /// another key.
     pub fn new(rng: Rng, changes_keys: bool) -> Self {
         RepeatingClients {
             rng,

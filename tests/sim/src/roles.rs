@@ -1,5 +1,5 @@
-//! The roles of simulated nodes: hosts publish sections; subscribers run the product's DNS role and keep a directory of
-//! active configs, which the checkers compare.
+//! The roles of simulated nodes: hosts publish sections; subscribers run the product's DNS role and
+//! keep a directory of active configs, which the checkers compare.
 
 use std::net::{IpAddr, Ipv4Addr};
 use std::sync::Arc;
@@ -48,7 +48,8 @@ fn section_kinds() -> Vec<SectionKind> {
         .collect()
 }
 
-/// A subscriber's first role: keeps a directory of all hosts with an active config, updated incrementally.
+/// A subscriber's first role: keeps a directory of all hosts with an active config, updated
+/// incrementally.
 #[derive(Debug)]
 pub struct DirectoryRole;
 
@@ -165,7 +166,8 @@ impl Role for PublisherRole {
     }
 }
 
-/// Returns version `version` of what host `number` publishes: an address, a service and a DNS record.
+/// Returns version `version` of what host `number` publishes: an address, a service and a DNS
+/// record.
 pub fn host_sections(number: u32, version: u32) -> Vec<Section> {
     let [_, high, mid, low] = number.to_be_bytes();
     let address = HostSection {
@@ -268,7 +270,8 @@ pub fn region_host_roles() -> Vec<InstalledRole> {
     vec![InstalledRole::new(RegionRole)]
 }
 
-/// Returns the roles of a host. Its sections arrive later as publish requests, like those of a real host file.
+/// Returns the roles of a host. Its sections arrive later as publish requests, like those of a real
+/// host file.
 pub fn host_roles() -> Vec<InstalledRole> {
     vec![InstalledRole::new(PublisherRole::new(Arc::default()))]
 }

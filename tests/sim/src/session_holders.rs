@@ -1,6 +1,8 @@
-//! Simulated clients whose sessions compete for two keys. A holder works until its session may have ended, and then for the lock delay.
+//! Simulated clients whose sessions compete for two keys. A holder works until its session may have
+//! ended, and then for the lock delay.
 //!
-//! No two may work at the same time, and a transaction must always find both keys in the same state.
+//! No two may work at the same time, and a transaction must always find both keys in the same
+//! state.
 
 use std::time::Duration;
 
@@ -33,7 +35,8 @@ pub enum Flaw {
 struct Holder {
     connection: Connection,
     pending: Option<(LaterCommand, Time)>,
-    /// Its session, and for how long that surely lasts after a renewal. With a tie, it can end at any time.
+    /// Its session, and for how long that surely lasts after a renewal. With a tie, it can end at
+    /// any time.
     session: Option<(SessionId, u64)>,
     has_keys: bool,
     works_until: Option<Time>,

@@ -1,7 +1,7 @@
 //! Node keys for simulations: fast, deterministic, and **not secure**.
 //!
-//! The seed of the world is enough to compute every signature. Verification takes nanoseconds, and still rejects a
-//! signature by another key.
+//! The seed of the world is enough to compute every signature. Verification takes nanoseconds, and
+//! still rejects a signature by another key.
 
 use hivemind_core::ids::{Digest256, PublicKey};
 use hivemind_core::keys::{Keys, Signature};

@@ -444,7 +444,10 @@ mod tests {
             text.contains("seed 7: 48 nodes, scenario crash, faults lan"),
             "{text}"
         );
-        assert!(text.contains("1000.0 s virtual in 10.0 s real: 100.0 times real time, 10.0 ms a second; peak memory 50 MiB"), "{text}");
+        assert!(
+            text.contains("1000.0 s virtual in 10.0 s real: 100.0 times real time, 10.0 ms a second; peak memory 50 MiB"),
+            "{text}"
+        );
         assert!(text.contains("  incidents 200 crashes\n"), "{text}");
         assert!(
             text.contains(

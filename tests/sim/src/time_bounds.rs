@@ -1,16 +1,18 @@
-//! Time limits for recovery after faults (L1, L2) and for service during a fault (L3, L4), derived from the settings.
+//! Time limits for recovery after faults (L1, L2) and for service during a fault (L3, L4), derived
+//! from the settings.
 //!
-//! `docs/internals/simulator-time-limits.md` explains each formula and lists its value at the default settings. A test compares the two.
+//! `docs/internals/simulator-time-limits.md` explains each formula and lists its value at the
+//! default settings. A test compares the two.
 
 use std::time::Duration;
 
 use hivemind_core::settings::Settings;
 
-/// After this time a connection to a dead process is given up. It equals `FaultProfile::idle_timeout`, the longest in
-/// the simulator.
+/// After this time a connection to a dead process is given up. It equals
+/// `FaultProfile::idle_timeout`, the longest in the simulator.
 pub const CONNECTION_TIMEOUT: Duration = Duration::from_secs(30);
-/// At most one election in two fails, because of split votes or a candidate with an old log. Eight failures in a row happen
-/// once in 256.
+/// At most one election in two fails, because of split votes or a candidate with an old log. Eight
+/// failures in a row happen once in 256.
 const MAX_ELECTIONS: u32 = 8;
 /// Number of attempts until a request reaches a node that can answer it.
 const REQUEST_ATTEMPTS: u32 = 4;
@@ -56,7 +58,8 @@ impl<'a> TimeBounds<'a> {
             + self.settings.control.degraded_after
     }
 
-    /// L1: time until every running node is a member, has applied the last event, and trusts its view.
+    /// L1: time until every running node is a member, has applied the last event, and trusts its
+    /// view.
     pub fn position(&self) -> Duration {
         self.leader() + self.admission() + self.catch_up()
     }
@@ -101,7 +104,8 @@ impl<'a> TimeBounds<'a> {
         self.voters().max(self.configs())
     }
 
-    /// L3: time until another voter leads, if the leader is impaired and a majority of the others is healthy.
+    /// L3: time until another voter leads, if the leader is impaired and a majority of the others
+    /// is healthy.
     pub fn takeover(&self) -> Duration {
         self.election() * (2 + MAX_ELECTIONS)
     }

@@ -1,7 +1,7 @@
 //! A priority queue ordered by virtual time. Items with the same time keep their insertion order.
 //!
-//! A large world has tens of thousands of future events, and a heap over all of them has poor cache locality. So only
-//! the current slice of time is a heap; later slices are unsorted lists.
+//! A large world has tens of thousands of future events, and a heap over all of them has poor cache
+//! locality. So only the current slice of time is a heap; later slices are unsorted lists.
 
 use std::cmp::Ordering;
 use std::collections::{BTreeMap, BinaryHeap};

@@ -1,4 +1,5 @@
-//! The trace of a run: a hash over all inputs and effects, and the most recent actions of each node as text.
+//! The trace of a run: a hash over all inputs and effects, and the most recent actions of each node
+//! as text.
 
 use std::collections::VecDeque;
 use std::fmt;
@@ -104,7 +105,8 @@ pub enum TraceEntry {
 }
 
 impl TraceEntry {
-    /// Formats the entry. Other nodes are stored by slot and named only here, because most entries are never read.
+    /// Formats the entry. Other nodes are stored by slot and named only here, because most entries
+    /// are never read.
     pub fn text<'a>(&self, name_of: &impl Fn(Slot) -> &'a NodeName) -> String {
         match self {
             TraceEntry::Started => "started".to_owned(),

@@ -6,13 +6,15 @@ use std::fmt;
 use hivemind_core::frame::{Channel, Header, STREAM_LIMIT, VERSION};
 use hivemind_core::wire::codec;
 
-/// Bytes on the wire that a datagram adds to its frame: IP, UDP, QUIC, and its share of acknowledgements. Measured on the real
-/// transport with `wire_overhead` (in `benches`), for frames that are answered at once and followed by silence.
+/// Bytes on the wire that a datagram adds to its frame: IP, UDP, QUIC, and its share of
+/// acknowledgements. Measured on the real transport with `wire_overhead` (in `benches`), for frames
+/// that are answered at once and followed by silence.
 const DATAGRAM_OVERHEAD: u64 = 80;
 /// The same for a frame on a stream.
 const STREAM_OVERHEAD: u64 = 87;
 
-/// The kind of a message, read from the first bytes of its frame: the variant numbers of its two enums.
+/// The kind of a message, read from the first bytes of its frame: the variant numbers of its two
+/// enums.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct MessageKind(u8, u8);
 
@@ -134,8 +136,8 @@ impl MessageKind {
     /// The messages that carry the log entries of a region.
     pub const GROUP_RAFT: MessageKind = MessageKind(GROUP, 0);
 
-    /// Returns whether a node accepts this kind from a sender with another history: join requests, resync requests, and the
-    /// replies to them.
+    /// Returns whether a node accepts this kind from a sender with another history: join requests,
+    /// resync requests, and the replies to them.
     pub fn is_allowed_across_histories(self) -> bool {
         matches!((self.0, self.1), (0, _) | (3, 2..=7))
     }

@@ -1,4 +1,5 @@
-//! Short chaos runs without an injected bug have no violation, although the checkers had enough to check.
+//! Short chaos runs without an injected bug have no violation, although the checkers had enough to
+//! check.
 
 use hivemind_types::testing::seeds::{seeds, share};
 

@@ -1,5 +1,5 @@
-//! Tests of the program `hivemind-sim`: one seed gives one trace, no scenario has a violation, and the output goes to
-//! the right place.
+//! Tests of the program `hivemind-sim`: one seed gives one trace, no scenario has a violation, and
+//! the output goes to the right place.
 
 use std::process::{Command, Output};
 

@@ -42,7 +42,8 @@ fn voter_count(view: &View) -> usize {
         .count()
 }
 
-/// A cluster of three voters, a subscriber and two hosts, in which all know all members and all configs.
+/// A cluster of three voters, a subscriber and two hosts, in which all know all members and all
+/// configs.
 pub(crate) fn healthy_cluster(seed: u64) -> SimCluster {
     let nodes = ["voter1", "voter2", "voter3"].map(|name| node(name, NodeKind::Voter));
     let others = [

@@ -1,4 +1,5 @@
-//! Waiters on all kinds of nodes pass one lock on: the order of their turns, the number of their requests, and the cost of lost waiters.
+//! Waiters on all kinds of nodes pass one lock on: the order of their turns, the number of their
+//! requests, and the cost of lost waiters.
 
 use std::time::Duration;
 

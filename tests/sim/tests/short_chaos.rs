@@ -1,5 +1,6 @@
-//! A short chaos run: one seed disturbs a small cluster in ways that test each invariant, while clients send requests.
-//! Then the faults stop, and the cluster must recover. A run takes half a second.
+//! A short chaos run: one seed disturbs a small cluster in ways that test each invariant, while
+//! clients send requests. Then the faults stop, and the cluster must recover. A run takes half a
+//! second.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -152,8 +153,8 @@ impl ShortChaos<'_> {
         Ok(())
     }
 
-    /// Isolates a host that publishes, and meanwhile removes events that it has not applied. After the heal, it sends frames
-    /// from below the floor.
+    /// Isolates a host that publishes, and meanwhile removes events that it has not applied. After
+    /// the heal, it sends frames from below the floor.
     fn fall_below_the_floor(&mut self) -> Result<(), Violation> {
         let Some(host) =
             self.random_slot(|node| node.kind == NodeKind::Host && node.view().is_some())
@@ -300,7 +301,8 @@ impl ShortChaos<'_> {
         Ok(())
     }
 
-    /// Waits until the cluster is healthy. Clients pause meanwhile, because their requests would change the position.
+    /// Waits until the cluster is healthy. Clients pause meanwhile, because their requests would
+    /// change the position.
     fn wait_until_healthy(&mut self) -> Result<(), Violation> {
         let health = HealthChecker::new(self.world.now(), &self.settings, BTreeSet::new());
         while !health.check(&self.world)? {

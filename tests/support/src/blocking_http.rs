@@ -19,7 +19,11 @@ pub fn send(at: SocketAddr, request: &str, headers: &str, body: &str) -> Option<
         .set_read_timeout(Some(TIMEOUT))
         .expect("the timeout is not zero");
     let length = body.len();
-    write!(stream, "{request} HTTP/1.1\r\nHost: {at}\r\nConnection: close\r\n{headers}Content-Length: {length}\r\n\r\n{body}").ok()?;
+    write!(
+        stream,
+        "{request} HTTP/1.1\r\nHost: {at}\r\nConnection: close\r\n{headers}Content-Length: {length}\r\n\r\n{body}"
+    )
+    .ok()?;
     let mut response = String::new();
     stream.read_to_string(&mut response).ok()?;
     Some(response)

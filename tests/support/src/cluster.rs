@@ -219,7 +219,8 @@ impl Cluster {
         Cluster::start(authority, settings, http, |_| voter).await
     }
 
-    /// A cluster that admits only nodes with a join token, and issues certificates of this lifetime.
+    /// A cluster that admits only nodes with a join token, and issues certificates of this
+    /// lifetime.
     pub async fn with_enrollment(lifetime: Duration) -> Self {
         let authority = Arc::new(
             CertificateAuthority::new(CLUSTER)

@@ -28,7 +28,8 @@ impl CommandOutput {
         self.stdout
     }
 
-    /// Standard output of a command whose status 1 means that it has findings, such as `doctor`. Panics if it has printed no report.
+    /// Standard output of a command whose status 1 means that it has findings, such as `doctor`.
+    /// Panics if it has printed no report.
     pub fn report(self) -> String {
         assert!(
             self.status == 0 || (self.status == 1 && !self.stdout.is_empty()),

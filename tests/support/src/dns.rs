@@ -12,8 +12,8 @@ use crate::wait::until;
 /// After this time, a query counts as not answered.
 const TIMEOUT: Duration = Duration::from_secs(5);
 
-/// Sends a query in the form `[+tcp] NAME TYPE`. Returns the response code and the sorted data of the answers, as `dig +short` prints it.
-/// Both are empty if the server does not answer.
+/// Sends a query in the form `[+tcp] NAME TYPE`. Returns the response code and the sorted data of
+/// the answers, as `dig +short` prints it. Both are empty if the server does not answer.
 pub fn response(server: SocketAddr, query: &str) -> (String, Vec<String>) {
     let (name, record_type) = query.trim_start_matches("+tcp ").split_once(' ').unwrap();
     let mut message = MessageBuilder::new_vec().question();
@@ -57,7 +57,8 @@ pub fn response(server: SocketAddr, query: &str) -> (String, Vec<String>) {
     (message.header().rcode().to_string(), answers)
 }
 
-/// The answers of [`response`]. `None` if the server fails or does not answer, which is not the same as a name without records.
+/// The answers of [`response`]. `None` if the server fails or does not answer, which is not the
+/// same as a name without records.
 pub fn try_resolve(server: SocketAddr, query: &str) -> Option<Vec<String>> {
     let (code, answers) = response(server, query);
     matches!(code.as_str(), "NOERROR" | "NXDOMAIN").then_some(answers)

@@ -1,4 +1,5 @@
-//! A test host: a temporary folder with its own settings, data and daemon, on loopback or in a virtual network.
+//! A test host: a temporary folder with its own settings, data and daemon, on loopback or in a
+//! virtual network.
 
 use std::fs;
 use std::io::{self, Write as _};
@@ -74,7 +75,8 @@ impl Host {
         host
     }
 
-    /// Another machine with a copy of this host's settings and data folder, like the clone of a virtual machine.
+    /// Another machine with a copy of this host's settings and data folder, like the clone of a
+    /// virtual machine.
     pub fn cloned(&self, network: &VirtualNetwork, number: usize) -> Host {
         let family = if self.address.is_ipv4() {
             Family::V4
@@ -135,7 +137,8 @@ impl Host {
         self.write_settings(&text.replacen(old, new, 1));
     }
 
-    /// A command that sets the host up, such as `hivemind init`, with its name, addresses and data folder.
+    /// A command that sets the host up, such as `hivemind init`, with its name, addresses and data
+    /// folder.
     pub fn set_up_command(&self, arguments: &[&str]) -> Command {
         let mut command = self.hivemind_command();
         command
@@ -228,7 +231,8 @@ impl Host {
         *self.clock.lock().unwrap() = Some(clock.to_owned());
     }
 
-    /// Lets the wall clock of all processes jump, also of running ones if this was called before they started.
+    /// Lets the wall clock of all processes jump, also of running ones if this was called before
+    /// they started.
     pub fn jump_clock(&self, clock: &str) {
         let (new, file) = (self.path("new-clock"), self.path("clock"));
         fs::write(&new, clock).unwrap();
@@ -339,14 +343,15 @@ impl Host {
             .collect()
     }
 
-    /// Waits for a notification to the service manager. Returns all lines until then, including this one.
+    /// Waits for a notification to the service manager. Returns all lines until then, including
+    /// this one.
     pub fn wait_for_notification(&self, expected: &str) -> Vec<String> {
         wait_for_notification(&self.service_manager, expected, || self.log())
     }
 }
 
-/// Sets the wall clock of a command and its children. The monotonic clock stays correct. `clock` can be the path of a file with the setting:
-/// the clock jumps when the file changes.
+/// Sets the wall clock of a command and its children. The monotonic clock stays correct. `clock`
+/// can be the path of a file with the setting: the clock jumps when the file changes.
 pub fn set_clock(command: &mut Command, clock: Option<&str>) {
     let Some(clock) = clock else { return };
     command
@@ -360,7 +365,8 @@ pub fn set_clock(command: &mut Command, clock: Option<&str>) {
     };
 }
 
-/// Waits until a daemon is a member. `ready` waits for its next `READY=1`, and returns the lines until then.
+/// Waits until a daemon is a member. `ready` waits for its next `READY=1`, and returns the lines
+/// until then.
 pub fn wait_until_member(ready: impl Fn() -> Vec<String>) {
     while ready()
         .iter()
@@ -370,7 +376,8 @@ pub fn wait_until_member(ready: impl Fn() -> Vec<String>) {
     {}
 }
 
-/// Waits for a notification at a service manager's socket. Returns all lines until then, including this one.
+/// Waits for a notification at a service manager's socket. Returns all lines until then, including
+/// this one.
 pub fn wait_for_notification(
     service_manager: &UnixDatagram,
     expected: &str,
@@ -393,8 +400,9 @@ pub fn wait_for_notification(
     }
 }
 
-/// A port that is free for UDP and TCP. It is below the range that the system assigns automatically, and no test gets it again while this
-/// program runs. The first voter needs a fixed port, because other nodes connect to it again after a restart.
+/// A port that is free for UDP and TCP. It is below the range that the system assigns
+/// automatically, and no test gets it again while this program runs. The first voter needs a fixed
+/// port, because other nodes connect to it again after a restart.
 pub fn free_port() -> u16 {
     const FIRST: u16 = 12_000;
     const COUNT: u16 = 10_000;
@@ -414,7 +422,8 @@ pub fn free_port() -> u16 {
         .expect("one of thousands of ports is free")
 }
 
-/// Adds the second voter `eu2` to the cluster of `first`. An operator must add it, because the cluster prefers an odd number of voters.
+/// Adds the second voter `eu2` to the cluster of `first`. An operator must add it, because the
+/// cluster prefers an odd number of voters.
 pub fn add_second_voter(first: &Host) -> (Host, Process) {
     add_second_voter_with(first, &[])
 }
@@ -453,7 +462,8 @@ pub fn send(host: &Host, method: &str, path: &str, body: &str) -> String {
     response
 }
 
-/// Sends a request through a Unix socket. Returns the status and the body, or `None` without a response.
+/// Sends a request through a Unix socket. Returns the status and the body, or `None` without a
+/// response.
 pub fn try_send(socket: &Path, method: &str, path: &str, body: &str) -> Option<(u16, String)> {
     let response = exchange(socket, method, path, body).ok()?;
     let (head, body) = response.split_once("\r\n\r\n")?;

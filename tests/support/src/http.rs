@@ -169,7 +169,8 @@ impl StreamEvent {
 }
 
 impl EventStream {
-    /// Opens a stream with HTTP/1.0, which has no chunked encoding. Returns the response if it is not a stream.
+    /// Opens a stream with HTTP/1.0, which has no chunked encoding. Returns the response if it is
+    /// not a stream.
     pub async fn open(
         at: SocketAddr,
         path: &str,

@@ -7,7 +7,8 @@ use crate::command_output::CommandOutput;
 use crate::process::{Process, give_children_default_signals};
 use crate::time_limit::{TimedCommand as _, TimedReader};
 
-/// Linux namespaces, kept open by an idle process. They disappear with the test. The default is the namespaces of the test itself.
+/// Linux namespaces, kept open by an idle process. They disappear with the test. The default is the
+/// namespaces of the test itself.
 #[derive(Debug, Default)]
 pub struct Namespaces(Option<Process>);
 
@@ -30,7 +31,8 @@ impl Namespaces {
         Namespaces(Some(child.into()))
     }
 
-    /// A command that runs in these namespaces. The kernel kills it when the thread that started it ends.
+    /// A command that runs in these namespaces. The kernel kills it when the thread that started it
+    /// ends.
     pub fn command(&self, program: &str) -> Command {
         give_children_default_signals();
         let Some(holder) = &self.0 else {

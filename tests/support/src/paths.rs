@@ -23,7 +23,8 @@ pub fn programs_folder() -> PathBuf {
         .to_owned()
 }
 
-/// A program such as `hivemind` or `examples/custom_role`. Cargo builds those of a package before its tests.
+/// A program such as `hivemind` or `examples/custom_role`. Cargo builds those of a package before
+/// its tests.
 pub fn program(name: &str) -> PathBuf {
     let path = programs_folder().join(name);
     assert!(

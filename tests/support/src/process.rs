@@ -12,9 +12,11 @@ use rustix::process::{Pid, Signal, kill_process};
 use crate::time_limit::{TimedChild as _, TimedReader};
 use crate::wait::until;
 
-/// Makes the programs that this process starts independent of how it was started: `nohup` ignores SIGHUP, and `&` in a script SIGINT.
+/// Makes the programs that this process starts independent of how it was started: `nohup` ignores
+/// SIGHUP, and `&` in a script SIGINT.
 ///
-/// A program inherits an ignored signal, but gets the default for a handled one. So this handles each ignored signal, with no effect.
+/// A program inherits an ignored signal, but gets the default for a handled one. So this handles
+/// each ignored signal, with no effect.
 pub fn give_children_default_signals() {
     static ONCE: Once = Once::new();
     ONCE.call_once(|| {
@@ -47,7 +49,8 @@ pub type PipeLines<P> = Lines<BufReader<TimedReader<P>>>;
 #[derive(Debug)]
 pub struct Process {
     child: Child,
-    /// The file with its standard error, and the position of the first line that the test has not seen.
+    /// The file with its standard error, and the position of the first line that the test has not
+    /// seen.
     log: Option<(PathBuf, usize)>,
 }
 

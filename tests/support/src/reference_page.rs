@@ -7,7 +7,8 @@ use crate::paths::workspace;
 /// The introduction above this line is written by hand.
 const MARK: &str = "<!-- A test generates the rest of this page: see CONTRIBUTING.md. -->\n";
 
-/// Checks that a page ends with the generated text. With the variable `REWRITE`, it writes that text instead.
+/// Checks that a page ends with the generated text. With the variable `REWRITE`, it writes that
+/// text instead.
 pub fn assert_up_to_date(page: &str, generated: &str) {
     let path = workspace(page);
     let found = fs::read_to_string(&path).unwrap();

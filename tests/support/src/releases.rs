@@ -1,9 +1,10 @@
-//! The list of the releases in `tests/released` that share their tests. `96024b3` is converted, and has tests of its own.
+//! The list of the releases in `tests/released` that share their tests. `96024b3` is converted, and
+//! has tests of its own.
 
 /// Repeats items in a module for each release. There, `commit!()` is the name of its folder.
 ///
-/// `since "COMMIT":` before the items leaves out the earlier releases. Add a new release to the rule of the latest commit. If a commit
-/// begins with a digit, its module needs a prefix.
+/// `since "COMMIT":` before the items leaves out the earlier releases. Add a new release to the
+/// rule of the latest commit. If a commit begins with a digit, its module needs a prefix.
 #[macro_export]
 macro_rules! for_each_release {
     (@module $module:ident $commit:literal $($item:item)*) => {

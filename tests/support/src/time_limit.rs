@@ -1,4 +1,5 @@
-//! The blocking calls of the standard library, with a time limit. Each panics when it reaches the limit.
+//! The blocking calls of the standard library, with a time limit. Each panics when it reaches the
+//! limit.
 
 use std::fs;
 use std::io::{self, Read};
@@ -20,7 +21,8 @@ use crate::wait::{TIMEOUT, until};
 const PROGRAM_TIMEOUT: Duration = Duration::from_secs(1_200);
 
 pub trait TimedCommand {
-    /// Like [`Command::output`]. The limit includes the wait for other programs that have inherited the pipes.
+    /// Like [`Command::output`]. The limit includes the wait for other programs that have inherited
+    /// the pipes.
     fn timed_output(&mut self) -> io::Result<Output>;
 }
 
@@ -28,7 +30,8 @@ impl TimedCommand for Command {
     fn timed_output(&mut self) -> io::Result<Output> {
         give_children_default_signals();
         let description = format!("{self:?}");
-        // Only `output` knows which pipes the caller has set. So a thread calls it, and the program is the only child of that thread.
+        // Only `output` knows which pipes the caller has set. So a thread calls it, and the program
+        // is the only child of that thread.
         let mut command = std::mem::replace(self, Command::new(""));
         let (task_sender, task) = sync_channel(1);
         let run = move || {

@@ -9,7 +9,8 @@ use tokio::time::Instant;
 pub const TIMEOUT: Duration = Duration::from_secs(90);
 /// The same for nodes in the process of the test.
 const ASYNC_TIMEOUT: Duration = Duration::from_secs(60);
-/// The shortest delay between two checks. It grows with the wait, because many checks start a program.
+/// The shortest delay between two checks. It grows with the wait, because many checks start a
+/// program.
 const POLL_INTERVAL: Duration = Duration::from_millis(50);
 
 /// Calls `check` until it returns a value. `description` is for the panic message of a timeout.

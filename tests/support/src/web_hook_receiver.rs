@@ -38,7 +38,8 @@ impl Received {
     }
 }
 
-/// A receiver that answers with `answer(number)`, where the first request has the number 0. `None`: it does not answer.
+/// A receiver that answers with `answer(number)`, where the first request has the number 0. `None`:
+/// it does not answer.
 pub struct Receiver {
     pub at: SocketAddr,
     pub requests: mpsc::Receiver<Received>,
@@ -77,7 +78,8 @@ impl Receiver {
         }
     }
 
-    /// Whether the sender of each request without an answer still waits for it, in the order of the requests.
+    /// Whether the sender of each request without an answer still waits for it, in the order of the
+    /// requests.
     pub fn still_waiting(&self) -> Vec<bool> {
         self.unanswered
             .lock()

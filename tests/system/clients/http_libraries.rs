@@ -10,7 +10,8 @@ use hivemind_test_support::host::{Host, free_port};
 use hivemind_test_support::process::Process;
 use hivemind_test_support::time_limit::TimedCommand as _;
 
-/// Each program sends the requests in its arguments (method, path, size of the body, header) with one client, and prints each status.
+/// Each program sends the requests in its arguments (method, path, size of the body, header) with
+/// one client, and prints each status.
 #[test]
 fn refusals_during_an_upload_and_conditions_reach_each_library() {
     let (host, at) = (Host::new(), format!("127.0.0.1:{}", free_port()));

@@ -1,4 +1,5 @@
-//! The daemon with programs that use it: age, curl, Python, Go, Node.js, Java, OpenSSL, nginx and Prometheus.
+//! The daemon with programs that use it: age, curl, Python, Go, Node.js, Java, OpenSSL, nginx and
+//! Prometheus.
 #![allow(clippy::unwrap_used, reason = "a test's helpers fail as tests do")]
 
 mod age_program;

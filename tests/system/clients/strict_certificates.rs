@@ -1,4 +1,5 @@
-//! Each kind of certificate passes the strict checks of OpenSSL, which are the default of Python since 3.13.
+//! Each kind of certificate passes the strict checks of OpenSSL, which are the default of Python
+//! since 3.13.
 
 use std::fs;
 use std::process::Command;

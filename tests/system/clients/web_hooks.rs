@@ -13,7 +13,8 @@ use hivemind_test_support::web_hook_receiver::{own_address, put_app, read_reques
 use tokio::io::{AsyncBufReadExt as _, BufReader};
 use tokio::net::TcpListener;
 
-/// The receiver verifies each request with the reference library of Standard Webhooks, which `./test full` installs.
+/// The receiver verifies each request with the reference library of Standard Webhooks, which
+/// `./test full` installs.
 #[tokio::test]
 async fn the_reference_library_accepts_the_signatures() {
     let python =

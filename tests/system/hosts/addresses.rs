@@ -177,7 +177,8 @@ fn a_host_publishes_a_stable_ipv6_address() {
     let _daemon = voter.start_daemon();
     let token = voter.create_token(&["--uses", "2"]);
     for (host, number) in [(&routed, 2), (&by_network, 3)] {
-        // It gets a temporary and a deprecated address. A third stays tentative, because its link is down.
+        // It gets a temporary and a deprecated address. A third stays tentative, because its link
+        // is down.
         host.namespaces.sh(&format!(
             "echo 2 > /proc/sys/net/ipv6/conf/eth0/use_tempaddr; echo 0 > /proc/sys/net/ipv6/conf/eth0/accept_dad
              ip addr change fd00::{number}/64 dev eth0 nodad mngtmpaddr
@@ -196,6 +197,8 @@ fn a_host_publishes_a_stable_ipv6_address() {
     wait_for_address(&voter, &by_network, "fd00::3");
 
     // The host leaves an address before it expires.
-    routed.namespaces.sh("ip addr add fd00::12/64 dev eth0 nodad mngtmpaddr; ip addr change fd00::2/64 dev eth0 nodad preferred_lft 0");
+    routed
+        .namespaces
+        .sh("ip addr add fd00::12/64 dev eth0 nodad mngtmpaddr; ip addr change fd00::2/64 dev eth0 nodad preferred_lft 0");
     wait_for_address(&voter, &routed, "fd00::12");
 }

@@ -1,4 +1,5 @@
-//! Every command that a message, a help text or a manual recommends is in `advice.txt`, which runs on machines with the default paths.
+//! Every command that a message, a help text or a manual recommends is in `advice.txt`, which runs
+//! on machines with the default paths.
 //!
 //! A line of that file is `MACHINE MODE COMMAND`. All commands run in the same folder. The modes:
 //!
@@ -29,7 +30,8 @@ const EXAMPLE_IDS: [&str; 4] = ["3f2a91", "65537-3-120", "1.4711", "2d711642b726
 /// `watch_recipes.rs` runs the code blocks of this manual, with the real proxies.
 const RECIPES: &str = "docs/reference/watch.md";
 
-/// Gives a machine its own `/etc`, `/var/lib`, `/run` and `/usr/local`. Other programs that the examples name do nothing.
+/// Gives a machine its own `/etc`, `/var/lib`, `/run` and `/usr/local`. Other programs that the
+/// examples name do nothing.
 const INSTALL: &str = r#"
 mkdir "$NAME" "$NAME/programs"
 mount --bind "$PROGRAMS" "$NAME/programs"
@@ -49,8 +51,9 @@ ip route add default dev eth0
 touch variables
 "#;
 
-/// Functions for the script. `remember NAME VALUE` sets a variable for later lines. `typing TEXT COMMAND` answers the questions of a command.
-/// `refused TEXT COMMAND` expects an error with this text.
+/// Functions for the script. `remember NAME VALUE` sets a variable for later lines.
+/// `typing TEXT COMMAND` answers the questions of a command. `refused TEXT COMMAND` expects an
+/// error with this text.
 const FUNCTIONS: &str = r#"
 hostname "$NAME"
 . ./variables
@@ -226,7 +229,8 @@ fn texts(folder: &Path, found: &mut Vec<PathBuf>) {
     }
 }
 
-/// The arguments of the commands that a file recommends: in backticks, in code blocks, and in the examples of help texts.
+/// The arguments of the commands that a file recommends: in backticks, in code blocks, and in the
+/// examples of help texts.
 fn recommended_in(file: &Path) -> Vec<String> {
     let text = fs::read_to_string(file).unwrap();
     // A string literal or a command can continue on the next line.
@@ -276,7 +280,8 @@ fn is_shell(before: &str) -> bool {
     matches!(before.trim(), "" | "sudo") || before.starts_with("echo ") && before.ends_with("| ")
 }
 
-/// Whether a line of the script has a command that begins with these arguments. A placeholder stands for any word.
+/// Whether a line of the script has a command that begins with these arguments. A placeholder
+/// stands for any word.
 fn is_run_by(line: &str, arguments: &str) -> bool {
     let is_placeholder = |word: &str| {
         let has_capitals = word

@@ -76,7 +76,8 @@ impl Cluster {
         cluster.wait_until_healthy();
         if size >= VOTERS {
             cluster.wait_until_any_voter_can_stop();
-            // Voters store the end of a joint configuration with their next entry. If two crash before, they still need the first voter.
+            // Voters store the end of a joint configuration with their next entry. If two crash
+            // before, they still need the first voter.
             cluster.commit(0, "after the change of voters");
             cluster.wait_until_in_sync();
         }
@@ -94,7 +95,8 @@ impl Cluster {
         }
     }
 
-    /// Waits until all running hosts reach all members, and the expected number of voters is active.
+    /// Waits until all running hosts reach all members, and the expected number of voters is
+    /// active.
     pub(crate) fn wait_until_healthy(&self) {
         let size = self.hosts.len();
         for (host, _) in self.running() {

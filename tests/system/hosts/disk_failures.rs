@@ -57,7 +57,10 @@ fn append_large(host: &Host) -> CommandOutput {
 /// Fills the disk until this many MiB are free.
 pub(crate) fn leave_free(host: &Host, mib: u64) {
     let data = host.data_dir();
-    host.namespaces.sh(&format!("rm -f {data}/ballast; fallocate -l $(($(stat -f -c '%a * %S' {data}) - {})) {data}/ballast", mib << 20));
+    host.namespaces.sh(&format!(
+        "rm -f {data}/ballast; fallocate -l $(($(stat -f -c '%a * %S' {data}) - {})) {data}/ballast",
+        mib << 20
+    ));
 }
 
 pub(crate) fn free_disk(host: &Host) {
@@ -65,8 +68,8 @@ pub(crate) fn free_disk(host: &Host) {
         .sh(&format!("rm {}/ballast", host.data_dir()));
 }
 
-/// Makes the data folder read-only for files that are opened from now on. The kernel does not allow it for files that are open already; the
-/// storage tests cover that case.
+/// Makes the data folder read-only for files that are opened from now on. The kernel does not allow
+/// it for files that are open already; the storage tests cover that case.
 fn make_read_only(host: &Host) {
     host.namespaces.sh(&format!(
         "mount --bind {0} {0}; mount --options-mode ignore -o remount,bind,ro {0}",

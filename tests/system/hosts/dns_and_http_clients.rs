@@ -1,4 +1,5 @@
-//! Real clients of the DNS server and the HTTP API, with the configurations of `docs/guides/resolvers.md`.
+//! Real clients of the DNS server and the HTTP API, with the configurations of
+//! `docs/guides/resolvers.md`.
 
 use std::collections::BTreeSet;
 use std::fs;
@@ -14,12 +15,14 @@ use hivemind_test_support::process::Process;
 use hivemind_test_support::time_limit::TimedCommand as _;
 use hivemind_test_support::wait::{TIMEOUT, until};
 
-/// A number of addresses that do not fit into an answer over UDP without EDNS, which has room for about 29.
+/// A number of addresses that do not fit into an answer over UDP without EDNS, which has room for
+/// about 29.
 pub(crate) const ADDRESSES: usize = 64;
 /// A number of SRV records that do not fit. There is room for about 14.
 const INSTANCES: usize = 100;
 
-/// A host with a DNS server on 127.0.0.1, on the ports 53 and 5300, and with the HTTP API on port 6553.
+/// A host with a DNS server on 127.0.0.1, on the ports 53 and 5300, and with the HTTP API on
+/// port 6553.
 pub(crate) struct Server {
     _daemon: Process,
     pub(crate) host: Host,
@@ -57,7 +60,8 @@ impl Server {
         server
     }
 
-    /// Publishes a number of addresses and of instances of the service `web`, each with its own port.
+    /// Publishes a number of addresses and of instances of the service `web`, each with its own
+    /// port.
     fn publish(&self, address_count: usize, instances: usize) {
         let services = (1..=instances)
             .map(|number| format!("[[service]]\nname = \"web\"\nport = {}\n", 8000 + number));
@@ -96,7 +100,8 @@ impl Server {
         fs::read_to_string(self.host.path("clients.log")).unwrap_or_default()
     }
 
-    /// The answers to the arguments of `dig`, which end with a type: the port of each SRV record, or else the last word. `None` after an error.
+    /// The answers to the arguments of `dig`, which end with a type: the port of each SRV record,
+    /// or else the last word. `None` after an error.
     pub(crate) fn dig(&self, resolver: &str, question: &str) -> Option<BTreeSet<String>> {
         let mut dig = self.host.namespaces.command("dig");
         dig.args([

@@ -8,7 +8,9 @@ use hivemind_test_support::wait::until;
 use serde_json::Value;
 
 fn status(client: &Host, url: &str) -> String {
-    client.namespaces.sh(&format!("curl --silent --insecure --noproxy '*' --output /dev/null --write-out '%{{http_code}}' {url} || true"))
+    client.namespaces.sh(&format!(
+        "curl --silent --insecure --noproxy '*' --output /dev/null --write-out '%{{http_code}}' {url} || true"
+    ))
 }
 
 fn set_http(host: &Host, settings: &str) {

@@ -9,7 +9,8 @@ use hivemind_test_support::wait::until;
 
 use crate::cluster::{Cluster, VOTERS};
 
-/// Programs on all hosts that compete for a lock. The holder adds its token and the number of its host to a file, again and again.
+/// Programs on all hosts that compete for a lock. The holder adds its token and the number of its
+/// host to a file, again and again.
 struct Contest<'a> {
     cluster: &'a Cluster,
     timeline: PathBuf,
@@ -46,7 +47,8 @@ impl<'a> Contest<'a> {
         )
     }
 
-    /// The tokens of the holders and the indexes of their hosts, in the order of their work, without repetitions.
+    /// The tokens of the holders and the indexes of their hosts, in the order of their work,
+    /// without repetitions.
     fn timeline(&self) -> Vec<(u64, usize)> {
         let text = fs::read_to_string(&self.timeline).unwrap_or_default();
         let entry = |line: &str| {

@@ -1,4 +1,5 @@
-//! Clients use one key through all daemons, while these are killed or cut off, and while the region writes files and checkpoints.
+//! Clients use one key through all daemons, while these are killed or cut off, and while the region
+//! writes files and checkpoints.
 
 #[path = "../../sim/tests/injected_bugs/key_model.rs"]
 #[expect(dead_code, reason = "these clients have no conditions")]
@@ -16,9 +17,11 @@ use stateright::semantics::{ConsistencyTester as _, LinearizabilityTester};
 use crate::cluster::{Cluster, VOTERS};
 use key_model::{Key, Operation, Response};
 
-/// The number of operations of a client in one round. The tester searches for an order of all of them.
+/// The number of operations of a client in one round. The tester searches for an order of all of
+/// them.
 const OPERATIONS: u64 = 15;
-/// Each operation follows a write of this size, so that a round has more than a region keeps in memory.
+/// Each operation follows a write of this size, so that a round has more than a region keeps in
+/// memory.
 const BALLAST_BYTES: usize = 300_000;
 /// The fault of a round begins after this many operations, and ends after this many.
 const FAULT: (usize, usize) = (6, 27);
@@ -34,7 +37,8 @@ fn request(host: &Host, method: &str, key: &str, body: &str) -> Option<(u16, Str
     )
 }
 
-/// Returns whether the outcome is known. Otherwise the operation stays in the history: it may have taken effect, or may still do so.
+/// Returns whether the outcome is known. Otherwise the operation stays in the history: it may have
+/// taken effect, or may still do so.
 fn run(host: &Host, key: &str, (client, operation): (u64, Operation), history: &History) -> bool {
     history
         .lock()
@@ -59,7 +63,8 @@ fn run(host: &Host, key: &str, (client, operation): (u64, Operation), history: &
     history.lock().unwrap().on_return(client, response).is_ok()
 }
 
-/// Runs the operations of a round. A client whose host is cut off also tries to read, and goes on under another number.
+/// Runs the operations of a round. A client whose host is cut off also tries to read, and goes on
+/// under another number.
 fn run_client(host: &Host, key: &str, number: u64, history: &History, progress: &AtomicUsize) {
     let mut client = number;
     for step in 0..OPERATIONS {

@@ -1,4 +1,5 @@
-//! Creates and revokes credentials in the background, and checks that no acknowledged change is lost.
+//! Creates and revokes credentials in the background, and checks that no acknowledged change is
+//! lost.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
@@ -8,10 +9,12 @@ use hivemind_node::http::model::{Credentials, NewCredential};
 use hivemind_test_support::host::Host;
 use hivemind_test_support::wait::until;
 
-/// One in this many credentials is kept. The others are revoked, because a cluster allows only 1,000.
+/// One in this many credentials is kept. The others are revoked, because a cluster allows only
+/// 1,000.
 pub(crate) const KEPT: usize = 5;
 
-/// The label of a credential that is committed after the load. A host that has it also has all earlier changes.
+/// The label of a credential that is committed after the load. A host that has it also has all
+/// earlier changes.
 pub(crate) const FENCE: &str = "fence";
 
 /// A load that runs in the background.
@@ -120,7 +123,8 @@ impl Load<'_> {
 }
 
 impl Ledger {
-    /// Checks that each host has all acknowledged changes exactly once, and no others. Commit [`FENCE`] first.
+    /// Checks that each host has all acknowledged changes exactly once, and no others. Commit
+    /// [`FENCE`] first.
     pub(crate) fn check(&self, hosts: &[Host]) {
         for host in hosts {
             let list: Credentials = host.poll(&["credential", "list"], |list: &Credentials| {

@@ -1,4 +1,5 @@
-//! A real Prometheus scrapes only the voters, with the settings of the manual, and with the rules and the dashboard of the release.
+//! A real Prometheus scrapes only the voters, with the settings of the manual, and with the rules
+//! and the dashboard of the release.
 
 use std::collections::BTreeSet;
 use std::fs;
@@ -17,7 +18,8 @@ const MANUAL: &str = include_str!("../../../docs/guides/monitoring.md");
 const RULES: &str = include_str!("../../../hivemind-node/packaging/monitoring/alerts.yml");
 const DASHBOARD: &str = include_str!("../../../hivemind-node/packaging/monitoring/dashboard.json");
 
-/// All alerts that page, and those about the faults of this test. Others depend on the speed and the disk of the machine.
+/// All alerts that page, and those about the faults of this test. Others depend on the speed and
+/// the disk of the machine.
 const WATCHED_ALERTS: &str = r#"ALERTS{alertstate="firing", severity="critical"}
     or ALERTS{alertstate="firing", alertname=~"Hivemind(ConsumerStuck|NoBackup|StateUnknown)", part!~"problems|groups"}"#;
 

@@ -16,10 +16,8 @@ fn host_behind_nat(network: &VirtualNetwork, number: usize) -> (Host, Namespaces
     let mut host = Host::in_network(network, number, Family::V4);
     let inside = network.add_host_behind(&host.namespaces);
     let router = std::mem::replace(&mut host.namespaces, inside);
-    router.sh(
-        "echo 1 > /proc/sys/net/ipv4/ip_forward; nft add table ip nat; nft 'add chain ip nat out { type nat hook postrouting priority 100; }'
-         nft add rule ip nat out oifname eth0 masquerade random",
-    );
+    router.sh("echo 1 > /proc/sys/net/ipv4/ip_forward; nft add table ip nat; nft 'add chain ip nat out { type nat hook postrouting priority 100; }'
+         nft add rule ip nat out oifname eth0 masquerade random");
     (host, router)
 }
 
@@ -62,7 +60,8 @@ fn put(host: &Host, value: &str) {
     );
 }
 
-/// What `hivemind doctor` does not like, except the disk and the clock of the machine that runs the test.
+/// What `hivemind doctor` does not like, except the disk and the clock of the machine that runs the
+/// test.
 fn warnings(host: &Host) -> Vec<Value> {
     let report: Value = serde_json::from_str(&host.hivemind(&["doctor", "--json"]).stdout).unwrap();
     let is_warning = |check: &&Value| {
@@ -173,7 +172,8 @@ fn a_host_behind_nat_stays_a_member_until_it_fails() {
     ship_daemon.kill();
     let _ship_daemon = ship.start_daemon();
 
-    // This takes longer than any other failure, so a false alarm about the other host would come first.
+    // This takes longer than any other failure, so a false alarm about the other host would come
+    // first.
     lost_daemon.kill();
     let list: Members = ship.poll(&["members"], |list: &Members| member(list, &lost).is_none());
     assert_eq!(

@@ -72,7 +72,8 @@ fn packet_loss_costs_no_membership() {
         "no packets were dropped: {counters}"
     );
     for host in &cluster.hosts {
-        host.namespaces.sh("nft add table inet loss; nft 'add chain inet loss in { type filter hook input priority 0; }'; nft add rule inet loss in iifname eth0 numgen random mod 100 '<' 10 counter drop");
+        host.namespaces
+            .sh("nft add table inet loss; nft 'add chain inet loss in { type filter hook input priority 0; }'; nft add rule inet loss in iifname eth0 numgen random mod 100 '<' 10 counter drop");
     }
     for number in 0..10 {
         cluster.commit(number % VOTERS, &format!("lossy {number}"));

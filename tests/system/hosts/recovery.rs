@@ -14,8 +14,8 @@ use hivemind_test_support::wait::until;
 use crate::backup::add_to_region;
 use crate::cluster::{Cluster, VOTERS};
 
-/// Replaces the recovery key, loses two of three voters with their data, and waits until the third one has no leader. Also returns
-/// the former key.
+/// Replaces the recovery key, loses two of three voters with their data, and waits until the third
+/// one has no leader. Also returns the former key.
 fn cluster_without_majority() -> (Cluster, String) {
     let mut cluster = Cluster::new(5, Family::V4);
     let new_key = cluster.hosts[0]

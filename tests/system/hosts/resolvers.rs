@@ -1,4 +1,5 @@
-//! Each kind of name in `docs/reference/services.md`, behind each resolver in `docs/guides/resolvers.md`.
+//! Each kind of name in `docs/reference/services.md`, behind each resolver in
+//! `docs/guides/resolvers.md`.
 
 use std::collections::BTreeSet;
 use std::fmt::Write as _;
@@ -171,7 +172,8 @@ impl Case {
     }
 }
 
-/// Starts a resolver for the network, and another for the DNS server's machine. The second does not know the instances of `hidden`.
+/// Starts a resolver for the network, and another for the DNS server's machine. The second does not
+/// know the instances of `hidden`.
 fn start_outside_resolvers(server: &Server) -> [Process; 2] {
     let known = [
         "--conf-file=/dev/null",
@@ -248,7 +250,8 @@ fn resolved_program() -> PathBuf {
 
 fn start_resolved(server: &Server) -> Process {
     let config = write_example(server, "/etc/systemd/resolved.conf.d/hivemind.conf");
-    // systemd-networkd writes the resolver of a network to a file. Port 53 is opened for a user who is not root, as systemd-resolved requires.
+    // systemd-networkd writes the resolver of a network to a file. Port 53 is opened for a user who
+    // is not root, as systemd-resolved requires.
     server.host.namespaces.sh(&format!(
         "mount -t tmpfs none /etc/systemd; mkdir /etc/systemd/resolved.conf.d; cp {config} /etc/systemd/resolved.conf.d/hivemind.conf
          mount -t tmpfs none /run; mkdir -p /run/systemd/resolve /run/systemd/netif/links
@@ -305,7 +308,8 @@ fn check_resolver(server: &Server, resolver: &str, cases: &[Case]) {
                 );
             }
         } else if question == "hidden.service.hive SRV" {
-            // If the DNS server is slow, unbound repeats its query for A records, and gets the alias.
+            // If the DNS server is slow, unbound repeats its query for A records, and gets the
+            // alias.
             let ask = || server.dig(resolver, &question);
             until(
                 || format!("{question} at {resolver}: {:?}", ask()),
@@ -344,8 +348,12 @@ fn check_haproxy(server: &Server, cases: &[Case]) {
             _ => "",
         };
         let servers = case.data.len();
-        writeln!(config, "backend {backend}\n  server-template s {servers} {}{options} resolvers hivemind init-addr none", case.name)
-            .unwrap();
+        writeln!(
+            config,
+            "backend {backend}\n  server-template s {servers} {}{options} resolvers hivemind init-addr none",
+            case.name
+        )
+        .unwrap();
     }
     let _haproxy = server.start_client(
         "haproxy",

@@ -1,4 +1,5 @@
-//! A small form of `benches/sites`: three sites ashore, and two ships behind NAT that have the same private addresses.
+//! A small form of `benches/sites`: three sites ashore, and two ships behind NAT that have the same
+//! private addresses.
 
 use std::path::Path;
 use std::process::Command;

@@ -1,4 +1,5 @@
-//! Real daemons on a link with delay, a limited rate, a queue and loss. `benches/slow-links` has the link, and the longer runs.
+//! Real daemons on a link with delay, a limited rate, a queue and loss. `benches/slow-links` has
+//! the link, and the longer runs.
 
 use std::path::Path;
 use std::process::Command;

@@ -12,7 +12,8 @@ use hivemind_test_support::process::Process;
 use hivemind_test_support::wait::{TIMEOUT, until};
 use rustix::process::{Pid, Signal, kill_process};
 
-/// A host with Debian's configuration of nginx and HAProxy in a private `/etc`. Two nginx servers answer on the ports 9001 and 9002.
+/// A host with Debian's configuration of nginx and HAProxy in a private `/etc`. Two nginx servers
+/// answer on the ports 9001 and 9002.
 struct Proxy {
     processes: Vec<Child>,
     _daemon: Process,
@@ -20,7 +21,8 @@ struct Proxy {
     _network: VirtualNetwork,
 }
 
-/// The calls of the recipes. HAProxy ignores SIGUSR2 (0x800 in the mask) while it loads its files, so the reload waits, like systemd's.
+/// The calls of the recipes. HAProxy ignores SIGUSR2 (0x800 in the mask) while it loads its files,
+/// so the reload waits, like systemd's.
 const SYSTEMCTL: &str = r#"#!/bin/sh
 case "$*" in
   "reload haproxy")
@@ -179,7 +181,8 @@ fn nginx_haproxy_and_a_script_follow_the_services_with_the_documented_commands()
     let main_config = fs::read_to_string(proxy.host.path("etc/haproxy/haproxy.cfg")).unwrap();
     proxy.write("/etc/haproxy/haproxy.cfg", &(main_config + &frontend));
 
-    // The programs start when their files have the instance. Unlike systemd, our `systemctl` loses a reload during a start.
+    // The programs start when their files have the instance. Unlike systemd, our `systemctl` loses
+    // a reload during a start.
     let has_service =
         |path: &str| fs::read_to_string(path).is_ok_and(|text| text.contains("10.0.0.1:9001"));
     let [upstreams, backends] = [

@@ -46,7 +46,8 @@ fn wrong_clocks_cost_no_membership() {
     }
     cluster.wait_until_healthy();
     assert_eq!(cluster.member_ids(), before);
-    // The time of the log follows a leader whose clock is ahead. The token must still be valid then.
+    // The time of the log follows a leader whose clock is ahead. The token must still be valid
+    // then.
     let token = cluster.hosts[0]
         .hivemind(&["token", "create", "--ttl", "2000h", "--uses", "2"])
         .success();
@@ -113,7 +114,8 @@ fn restart_all_with_clock(cluster: &mut Cluster, signal: Signal, clock: &'static
     cluster.wait_until_healthy();
 }
 
-/// Waits until all hosts have renewed certificates that are valid at least until `min_expiry_ms`. Returns the earliest expiry.
+/// Waits until all hosts have renewed certificates that are valid at least until `min_expiry_ms`.
+/// Returns the earliest expiry.
 fn wait_for_certificates(cluster: &Cluster, min_expiry_ms: u64) -> u64 {
     let expiries = cluster.hosts.iter().map(|host| {
         let status = host.poll(&["status"], |status: &Status| {

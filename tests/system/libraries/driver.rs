@@ -1,4 +1,5 @@
-//! Carries out the calls of the stories with the Rust client. `drivers.py` describes its input and output.
+//! Carries out the calls of the stories with the Rust client. `drivers.py` describes its input and
+//! output.
 #![allow(clippy::unwrap_used, reason = "a test's helpers fail as tests do")]
 
 use std::collections::BTreeMap;

@@ -1,4 +1,5 @@
-//! Tests the HTTP API of `hivemind-lite` with schemathesis, which generates requests from `/openapi.json`.
+//! Tests the HTTP API of `hivemind-lite` with schemathesis, which generates requests from
+//! `/openapi.json`.
 
 use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
@@ -28,7 +29,8 @@ fn schemathesis() -> Command {
     command
 }
 
-/// `Coverage` sends the limits of each parameter to each route. The phases with random requests run only in `./test long`.
+/// `Coverage` sends the limits of each parameter to each route. The phases with random requests run
+/// only in `./test long`.
 fn phases() -> &'static [&'static str] {
     if std::env::var_os("LONG_TESTS").is_some() {
         &["Coverage", "Fuzzing", "Stateful"]

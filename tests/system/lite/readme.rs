@@ -1,4 +1,5 @@
-//! The examples of the two READMEs, as they are printed. Each cluster has a network of its own, so it can use the default ports.
+//! The examples of the two READMEs, as they are printed. Each cluster has a network of its own, so
+//! it can use the default ports.
 
 use std::fs;
 use std::process::Command;

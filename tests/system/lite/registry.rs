@@ -23,7 +23,8 @@ fn without_times(text: &str) -> String {
     found + rest
 }
 
-/// Receives web-hooks on a port of its own. Returns the port, and the path and body of each request.
+/// Receives web-hooks on a port of its own. Returns the port, and the path and body of each
+/// request.
 fn receive_web_hooks() -> (u16, mpsc::Receiver<(String, String)>) {
     let listener = TcpListener::bind("127.0.0.1:0").unwrap();
     (
@@ -65,8 +66,9 @@ fn answer_web_hooks(listener: TcpListener) -> mpsc::Receiver<(String, String)> {
     received
 }
 
-/// Commands with the answers that users expect. `...` stands for any lines, and a command without an answer can print anything.
-/// Lines after `# POST` are the body of the request that the web-hook at this URL gets.
+/// Commands with the answers that users expect. `...` stands for any lines, and a command without
+/// an answer can print anything. Lines after `# POST` are the body of the request that the web-hook
+/// at this URL gets.
 #[test]
 fn the_registry_answers_curl_as_in_the_recorded_session() {
     let hosts = Hosts::new(&[]);

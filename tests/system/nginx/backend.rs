@@ -7,7 +7,8 @@ use std::sync::atomic::{AtomicU8, AtomicUsize, Ordering};
 
 use hivemind_test_support::wait::TIMEOUT;
 
-/// Answers each request with its name and the request. It closes the connection if the path is `/crash`. It ends with the test.
+/// Answers each request with its name and the request. It closes the connection if the path is
+/// `/crash`. It ends with the test.
 pub(crate) struct Backend {
     pub(crate) address: SocketAddr,
     /// The number of requests for `/crash`.
@@ -92,7 +93,8 @@ pub(crate) fn start_dns_server(answer: Ipv4Addr) -> SocketAddr {
     address
 }
 
-/// A free port for nginx. It is on a loopback address of its own, so that no other test takes it before nginx binds it.
+/// A free port for nginx. It is on a loopback address of its own, so that no other test takes it
+/// before nginx binds it.
 pub(crate) fn free_address() -> SocketAddr {
     static NEXT: AtomicU8 = AtomicU8::new(1);
     let [.., high, low] = std::process::id().to_be_bytes();

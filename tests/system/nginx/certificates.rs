@@ -48,7 +48,8 @@ impl Site {
         }
     }
 
-    /// Writes a certificate that is valid from 90 days ago until this time after now, or before now if `has_expired`.
+    /// Writes a certificate that is valid from 90 days ago until this time after now, or before now
+    /// if `has_expired`.
     #[expect(clippy::disallowed_methods, reason = "a certificate has dates")]
     fn write_certificate(&self, rest: Duration, has_expired: bool) {
         let now = SystemTime::now();

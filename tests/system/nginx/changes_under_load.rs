@@ -13,7 +13,8 @@ use hivemind_types::ids::NodeName;
 
 use crate::backend::Backend;
 
-/// A client that reuses its connection, and repeats a GET once if the reused connection was closed, as browsers do.
+/// A client that reuses its connection, and repeats a GET once if the reused connection was closed,
+/// as browsers do.
 struct Client {
     address: SocketAddr,
     connection: Option<BufReader<TcpStream>>,

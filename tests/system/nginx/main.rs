@@ -693,7 +693,8 @@ async fn certbot_can_prove_every_name_over_http() {
     }
 }
 
-/// Starts the role for a cluster without routes, which never changes. Also returns the problems that it reports.
+/// Starts the role for a cluster without routes, which never changes. Also returns the problems
+/// that it reports.
 async fn start_role(installer: Installer) -> (Proxy, watch::Receiver<Option<Vec<String>>>) {
     let delays = Delays {
         quiet: Duration::ZERO,

@@ -1,4 +1,5 @@
-//! The options of routes with other templates and settings, and across sites. `tests/system/proxy` tests them with real daemons.
+//! The options of routes with other templates and settings, and across sites. `tests/system/proxy`
+//! tests them with real daemons.
 
 use hivemind_nginx::{ClientSettings, DEFAULT_TEMPLATE, NearRoutes, PrivateNginx, ProxyData};
 use serde_json::{Value, json};

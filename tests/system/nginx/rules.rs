@@ -1,4 +1,5 @@
-//! Each documented rule holds on each path through the template: with the oldest nginx that can be installed, Debian's, and the newest.
+//! Each documented rule holds on each path through the template: with the oldest nginx that can be
+//! installed, Debian's, and the newest.
 
 use std::fs;
 use std::net::{Ipv4Addr, SocketAddr};
@@ -269,7 +270,8 @@ fn check_rules(branch: Branch, at: SocketAddr, folder: &Path, nginx: &str) {
             );
         }
     }
-    // An instance may close its connection without a header that says so. nginx must not send a further request over it.
+    // An instance may close its connection without a header that says so. nginx must not send a
+    // further request over it.
     (0..4).for_each(|_| {
         check(
             "NAME/",

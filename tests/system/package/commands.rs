@@ -1,4 +1,5 @@
-//! Commands with the installed package: the daemon has no rights, and the service `hivemind-commands` runs them as root.
+//! Commands with the installed package: the daemon has no rights, and the service
+//! `hivemind-commands` runs them as root.
 
 use crate::sandbox::Sandbox;
 

@@ -1,4 +1,5 @@
-//! The container image. `umoci` checks and unpacks it, and `chroot` stands in for a container engine.
+//! The container image. `umoci` checks and unpacks it, and `chroot` stands in for a container
+//! engine.
 
 use serde_json::Value;
 
@@ -94,11 +95,9 @@ fn the_root_file_system_of_the_image_answers_dns_without_root_rights() {
 
     // As the first process of a container. `watch` handles the signal itself.
     for (command, status) in [("events --follow", 143), ("watch members", 0)] {
-        let script = format!(
-            "rm -f /run/output; unshare --pid --fork --kill-child {container} hivemind {command} > /run/output 2>&1 &
+        let script = format!("rm -f /run/output; unshare --pid --fork --kill-child {container} hivemind {command} > /run/output 2>&1 &
             until [ -s /run/output ]; do sleep 0.1; done
-            kill -TERM $(cat /proc/$!/task/$!/children); wait $!"
-        );
+            kill -TERM $(cat /proc/$!/task/$!/children); wait $!");
         assert_eq!(
             sandbox.run(&script).status,
             status,

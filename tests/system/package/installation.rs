@@ -80,7 +80,8 @@ struct Daemon<'a> {
 }
 
 impl<'a> Daemon<'a> {
-    /// Runs the command that `hivemind init` printed, with the program of the unit, and waits until the daemon is ready.
+    /// Runs the command that `hivemind init` printed, with the program of the unit, and waits until
+    /// the daemon is ready.
     fn start(sandbox: &'a Sandbox, start_command: &str) -> Self {
         let program =
             sandbox.sh("sed -n 's/^ExecStart=//p' /usr/lib/systemd/system/hivemind.service");

@@ -1,4 +1,5 @@
-//! Look-ups of host names. A static program crashes if glibc loads a module for them. `commands.rs` looks up users.
+//! Look-ups of host names. A static program crashes if glibc loads a module for them. `commands.rs`
+//! looks up users.
 
 use hivemind_test_support::wait::until;
 

@@ -1,4 +1,5 @@
-//! The role `nginx` of the installed package: the daemon has no rights, and the service `hivemind-nginx` reloads Debian's nginx.
+//! The role `nginx` of the installed package: the daemon has no rights, and the service
+//! `hivemind-nginx` reloads Debian's nginx.
 
 use crate::sandbox::Sandbox;
 
@@ -34,7 +35,9 @@ fn the_unprivileged_daemon_configures_the_nginx_of_the_system() {
     let wait_for = |expected: &str| {
         let request =
             "curl --silent --max-time 5 --header 'Host: www.example.org' http://127.0.0.1/";
-        let output = machine.run(&format!("for _ in $(seq 600); do {request} | grep -q '{expected}' && exit 0; sleep 0.1; done; exit 1"));
+        let output = machine.run(&format!(
+            "for _ in $(seq 600); do {request} | grep -q '{expected}' && exit 0; sleep 0.1; done; exit 1"
+        ));
         assert_eq!(output.status, 0, "no `{expected}`: {output:?}\n{}", log());
     };
     wait_for("backend");
@@ -57,9 +60,7 @@ fn the_unprivileged_daemon_configures_the_nginx_of_the_system() {
     // Only a template that belongs to root is used.
     machine.sh("echo '# {{ nonsense }}' > /etc/nginx/hivemind.conf.j2; chown hivemind /etc/nginx/hivemind.conf.j2");
     machine.sh("sed -i 's/8081/8082/' /etc/hivemind/hosts.d/web.toml");
-    machine.sh(
-        "for _ in $(seq 600); do hivemind problems | grep -q 'must belong to root' && exit 0; sleep 0.1; done; hivemind problems; exit 1",
-    );
+    machine.sh("for _ in $(seq 600); do hivemind problems | grep -q 'must belong to root' && exit 0; sleep 0.1; done; hivemind problems; exit 1");
     let doctor = machine.run("hivemind doctor").stdout;
     assert!(
         !doctor.contains("the service hivemind-nginx responds"),

@@ -26,7 +26,8 @@ fn join_as_root_follows_no_symbolic_link_of_the_service_user() {
         "existing files keep their owner"
     );
 
-    // The service's user creates a link at the temporary name of the certificate, and root joins again.
+    // The service's user creates a link at the temporary name of the certificate, and root joins
+    // again.
     let attack = "cd /var/lib/hivemind && rm certificate.pem /etc/hivemind/node.toml && ln -s /srv/file certificate.pem.tmp";
     sandbox.sh(&format!(
         "setpriv --reuid hivemind --regid hivemind --clear-groups sh -c '{attack}'"
@@ -46,7 +47,9 @@ fn join_as_root_uses_a_settings_file_that_the_service_can_read() {
     let sandbox = Sandbox::with_package();
     sandbox.sh(START_VOTER);
     let settings = "name = \"web1\"\\nlisten = \"127.0.0.1:6550\"\\n[roles.host]\\n";
-    sandbox.sh(&format!("printf '{settings}' > /etc/hivemind/node.toml; chmod 600 /etc/hivemind/node.toml; rmdir /etc/hivemind/hosts.d"));
+    sandbox.sh(&format!(
+        "printf '{settings}' > /etc/hivemind/node.toml; chmod 600 /etc/hivemind/node.toml; rmdir /etc/hivemind/hosts.d"
+    ));
     let join = "hivemind join --token-file /run/token";
     let refused = sandbox.run(join);
     assert!(
@@ -96,12 +99,10 @@ fn a_credential_is_not_sent_to_a_server_of_another_user() {
         } else {
             "127.0.0.1:6553"
         };
-        let script = format!(
-            "rm -f /tmp/received; setpriv --reuid {user} --regid nogroup --clear-groups -- {FAKE_SERVER} {address} >/dev/null 2>&1 & server=$!
+        let script = format!("rm -f /tmp/received; setpriv --reuid {user} --regid nogroup --clear-groups -- {FAKE_SERVER} {address} >/dev/null 2>&1 & server=$!
             until grep -qs listening /tmp/received; do sleep 0.05; done
             hivemind --endpoint http://{host_and_port} --credential-file /run/credential members || true
-            kill $server 2>/dev/null || true; cat /tmp/received"
-        );
+            kill $server 2>/dev/null || true; cat /tmp/received");
         let output = sandbox.run(&script);
         assert_eq!(
             output.stdout.contains("hmc1-secret"),

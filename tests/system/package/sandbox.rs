@@ -14,7 +14,8 @@ use tempfile::TempDir;
 
 use crate::release;
 
-/// Mounts an overlay over `/` in memory. Prints its process id first, as seen from outside: sudo may be its parent instead of the test.
+/// Mounts an overlay over `/` in memory. Prints its process id first, as seen from outside: sudo
+/// may be its parent instead of the test.
 const MOUNT_OVERLAY: &str = r#"
 read -r pid rest < /proc/self/stat
 echo "$pid"
@@ -33,8 +34,8 @@ ln -sf "dist/$(basename "$2"/*.deb)" "$root/opt/hivemind.deb"
 rm -f "$root/var/lib/man-db/auto-update"
 ip link set lo up
 "#;
-/// Keeps the sandbox open with `cat`, which ends with the test. `policy-rc.d` keeps package scripts from starting
-/// services, because systemd is not running.
+/// Keeps the sandbox open with `cat`, which ends with the test. `policy-rc.d` keeps package scripts
+/// from starting services, because systemd is not running.
 const RUN_WITHOUT_SYSTEMD: &str = r#"
 mount --rbind /proc "$root/proc"
 mount --rbind /dev "$root/dev"

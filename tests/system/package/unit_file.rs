@@ -2,8 +2,8 @@
 
 use crate::sandbox::Sandbox;
 
-/// The units of services, and the maximum exposure level of `systemd-analyze security`, in tenths: 0 is fully sandboxed, 100 is not
-/// sandboxed. `hivemind-nginx` runs as root.
+/// The units of services, and the maximum exposure level of `systemd-analyze security`, in tenths:
+/// 0 is fully sandboxed, 100 is not sandboxed. `hivemind-nginx` runs as root.
 const SERVICES: [(&str, &str); 3] = [
     ("hivemind.service", "15"),
     ("hivemind-backup.service", "15"),

@@ -61,7 +61,8 @@ async fn a_file_that_must_be_overwritten_stays_whole_if_its_disk_is_full() {
         .read_exact(&mut [0])
         .expect(NEEDS_ROOT);
     let file = format!("/proc/{}/cwd/app.conf", holder.id());
-    // Another namespace does not see a mount point as one, but the file stays in place because of its second name.
+    // Another namespace does not see a mount point as one, but the file stays in place because of
+    // its second name.
     fs::hard_link(
         format!("/proc/{}/cwd/disk/a", holder.id()),
         format!("/proc/{}/cwd/disk/b", holder.id()),

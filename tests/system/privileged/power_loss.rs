@@ -1,4 +1,5 @@
-//! A daemon on an ext4 that is cut off while it writes: the kernel forgets all that was not synced. Only root can mount its image.
+//! A daemon on an ext4 that is cut off while it writes: the kernel forgets all that was not synced.
+//! Only root can mount its image.
 #![allow(clippy::unwrap_used, reason = "a test's helpers fail as tests do")]
 
 use std::path::{Path, PathBuf};
@@ -13,10 +14,12 @@ use hivemind_test_support::time_limit::TimedCommand as _;
 use hivemind_test_support::wait::until;
 use rustix::process::Signal;
 
-/// The number of acknowledged writes before each loss of power. A region writes files after about 140.
+/// The number of acknowledged writes before each loss of power. A region writes files after
+/// about 140.
 const WRITES: [usize; 6] = [1, 130, 20, 75, 160, 110];
 const WRITERS: usize = 3;
-/// `EXT4_IOC_SHUTDOWN` with `EXT4_GOING_FLAGS_NOLOGFLUSH`: neither data nor the journal reaches the disk any more.
+/// `EXT4_IOC_SHUTDOWN` with `EXT4_GOING_FLAGS_NOLOGFLUSH`: neither data nor the journal reaches the
+/// disk any more.
 const CUT_POWER: &str = "import fcntl, os, struct, sys; fcntl.ioctl(os.open(sys.argv[1], os.O_RDONLY), 0x8004587d, struct.pack('I', 2))";
 
 fn run(command: &mut Command) {
@@ -27,7 +30,8 @@ fn value(key: &str) -> String {
     format!("{key:>12}").repeat(5_000)
 }
 
-/// Starts the daemon with the disk as its data folder, in mounts of its own. Also returns the path of that folder.
+/// Starts the daemon with the disk as its data folder, in mounts of its own. Also returns the path
+/// of that folder.
 fn boot(host: &Host, disk: &Path) -> (Process, PathBuf) {
     let (script, mut command) = (
         r#"mount -o loop "$0" "$1"; chmod 700 "$1"; shift; exec "$@""#,

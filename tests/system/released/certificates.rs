@@ -15,7 +15,9 @@ fn strict_check(host: &str) -> String {
 fn assert_replaced(commit: &'static str, hosts: &[&str]) {
     // No regular renewal is due for hours.
     let mut machine = Release(commit).unpack(MINUTE);
-    machine.run("openssl x509 -in $(find eu1/data -maxdepth 2 -name ca.pem -o -name authority.pem) -out released.pem").success();
+    machine
+        .run("openssl x509 -in $(find eu1/data -maxdepth 2 -name ca.pem -o -name authority.pem) -out released.pem")
+        .success();
     for host in hosts {
         let before = machine.run(&strict_check(host));
         assert!(

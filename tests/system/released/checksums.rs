@@ -71,7 +71,8 @@ fn no_frozen_file_was_changed_added_or_removed() {
     }
 }
 
-/// A comparison with a release passes if the release has no format with that name, so a renamed or deleted test must not go unnoticed.
+/// A comparison with a release passes if the release has no format with that name, so a renamed or
+/// deleted test must not go unnoticed.
 #[test]
 fn a_test_compares_each_released_encoding() {
     let script = "for file in tests/released/*/encodings/*; do name=${file##*/}; \

@@ -45,7 +45,8 @@ fn the_cluster_continues_with_all_its_data_and_has_all_routes_fields_and_metrics
         ),
         NOTHING
     );
-    // The description of the API has only today's names. The scenario has used the former routes, and compared the fields that have a value.
+    // The description of the API has only today's names. The scenario has used the former routes,
+    // and compared the fields that have a value.
     let former = |list: &str| {
         today(list, "api eu1 /openapi.json")
             .replace("/api/v1/ca", "/api/v1/authority")

@@ -1,9 +1,12 @@
-//! A program with a state machine of its own: `ledger FOLDER [2]`. A release creates the data, and today's library opens it.
+//! A program with a state machine of its own: `ledger FOLDER [2]`. A release creates the data, and
+//! today's library opens it.
 //!
-//! The program is the only node of its cluster. For each line `ITEM COUNT` of its input, it adds to the stock of that item. At the end of
-//! its input, it prints the whole stock as JSON. Frozen scenarios depend on this interface, and frozen data on the types below.
+//! The program is the only node of its cluster. For each line `ITEM COUNT` of its input, it adds to
+//! the stock of that item. At the end of its input, it prints the whole stock as JSON. Frozen
+//! scenarios depend on this interface, and frozen data on the types below.
 //!
-//! With `2`, the state machine has a second version, which counts its upgrades as the item `upgrades`.
+//! With `2`, the state machine has a second version, which counts its upgrades as the item
+//! `upgrades`.
 
 use std::collections::BTreeMap;
 use std::path::PathBuf;

@@ -1,7 +1,8 @@
-//! What released versions stored still opens, and programs that were written against them still work. The material is in `tests/released`, and
-//! `tests/support/freeze/README.md` describes it.
+//! What released versions stored still opens, and programs that were written against them still
+//! work. The material is in `tests/released`, and `tests/support/freeze/README.md` describes it.
 //!
-//! The tests need `unshare`, `nsenter`, libfaketime, curl, dig, jq and Python, and either root or user namespaces.
+//! The tests need `unshare`, `nsenter`, libfaketime, curl, dig, jq and Python, and either root or
+//! user namespaces.
 #![allow(clippy::unwrap_used, reason = "a test's helpers fail as tests do")]
 
 mod certificates;

@@ -28,7 +28,11 @@ fn edit(file: &Path, change: impl FnOnce(&mut Vec<u8>)) {
 
 /// The names, permissions, times and contents of all files in a folder.
 fn listing(machine: &Machine, folder: &str) -> String {
-    machine.run(&format!("find {folder} -printf '%p %m %C@\\n' | sort; find {folder} -type f | sort | xargs sha256sum")).success()
+    machine
+        .run(&format!(
+            "find {folder} -printf '%p %m %C@\\n' | sort; find {folder} -type f | sort | xargs sha256sum"
+        ))
+        .success()
 }
 
 fn assert_refused(machine: &Machine, script: &str, folder: &str, file: &str) {
@@ -50,7 +54,8 @@ fn assert_refused(machine: &Machine, script: &str, folder: &str, file: &str) {
 }
 
 fn assert_all_programs_refuse(machine: &Machine, file: &str) {
-    // An interrupted setup is deleted otherwise, and an accepted folder gets a lock file and other permissions.
+    // An interrupted setup is deleted otherwise, and an accepted folder gets a lock file and other
+    // permissions.
     machine
         .run("touch eu1/data/unfinished; rm -f eu1/data/lock; chmod 750 eu1/data")
         .success();
@@ -119,7 +124,8 @@ fn no_program_touches_a_folder_with_a_newer_state_in_a_snapshot() {
     {
         let original = fs::read(machine.path(&file)).unwrap();
         edit(&machine.path(&file), |bytes| {
-            // The cluster, the member, the index and the term precede the state, and so do three bytes of protobuf.
+            // The cluster, the member, the index and the term precede the state, and so do three
+            // bytes of protobuf.
             let (_, header) =
                 hivemind_core::wire::codec::decode_prefix::<(u64, u64, u64, u64), 64>(
                     &bytes[BODY..],
@@ -140,7 +146,8 @@ fn a_newer_backup_is_refused_before_anything_is_created() {
         "on eu2 restore cluster.backup --name eu2 --data-dir eu2/data --without-key --yes",
     );
     let original = fs::read(&path).unwrap();
-    // The states in the backup are at its end. That of the control plane is the first, and each begins with its version.
+    // The states in the backup are at its end. That of the control plane is the first, and each
+    // begins with its version.
     type Header = (
         u64,
         String,

@@ -2,8 +2,9 @@
 //!
 //! If this does not compile, a public item has changed. Restore it: new data goes into new types.
 //!
-//! The frozen lists have megabytes, and nothing to run. So this is a bench target, which `cargo test` does not build. Clippy checks its
-//! types with `--all-targets`, and so does `cargo check --workspace --bench released_items`.
+//! The frozen lists have megabytes, and nothing to run. So this is a bench target, which
+//! `cargo test` does not build. Clippy checks its types with `--all-targets`, and so does
+//! `cargo check --workspace --bench released_items`.
 //!
 //! `include!` hides the frozen files from rustfmt, and the attribute below from all lints.
 #![allow(

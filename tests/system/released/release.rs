@@ -43,7 +43,8 @@ impl Release {
             .collect()
     }
 
-    /// Waits until these hosts together have all frozen metrics. A label appears only with the first series of its metric.
+    /// Waits until these hosts together have all frozen metrics. A label appears only with the
+    /// first series of its metric.
     pub(crate) fn wait_for_metrics(self, machine: &Machine, hosts: &str) {
         let script =
             format!("for host in {hosts}; do api $host /metrics; done | interface.py metrics");
@@ -54,7 +55,8 @@ impl Release {
         );
     }
 
-    /// A machine with `cluster.tar.xz` in `/run`. Its clock shows the time at which the archive was created, plus `later`.
+    /// A machine with `cluster.tar.xz` in `/run`. Its clock shows the time at which the archive was
+    /// created, plus `later`.
     #[expect(
         clippy::disallowed_methods,
         reason = "libfaketime takes the difference to the real clock"
@@ -131,7 +133,8 @@ impl Machine {
         command
     }
 
-    /// Runs a shell script. It finds today's programs, `interface.py`, and the scripts in the archive.
+    /// Runs a shell script. It finds today's programs, `interface.py`, and the scripts in the
+    /// archive.
     pub(crate) fn run(&self, script: &str) -> CommandOutput {
         CommandOutput::new(&self.shell(script).timed_output().unwrap())
     }

@@ -1,4 +1,5 @@
-//! The kinds of data that releases have stored since 5a38b83d still open: rollouts, closed tables, state machine versions and more.
+//! The kinds of data that releases have stored since 5a38b83d still open: rollouts, closed tables,
+//! state machine versions and more.
 
 use crate::release::Release;
 use crate::since_a46b41d6::unpack_with_program;

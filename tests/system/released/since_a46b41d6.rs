@@ -1,4 +1,5 @@
-//! The clusters with sites, and with the state machine of a program, of each release since a46b41d6 continue.
+//! The clusters with sites, and with the state machine of a program, of each release since a46b41d6
+//! continue.
 
 use hivemind_test_support::paths::program;
 
@@ -45,8 +46,8 @@ fn continue_program(folder: &'static str) {
     let mut machine = unpack_with_program(folder);
     machine.perform(&Release(folder).read("scenarios/cluster.jsonl"));
 
-    // The program runs until its input ends, so the feature makes a region of a running state machine. After a46b41d6, it is one
-    // from the start.
+    // The program runs until its input ends, so the feature makes a region of a running state
+    // machine. After a46b41d6, it is one from the start.
     let adoption = "exec 3> >(as-host ledger /run/ledger1/data > stock)
         timeout 30 bash -c 'until on ledger1 features enable --all && on ledger1 region show ledger; do sleep 0.2; done'
         echo 'desks 3' >&3; exec 3>&-; wait $!";

@@ -1,4 +1,5 @@
-//! The data of each release since f1457315 opens, and its commands, settings, routes and metrics exist.
+//! The data of each release since f1457315 opens, and its commands, settings, routes and metrics
+//! exist.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -87,7 +88,8 @@ fn all_commands_and_flags_exist(commit: &'static str) {
             .run("interface.py commands hivemind hivemind-node")
             .success(),
     );
-    // The tests of hivemind-lite check its lines. A deprecated command or flag may be missing in the help.
+    // The tests of hivemind-lite check its lines. A deprecated command or flag may be missing in
+    // the help.
     let is_accepted = |line: &str| {
         let words = line
             .replace(" [VALUE]", "")

@@ -1,4 +1,5 @@
-//! Checks that an upgrade causes neither a difference between the copies of the voters, nor a false alarm.
+//! Checks that an upgrade causes neither a difference between the copies of the voters, nor a false
+//! alarm.
 
 use std::fs;
 
@@ -13,7 +14,8 @@ const GROUPS: [&str; 3] = ["--control-plane", "global", REGION];
 /// Parts of the problems about a difference, and about a panic in the comparison.
 const ALARMS: [&str; 2] = ["differ", "no longer compares"];
 
-/// Checks that `region verify` finds the copies of all groups equal, and that no voter has reported anything else.
+/// Checks that `region verify` finds the copies of all groups equal, and that no voter has reported
+/// anything else.
 pub(crate) fn verify(voters: &[Host]) -> Result<()> {
     for group in GROUPS {
         let verdict = complete_verdict(&voters[0], group)?;
@@ -26,7 +28,8 @@ pub(crate) fn verify(voters: &[Host]) -> Result<()> {
     voters.iter().try_for_each(check_for_alarms)
 }
 
-/// Repeats the command only while a voter does not take part. Waiting for equal copies would hide a difference that is mended.
+/// Repeats the command only while a voter does not take part. Waiting for equal copies would hide a
+/// difference that is mended.
 fn complete_verdict(voter: &Host, group: &str) -> Result<Value> {
     let mut verdict = Value::Null;
     wait_until("all voters have compared their copies", || {
@@ -45,7 +48,8 @@ fn complete_verdict(voter: &Host, group: &str) -> Result<Value> {
     Ok(verdict)
 }
 
-/// Checks that a host has reported no difference. Call it before each restart, which empties the log.
+/// Checks that a host has reported no difference. Call it before each restart, which empties the
+/// log.
 pub(crate) fn check_for_alarms(host: &Host) -> Result<()> {
     for problem in host.log().lines().filter(|line| line.contains("problem: ")) {
         ensure!(

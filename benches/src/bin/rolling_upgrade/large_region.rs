@@ -29,8 +29,8 @@ const BATCH: usize = 500;
 const TABLE: &str = "large-table";
 const LOG: &str = "large-log";
 const CONSUMER: &str = "reader";
-/// The number of records that the consumer delivers before the upgrade. The first one fails, the second one is done, and the others stay
-/// with the reader.
+/// The number of records that the consumer delivers before the upgrade. The first one fails, the
+/// second one is done, and the others stay with the reader.
 const DELIVERED: usize = 10;
 const DAY_MS: u64 = 86_400_000;
 
@@ -290,7 +290,8 @@ impl Content {
         Ok(())
     }
 
-    /// Checks that the reader can settle what it got before the upgrade, and then gets the next records.
+    /// Checks that the reader can settle what it got before the upgrade, and then gets the next
+    /// records.
     pub(crate) fn check_that_the_consumer_continues(&self, host: &Host) -> Result<()> {
         let mut reader = reader_of(client_of(host)?)?;
         self.log[2..DELIVERED]
@@ -352,7 +353,8 @@ pub(crate) fn kill_at(moment: Moment, host: &mut Host) -> Result<()> {
     Ok(())
 }
 
-/// Whether the records are in files, and not in the snapshot from which the voter would start. The one before it stays until the log is cut.
+/// Whether the records are in files, and not in the snapshot from which the voter would start. The
+/// one before it stays until the log is cut.
 pub(crate) fn is_in_files(host: &Host) -> bool {
     let groups = host.path("data/groups");
     let newest_in = |folder: &str| {

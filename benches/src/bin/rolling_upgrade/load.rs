@@ -1,4 +1,5 @@
-//! Clients that write, read and query DNS all the time. Like the clients of a load balancer, they avoid the host that restarts.
+//! Clients that write, read and query DNS all the time. Like the clients of a load balancer, they
+//! avoid the host that restarts.
 
 use std::collections::BTreeMap;
 use std::io::{Read as _, Write as _};
@@ -279,7 +280,8 @@ impl Load {
         })
     }
 
-    /// Runs a step, and prints the requests since the last one: a line of text and a line of JSON for each client.
+    /// Runs a step, and prints the requests since the last one: a line of text and a line of JSON
+    /// for each client.
     pub(crate) fn measure(&self, step: &str, work: impl FnOnce() -> Result<()>) -> Result<()> {
         let result = work().with_context(|| format!("in the step `{step}`"));
         for (client, tally) in &mut self.results().tallies {
@@ -309,7 +311,8 @@ impl Load {
         result
     }
 
-    /// Checks that no read missed a write, and reads all acknowledged keys again. Returns their number.
+    /// Checks that no read missed a write, and reads all acknowledged keys again. Returns their
+    /// number.
     pub(crate) fn verify_writes(&self) -> Result<usize> {
         let results = self.results();
         ensure!(

@@ -1,14 +1,17 @@
-//! Upgrades a cluster of the released programs under load, goes back, upgrades again, and enables the features.
+//! Upgrades a cluster of the released programs under load, goes back, upgrades again, and enables
+//! the features.
 //!
 //! `cargo build --release -p hivemind-node -p hivemind-benches && target/release/rolling_upgrade`
 //!
-//! It starts from the last release, or from the commit in its argument. It builds the old programs from git with `benches/build-released`,
-//! unless `HIVEMIND_OLD_PROGRAMS` names a folder with them. For each step, it prints the failed requests and the longest pause of writes,
-//! linearizable reads and DNS queries. It fails if an acknowledged write is missing, or if the old programs accept anything after new
-//! features are enabled. `./test full` runs the same as a test.
+//! It starts from the last release, or from the commit in its argument. It builds the old programs
+//! from git with `benches/build-released`, unless `HIVEMIND_OLD_PROGRAMS` names a folder with them.
+//! For each step, it prints the failed requests and the longest pause of writes, linearizable reads
+//! and DNS queries. It fails if an acknowledged write is missing, or if the old programs accept
+//! anything after new features are enabled. `./test full` runs the same as a test.
 //!
-//! The old programs also write a large region and a backup of it. Both must stay complete, although voters are killed. If the old programs
-//! have no files of records, the kills hit the conversion to files.
+//! The old programs also write a large region and a backup of it. Both must stay complete, although
+//! voters are killed. If the old programs have no files of records, the kills hit the conversion to
+//! files.
 //!
 //! No host may ever report that copies differ, and `region verify` must find them equal at the end.
 
@@ -32,7 +35,8 @@ use load::{Load, Server};
 const LAST_RELEASE: &str = "5a38b83d";
 /// The newest feature that the last release knows.
 const LAST_RELEASED_FEATURE: &str = V0_1_3;
-/// The hosts, in the order of an upgrade. The first one is a plain host; the others vote, take part in the region, and answer DNS queries.
+/// The hosts, in the order of an upgrade. The first one is a plain host; the others vote, take part
+/// in the region, and answer DNS queries.
 const NAMES: [&str; 4] = ["web1", "eu3", "eu2", "eu1"];
 /// The index of the host that creates the cluster.
 const FIRST: usize = 3;
@@ -47,7 +51,8 @@ const TIMEOUT: Duration = Duration::from_secs(120);
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Features {
     AllEnabled,
-    /// The newest feature of the release is still disabled. So there is one to hold and enable, even if this version adds none.
+    /// The newest feature of the release is still disabled. So there is one to hold and enable,
+    /// even if this version adds none.
     NewestPending,
 }
 
@@ -132,7 +137,8 @@ fn upgrade_and_go_back(release: &str, initial: Features) -> Result<()> {
     Ok(())
 }
 
-/// Checks that the old programs refuse a backup with enabled features. Its cluster must be down, or `restore` refuses for that reason.
+/// Checks that the old programs refuse a backup with enabled features. Its cluster must be down, or
+/// `restore` refuses for that reason.
 fn check_backup_is_refused(old: &Programs, backup: &str) -> Result<()> {
     let restore = || {
         Host::restore(old, "eu4", backup, &[])
@@ -140,7 +146,8 @@ fn check_backup_is_refused(old: &Programs, backup: &str) -> Result<()> {
             .map_err(|error| error.to_string())
     };
     let mut restored = restore();
-    // f1457315 checks the length before the version, and files of records follow that length. Without them, it sees the version.
+    // f1457315 checks the length before the version, and files of records follow that length.
+    // Without them, it sees the version.
     if let Some(length) = restored.as_ref().err().and_then(|error| {
         error
             .split_once(" instead of ")?
@@ -156,7 +163,8 @@ fn check_backup_is_refused(old: &Programs, backup: &str) -> Result<()> {
             .set_len(length)?;
         restored = restore();
     }
-    // A release that knows all formats in the backup reads it, and then finds the feature that it lacks.
+    // A release that knows all formats in the backup reads it, and then finds the feature that it
+    // lacks.
     let is_too_new =
         |error: &String| error.contains("a newer version") || error.contains(LACKS_FEATURES);
     ensure!(
@@ -166,7 +174,8 @@ fn check_backup_is_refused(old: &Programs, backup: &str) -> Result<()> {
     Ok(())
 }
 
-/// Restores a backup of the old programs, and enables the features. No other voter could replace what a crash loses.
+/// Restores a backup of the old programs, and enables the features. No other voter could replace
+/// what a crash loses.
 fn restore_backup(programs: &Programs, backup: &str, content: &Content) -> Result<()> {
     // Otherwise, the hosts in the backup stay members for two minutes, and lack the feature.
     let mut host = Host::restore(programs, "eu4", backup, &["--all-hosts-lost"])?;
@@ -261,7 +270,8 @@ fn old_programs(release: &str) -> Result<PathBuf> {
     Ok(String::from_utf8(built.stdout)?.trim_end().into())
 }
 
-/// Waits until a condition holds. An error counts as "not yet", because the cluster may be electing a leader.
+/// Waits until a condition holds. An error counts as "not yet", because the cluster may be electing
+/// a leader.
 fn wait_until(what: &str, mut is_reached: impl FnMut() -> Result<bool>) -> Result<()> {
     let start = Instant::now();
     loop {
@@ -362,7 +372,8 @@ impl Cluster {
         })
     }
 
-    /// Enables all features. Kills a voter while it converts the large region, if it must, and when the features are on.
+    /// Enables all features. Kills a voter while it converts the large region, if it must, and when
+    /// the features are on.
     fn enable_features_and_kill_a_voter(&mut self, load: &Load) -> Result<()> {
         load.without(1, || {
             if lacks_files(&self.hosts[FIRST])? {
@@ -401,7 +412,8 @@ impl Cluster {
         })
     }
 
-    /// Restarts one host after another with other programs. Each mix of versions must serve before the next restart.
+    /// Restarts one host after another with other programs. Each mix of versions must serve before
+    /// the next restart.
     fn install(&mut self, programs: &Programs, load: &Load) -> Result<()> {
         for (index, host) in self.hosts.iter_mut().enumerate() {
             let restart = || {
@@ -419,7 +431,8 @@ impl Cluster {
         Ok(())
     }
 
-    /// Checks that the old programs refuse a cluster with enabled features and its folders, and that the new ones continue afterwards.
+    /// Checks that the old programs refuse a cluster with enabled features and its folders, and
+    /// that the new ones continue afterwards.
     fn check_refusals(&mut self, old: &Programs, new: &Programs) -> Result<()> {
         let refuses = |host: &mut Host, reason: &str| {
             host.install(old);
@@ -462,7 +475,8 @@ mod tests {
         upgrade_and_go_back(LAST_RELEASE, Features::NewestPending)
     }
 
-    /// Without features, this version stores what f1457315 stored. So this needs no second old build.
+    /// Without features, this version stores what f1457315 stored. So this needs no second old
+    /// build.
     #[test]
     fn a_large_region_without_files_is_converted_although_its_only_voter_is_killed() -> Result<()> {
         let programs = Programs::find()?;

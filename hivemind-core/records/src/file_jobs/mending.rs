@@ -202,8 +202,8 @@ impl FileJobs {
         }
     }
 
-    /// Mends a clone that continues without the other voters, and takes the records that it misses as lost. It waits for the disk. Returns
-    /// whether something has changed.
+    /// Mends a clone that continues without the other voters, and takes the records that it misses
+    /// as lost. It waits for the disk. Returns whether something has changed.
     pub(crate) fn mend_alone(&mut self, streams: &mut StreamMap, rules: Rules) -> bool {
         self.suspect_damaged_files(streams);
         self.mender.may_miss_records |= rules >= Rules::Paced;

@@ -1,4 +1,5 @@
-//! Chooses the files that are written again: to have fewer, to free room, to erase removed records, or to get the latest layout.
+//! Chooses the files that are written again: to have fewer, to free room, to erase removed records,
+//! or to get the latest layout.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -81,7 +82,8 @@ impl FileJobs {
         };
         if let (Ok(merge), Some(map)) = (outcome.wait(), streams.map_mut(&choice.map)) {
             map.finish_merge(merge);
-            // Without a new snapshot, an idle region would convert its last files again after each start.
+            // Without a new snapshot, an idle region would convert its last files again after each
+            // start.
             let is_unconverted = |part: &Part| part.layout() < self.layout;
             self.is_outdated |=
                 choice.inputs.iter().any(is_unconverted) && !streams.parts().any(is_unconverted);
@@ -163,7 +165,8 @@ impl FileJobs {
         })
     }
 
-    /// Has the files erased that may have purged values. After that, the snapshot and the log must follow.
+    /// Has the files erased that may have purged values. After that, the snapshot and the log must
+    /// follow.
     pub(super) fn tend_purges(&mut self, streams: &mut StreamMap) {
         let merges = &mut self.merges;
         if !merges.to_erase.is_empty() {

@@ -1,4 +1,5 @@
-//! Decides when a region writes, merges, verifies and mends its files. One job of each kind runs at a time.
+//! Decides when a region writes, merges, verifies and mends its files. One job of each kind runs at
+//! a time.
 
 mod mending;
 mod merges;
@@ -59,7 +60,8 @@ impl Failure {
 #[derive(Clone)]
 pub(crate) struct FileJobs {
     pub(crate) files: Arc<dyn Files>,
-    /// The least room on the disks of the other voters that the leader needs for a majority, in bytes.
+    /// The least room on the disks of the other voters that the leader needs for a majority, in
+    /// bytes.
     pub(crate) room_of_others: i64,
     /// The layout of new files.
     pub(crate) layout: Layout,
@@ -133,7 +135,8 @@ impl FileJobs {
         }
     }
 
-    /// Whether the missing records of a stream may return by themselves. A loss changes the results of commands, so it must wait for that.
+    /// Whether the missing records of a stream may return by themselves. A loss changes the results
+    /// of commands, so it must wait for that.
     pub(crate) fn awaits_disk(&self, stream: &Stream) -> bool {
         let is_being_examined = self.mender.has_unexamined_files && stream.has_unconfirmed_damage();
         is_being_examined || (stream.records.missing.may_return() && !self.is_fault_lasting)
@@ -145,7 +148,8 @@ impl FileJobs {
         self.mender.may_miss_records = rules >= Rules::Sessions;
     }
 
-    /// Takes the results of finished jobs, and starts new ones. Returns whether entries have moved to files.
+    /// Takes the results of finished jobs, and starts new ones. Returns whether entries have moved
+    /// to files.
     pub(crate) fn tend(&mut self, streams: &mut StreamMap, now: Time) -> bool {
         let has_flushed = self.finish_flush(streams, now);
         self.finish_merge(streams, now);
@@ -158,7 +162,8 @@ impl FileJobs {
         has_flushed
     }
 
-    /// Like [`FileJobs::tend`], for a region that catches up. Its former files stay until the end, so it writes none of records again.
+    /// Like [`FileJobs::tend`], for a region that catches up. Its former files stay until the end,
+    /// so it writes none of records again.
     pub(crate) fn tend_unfinished(&mut self, streams: &mut StreamMap, now: Time) {
         self.layout = streams
             .values()

@@ -1,4 +1,5 @@
-//! Compares each file with its name, so that damage is found while the other voters still have their copies.
+//! Compares each file with its name, so that damage is found while the other voters still have
+//! their copies.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -15,8 +16,8 @@ const MIN_PAUSE: Duration = Duration::from_secs(10);
 /// The minimum time between two checks of all files at once.
 const FULL_CHECK_PAUSE: Duration = Duration::from_secs(60);
 
-/// Verifies a set of files in turns. It takes the one that has waited longest, so it resumes after a restart. What it finds is in
-/// [`Files::damaged`].
+/// Verifies a set of files in turns. It takes the one that has waited longest, so it resumes after
+/// a restart. What it finds is in [`Files::damaged`].
 #[derive(Clone, Default)]
 pub struct Verifier {
     running: Option<Outcome<()>>,
@@ -26,7 +27,8 @@ pub struct Verifier {
     next_look: Option<Time>,
     wants_full_check: bool,
     last_full_check: Option<Time>,
-    /// An operator wants a check of all files. It neither waits for [`FULL_CHECK_PAUSE`], nor begins one.
+    /// An operator wants a check of all files. It neither waits for [`FULL_CHECK_PAUSE`], nor
+    /// begins one.
     pub(crate) is_requested: bool,
 }
 
@@ -36,7 +38,8 @@ impl Verifier {
         self.wants_full_check = true;
     }
 
-    /// Starts a job if one is due. Call it several times per second. Returns the file whose turn has come.
+    /// Starts a job if one is due. Call it several times per second. Returns the file whose turn
+    /// has come.
     pub fn tend(
         &mut self,
         files: &Arc<dyn Files>,
@@ -106,7 +109,8 @@ impl FileJobs {
         {
             return;
         }
-        // Each write needs the indexes, which follow the records. And the newest files have the most readers.
+        // Each write needs the indexes, which follow the records. And the newest files have the
+        // most readers.
         let next = streams
             .parts()
             .filter(|part| part.awaits_confirmation())
@@ -116,7 +120,8 @@ impl FileJobs {
     }
 
     pub(super) fn tend_verification(&mut self, streams: &StreamMap, now: Time) {
-        // A file that still has removed records at its turn is written again. This limits how long they stay on the disk.
+        // A file that still has removed records at its turn is written again. This limits how long
+        // they stay on the disk.
         if let Some(id) = self.verifier.tend(
             &self.files,
             || streams.parts().filter_map(Part::handle).cloned().collect(),

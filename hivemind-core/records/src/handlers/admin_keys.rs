@@ -1,6 +1,8 @@
-//! The permission check for the keys that only admins may change: the hooks for problems, and the switch from Consul.
+//! The permission check for the keys that only admins may change: the hooks for problems, and the
+//! switch from Consul.
 //!
-//! Only the leader runs it, before it appends a command. So voters of different versions still apply the same log in the same way.
+//! Only the leader runs it, before it appends a command. So voters of different versions still
+//! apply the same log in the same way.
 
 use hivemind_types::wire::grants::Right;
 

@@ -1,4 +1,5 @@
-//! What the leader checks before it appends a command: the rights of its sender, and the room in the region.
+//! What the leader checks before it appends a command: the rights of its sender, and the room in
+//! the region.
 
 use hivemind_types::wire::grants::Right;
 use hivemind_types::wire::run::RunFile;
@@ -83,7 +84,8 @@ impl<'a> Admission<'a> {
         }
     }
 
-    /// Refuses a command that needs a lost record. Applying it cannot do that, because a restart may find an acknowledged command's record lost.
+    /// Refuses a command that needs a lost record. Applying it cannot do that, because a restart
+    /// may find an acknowledged command's record lost.
     fn check_losses(&self, operation: &Operation) -> Result<(), Refusal> {
         let (Operation::Fetch { stream, .. }
         | Operation::Purge { stream, .. }
@@ -129,7 +131,8 @@ impl<'a> Admission<'a> {
     pub(crate) fn admit(&self, operation: &Operation) -> Result<(), GroupOutcome> {
         let streams = &self.data.streams;
         let access = self.access;
-        // All voters must be able to decode it. The rules of the region stand for the features that have added them.
+        // All voters must be able to decode it. The rules of the region stand for the features that
+        // have added them.
         let is_enabled =
             |feature: &&str| Rules::of(feature).is_some() || access.has_feature(feature);
         if operation.rules() > streams.rules() || !operation.features().iter().all(is_enabled) {
@@ -313,7 +316,8 @@ impl<'a> Admission<'a> {
                 {
                     return Err(GroupOutcome::Invalid);
                 }
-                // Each piece needs the rights and the room of the whole event, so a refusal comes before the bytes cross.
+                // Each piece needs the rights and the room of the whole event, so a refusal comes
+                // before the bytes cross.
                 let mut batch = batch.clone();
                 batch.events[0].body = vec![0; piece.size as usize].into();
                 self.admit(&Operation::WriteQueued { batch })
@@ -335,7 +339,8 @@ impl<'a> Admission<'a> {
                 batch.check_sendable(access).map_err(denied)?;
                 Admission { access, ..*self }.admit(&batch.to_write())
             }
-            // A wrong date also removes the records of protected logs, which no grant to write covers.
+            // A wrong date also removes the records of protected logs, which no grant to write
+            // covers.
             Operation::ConfirmDate { .. } => {
                 let needed = if access.is_admin("") {
                     Right::Write

@@ -45,7 +45,8 @@ impl Applier<'_> {
             .or_else(|fault| Ok(wire::encode_result(Err(fault.refusal()?))))
     }
 
-    /// Returns the encoded result. After [`Fault::Unreadable`], a part of the operation may be applied.
+    /// Returns the encoded result. After [`Fault::Unreadable`], a part of the operation may be
+    /// applied.
     fn decide(&mut self, operation: Operation, now: Timestamp) -> Result<Vec<u8>, Fault> {
         let before = self.data.last_time;
         let within_limits = operation.check_limits();
@@ -385,7 +386,8 @@ impl Applier<'_> {
                 }
                 (result, None)
             }
-            // The client takes a refusal as final. So a delayed copy of its request must not succeed.
+            // The client takes a refusal as final. So a delayed copy of its request must not
+            // succeed.
             Err(Fault::Refused(error)) => (wire::encode_result(Err(error)), Some(step.attempt)),
             Err(unreadable) => return Err(unreadable),
         };
@@ -395,7 +397,8 @@ impl Applier<'_> {
         Ok(result)
     }
 
-    /// Returns the encoded outcome of a transaction without its entries, which is small enough for all voters to remember.
+    /// Returns the encoded outcome of a transaction without its entries, which is small enough for
+    /// all voters to remember.
     fn keep_outcome(
         &mut self,
         table: &StreamName,

@@ -74,8 +74,8 @@ pub(crate) fn apply_all(
     Ok(())
 }
 
-/// The log to which all operations append. Its records stay in memory equally long, so they can share it. Otherwise, one of them could
-/// keep all others there.
+/// The log to which all operations append. Its records stay in memory equally long, so they can
+/// share it. Otherwise, one of them could keep all others there.
 fn only_log<'a>(streams: &StreamMap, operations: &'a [Operation]) -> Option<&'a StreamName> {
     let name = stream_of_plain_write(operations.first()?)?;
     let is_append = |operation| {

@@ -24,7 +24,8 @@ pub(crate) fn log_changes(operation: &Operation, access: &Access<'_>) {
     }
 }
 
-/// Logs that a request reads these keys, if any is protected. A log is left out: with syslog, each line would wake its reader again.
+/// Logs that a request reads these keys, if any is protected. A log is left out: with syslog, each
+/// line would wake its reader again.
 pub(crate) fn log_read<'a>(
     streams: &StreamMap,
     name: &StreamName,

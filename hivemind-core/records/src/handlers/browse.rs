@@ -1,4 +1,5 @@
-//! Answers for people who look around: the last changes of all tables, the keys of a folder, and the rate of a stream. None has values.
+//! Answers for people who look around: the last changes of all tables, the keys of a folder, and
+//! the rate of a stream. None has values.
 
 use std::ops::Bound;
 
@@ -185,7 +186,8 @@ pub(crate) fn folder(
     })
 }
 
-/// The number of records that were written between each two of these times, as far as the stream still has them.
+/// The number of records that were written between each two of these times, as far as the stream
+/// still has them.
 pub(crate) fn written(
     streams: &Streams,
     name: &StreamName,

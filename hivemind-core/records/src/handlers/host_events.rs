@@ -1,4 +1,5 @@
-//! The stream `events` of the region `global`. The first token of each subject is the name of a host, which needs no grant to write it.
+//! The stream `events` of the region `global`. The first token of each subject is the name of a
+//! host, which needs no grant to write it.
 
 use std::sync::Arc;
 
@@ -12,10 +13,12 @@ use crate::request::error::Fault;
 use crate::request::{Operation, Refusal};
 use crate::stream::map::StreamMap;
 
-/// Whether a host creates the stream with its default limits, or only appends events under its own name. Neither needs a grant.
+/// Whether a host creates the stream with its default limits, or only appends events under its own
+/// name. Neither needs a grant.
 ///
 /// # Errors
-/// [`Refusal::InvalidSubject`] if a subject begins with the name of a host, but has upper-case letters there.
+/// [`Refusal::InvalidSubject`] if a subject begins with the name of a host, but has upper-case
+/// letters there.
 pub(crate) fn is_own_event(
     streams: &StreamMap,
     command: &Operation,
@@ -49,7 +52,8 @@ pub(crate) fn is_own_event(
     }
 }
 
-/// The newest event of a subject, for the host that writes it. By this it finds out what has arrived. No route passes it on to clients.
+/// The newest event of a subject, for the host that writes it. By this it finds out what has
+/// arrived. No route passes it on to clients.
 pub(crate) fn own_event(
     streams: &StreamMap,
     subject: &Subject,

@@ -15,7 +15,8 @@ use crate::stream::map::StreamMap;
 /// With one more record of the largest size, this still fits in a command. In bytes.
 const SALVAGE_PAGE_BYTES: u64 = 256 << 10;
 
-/// The first of the wanted records, as many as fit in one command. Takes their revisions out of `wanted`.
+/// The first of the wanted records, as many as fit in one command. Takes their revisions out of
+/// `wanted`.
 pub(crate) fn entries_for_salvage(
     streams: &Streams,
     stream: &StreamName,

@@ -1,4 +1,5 @@
-//! Checks, applies and answers requests. A handler owns nothing: it borrows the subjects that it needs for one request.
+//! Checks, applies and answers requests. A handler owns nothing: it borrows the subjects that it
+//! needs for one request.
 
 mod admin_keys;
 pub(crate) mod admission;

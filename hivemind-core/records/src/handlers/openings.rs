@@ -1,4 +1,5 @@
-//! Finds what the waiters of a line can get now. An *opening* is enough for one of them: a record, or a free lock.
+//! Finds what the waiters of a line can get now. An *opening* is enough for one of them: a record,
+//! or a free lock.
 
 use hivemind_types::time::Timestamp;
 use hivemind_types::wire::grants::Right;
@@ -30,7 +31,8 @@ pub(crate) fn check_rights(
     Ok(())
 }
 
-/// The first openings, at most `max`, which is not 0. Each has a number that stays the same until the opening is taken.
+/// The first openings, at most `max`, which is not 0. Each has a number that stays the same until
+/// the opening is taken.
 pub(crate) fn find(
     data: &RegionData,
     wanted: &Wanted,
@@ -59,7 +61,8 @@ pub(crate) fn find(
             let is_held = table
                 .indexed(key)?
                 .is_some_and(|found| found.attributes.holder.is_some());
-            // The end of a delay changes nothing. The line notices it with the next query of a waiter.
+            // The end of a delay changes nothing. The line notices it with the next query of a
+            // waiter.
             Ok(if is_held || table.is_delayed(key, now) {
                 Vec::new()
             } else {

@@ -1,6 +1,7 @@
 //! Reserves the web-hooks for problems for admins.
 //!
-//! Many programs may write to the registry, for example for their locks. They must not redirect or silence the reports of problems.
+//! Many programs may write to the registry, for example for their locks. They must not redirect or
+//! silence the reports of problems.
 
 use hivemind_types::wire::grants::Right;
 

@@ -1,4 +1,5 @@
-//! What a node tells operators about a region: its problems, the damage of its copy, and its last changes.
+//! What a node tells operators about a region: its problems, the damage of its copy, and its last
+//! changes.
 
 use std::sync::Arc;
 
@@ -38,10 +39,13 @@ impl Damage {
         if !streams.is_damaged() {
             return None;
         }
-        let problem = streams.iter().find(|(_, stream)| is_in_repair(stream)).map(|(name, _)| {
-            let next = advice(jobs.and_then(|jobs| jobs.mender.obstacle(name)));
-            format!("a file of the stream {name} in the region {region} is damaged, missing or unreadable on this host; {next}")
-        });
+        let problem = streams
+            .iter()
+            .find(|(_, stream)| is_in_repair(stream))
+            .map(|(name, _)| {
+                let next = advice(jobs.and_then(|jobs| jobs.mender.obstacle(name)));
+                format!("a file of the stream {name} in the region {region} is damaged, missing or unreadable on this host; {next}")
+            });
         Some(Damage {
             files: streams.values().flat_map(Stream::suspect_files).count() as u64,
             missing_records: streams
@@ -63,13 +67,14 @@ fn is_in_repair(stream: &Stream) -> bool {
 fn advice(obstacle: Option<&Obstacle>) -> String {
     match obstacle {
         None => "the host repairs that by itself, from any voter that has the records. Check its disk".to_owned(),
-        Some(Obstacle::Disk(error)) => format!("its repair waits, because {error}. Check the disk and its free space"),
+        Some(Obstacle::Disk(error)) => {
+            format!("its repair waits, because {error}. Check the disk and its free space")
+        }
         Some(Obstacle::NeedsFeature) => {
             "its repair needs the features sessions and records-3: `hivemind features list` shows what they wait for".to_owned()
         }
         Some(Obstacle::NotDerivable) => {
-            "an index is damaged too, so the host needs a voter with an intact copy. If there is none, see `hivemind restore --help`"
-                .to_owned()
+            "an index is damaged too, so the host needs a voter with an intact copy. If there is none, see `hivemind restore --help`".to_owned()
         }
     }
 }
@@ -123,13 +128,19 @@ pub(crate) fn list(data: &RegionData, room: &Room<'_>, name: &str) -> Vec<Sympto
 }
 
 fn loss_problems(streams: &StreamMap, region: &str) -> impl Iterator<Item = Symptom> {
-    streams.losses().take(MAX_REPORTED_STREAMS).map(move |Loss { stream, revisions, .. }| {
-        let message = format!(
-            "no voter can read the records of the stream {stream} with the revisions {revisions}, because files are damaged; \
-             `hivemind region salvage {region}` shows how to take them from a backup, or to give them up"
-        );
-        Symptom::new(ProblemKind::Region, &format!("lost-records/{stream}"), message)
-    })
+    streams.losses().take(MAX_REPORTED_STREAMS).map(
+        move |Loss {
+                  stream, revisions, ..
+              }| {
+            let message = format!("no voter can read the records of the stream {stream} with the revisions {revisions}, because files are damaged; \
+             `hivemind region salvage {region}` shows how to take them from a backup, or to give them up");
+            Symptom::new(
+                ProblemKind::Region,
+                &format!("lost-records/{stream}"),
+                message,
+            )
+        },
+    )
 }
 
 /// Describes at most `max` records that were written after a time.

@@ -4,7 +4,8 @@ use crate::model::{ALL_KEYS, REGISTRY, StreamName, marked_path};
 use crate::request::transaction::{Step, Transaction};
 use crate::request::{Operation, Prohibition, Refusal};
 
-/// What the tool of version 0.1.1 and Consul's port make of a mark, because they escape its empty part.
+/// What the tool of version 0.1.1 and Consul's port make of a mark, because they escape its empty
+/// part.
 const ESCAPED_MARK: &str = ".protected/∅/";
 
 pub(super) struct KeyChange<'a> {

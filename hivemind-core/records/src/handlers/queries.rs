@@ -68,7 +68,8 @@ impl<'a> Records<'a> {
         self.records.push(record);
     }
 
-    /// Whether the sender wants a record that matches. It also wants the successor of a selected record, to update its copy.
+    /// Whether the sender wants a record that matches. It also wants the successor of a selected
+    /// record, to update its copy.
     fn is_wanted(&self, stream: &Stream, record: &StoredRecord) -> Result<bool, ReadError> {
         let Some(instances) = self.instances else {
             return Ok(true);
@@ -93,8 +94,8 @@ impl<'a> Records<'a> {
         Ok(instances.selects(&former))
     }
 
-    /// Adds the records of the candidates that match. `read` can still leave one out. If it stops before the end,
-    /// returns the last searched candidate.
+    /// Adds the records of the candidates that match. `read` can still leave one out. If it stops
+    /// before the end, returns the last searched candidate.
     fn search<T: Clone, E: Into<ReadError>>(
         &mut self,
         (stream, filter): (&Stream, &SubjectFilter),
@@ -185,7 +186,8 @@ impl<'a> Reader<'a> {
         }
     }
 
-    /// Answers a query. `None`: the query must wait for another record. If `may_wait` is false, there is always an answer.
+    /// Answers a query. `None`: the query must wait for another record. If `may_wait` is false,
+    /// there is always an answer.
     pub(crate) fn answer(
         &self,
         query: &mut Query,
@@ -397,7 +399,8 @@ impl<'a> Reader<'a> {
                     })
                 }));
             }
-            // The lines of a replica take these before they get here. The data alone cannot answer them.
+            // The lines of a replica take these before they get here. The data alone cannot answer
+            // them.
             Query::AwaitTurn { .. } | Query::LeaveLine { .. } => return Ok(None),
             Query::IsFetchUseful {
                 stream,
@@ -607,8 +610,8 @@ impl<'a> Reader<'a> {
         })
     }
 
-    /// Replaces the reply to a wait if it has too many changes of a table for the link of a ship. The copy aboard then fetches them in
-    /// pieces, and any other reader asks again.
+    /// Replaces the reply to a wait if it has too many changes of a table for the link of a ship.
+    /// The copy aboard then fetches them in pieces, and any other reader asks again.
     pub(crate) fn deferral_of(&self, query: &Query, reply: &Reply) -> Option<Reply> {
         let (
             Query::Records {

@@ -78,7 +78,8 @@ impl QueuedBatch {
     }
 }
 
-/// Writes the events that the region does not have yet. Returns how many consecutive events it has from the first one on.
+/// Writes the events that the region does not have yet. Returns how many consecutive events it has
+/// from the first one on.
 pub(crate) fn apply(
     data: &mut RegionData,
     batch: QueuedBatch,
@@ -118,7 +119,8 @@ pub(crate) fn apply(
     Ok(u32::try_from(data.queues.written_from(&host, first)).unwrap_or(u32::MAX))
 }
 
-/// Keeps a piece of the only event of a batch. The last piece writes the event. Returns how many of its bytes the region has.
+/// Keeps a piece of the only event of a batch. The last piece writes the event. Returns how many of
+/// its bytes the region has.
 pub(crate) fn apply_piece(
     data: &mut RegionData,
     mut batch: QueuedBatch,
@@ -150,7 +152,8 @@ pub(crate) fn apply_piece(
             let is_written = apply(data, batch, now)? > 0;
             Ok(if is_written { piece.size } else { arrived })
         }
-        // The host starts again. A loss must not change later revisions, so the event's revision stays unused.
+        // The host starts again. A loss must not change later revisions, so the event's revision
+        // stays unused.
         Ok(_) | Err(Fault::Unreadable(ReadError::Lost { .. })) => {
             data.streams.revisions.last = data.streams.revision().next();
             parcels::remove(&mut data.streams, &folder, now)?;

@@ -1,11 +1,13 @@
 //! Shares the room of a region among its streams, so that none can stop the others.
 //!
-//! A region with files is full when its leader has no room, or no majority of its voters. A full region has a reserve of half its limit, but
-//! at most 128 MiB. A stream may grow while it is smaller than what is left of the reserve. So large streams
-//! stop first, and each one that stops leaves as much room as it has taken. The history of tables gives way to new records, except for an
-//! eighth of the limit, which watchers need.
+//! A region with files is full when its leader has no room, or no majority of its voters. A full
+//! region has a reserve of half its limit, but at most 128 MiB. A stream may grow while it is
+//! smaller than what is left of the reserve. So large streams stop first, and each one that stops
+//! leaves as much room as it has taken. The history of tables gives way to new records, except for
+//! an eighth of the limit, which watchers need.
 //!
-//! The limit is never below 256 MiB, which a small disk may not have. So the leader also compares each stream with the free space.
+//! The limit is never below 256 MiB, which a small disk may not have. So the leader also compares
+//! each stream with the free space.
 
 use crate::file_jobs::FileJobs;
 use crate::model::{NewRecord, StreamName, record_size};
@@ -18,9 +20,11 @@ use crate::stream::Stream;
 
 /// The maximum number of streams that a problem names.
 const MAX_REPORTED_STREAMS: usize = 4;
-/// Followers that are short of room can still store a stream of this size in the space that they keep free. In bytes.
+/// Followers that are short of room can still store a stream of this size in the space that they
+/// keep free. In bytes.
 const SMALL_STREAM_BYTES: u64 = 4 << 20;
-/// The limit of a region that is only in memory, unless the settings have one. A region with files can always have this much.
+/// The limit of a region that is only in memory, unless the settings have one. A region with files
+/// can always have this much.
 pub const MEMORY_LIMIT: u64 = 256 << 20;
 
 /// Compares the sizes of the streams with the settings and the disks.
@@ -138,7 +142,8 @@ impl<'a> Room<'a> {
         .filter(|names| !names.is_empty())
     }
 
-    /// Refuses a record that the size limit of its log would remove at once, together with all others.
+    /// Refuses a record that the size limit of its log would remove at once, together with all
+    /// others.
     pub(crate) fn check_record_sizes(
         &self,
         stream: &StreamName,
@@ -162,7 +167,8 @@ impl<'a> Room<'a> {
         })
     }
 
-    /// The size of the history that must give way now. A little more goes, so that the next write does not need another command.
+    /// The size of the history that must give way now. A little more goes, so that the next write
+    /// does not need another command.
     pub(crate) fn excess_history(&self) -> Option<u64> {
         let max_bytes = self.limit();
         let excess =

@@ -28,7 +28,8 @@ const DAY_MS: u64 = 24 * 3_600_000;
 const UPLOAD_LIFETIME_MS: u64 = 600_000;
 /// A renewal visits all pieces, so not every piece causes one.
 const RENEWAL_BYTES: u64 = 1 << 20;
-/// Longer than any run can be open: its expiry, its timeout and its rollout have up to 30 days each.
+/// Longer than any run can be open: its expiry, its timeout and its rollout have up to 30 days
+/// each.
 const RUN_LIFETIME_MS: u64 = 100 * DAY_MS;
 const OUTPUT_LIFETIME_MS: u64 = 30 * DAY_MS;
 /// The maximum size of the kept output of one target, with its two lengths.
@@ -58,7 +59,8 @@ fn is_claimed(data: &RegionData, upload: u128) -> bool {
         .any(|file| file.upload() == upload)
 }
 
-/// Checks the room for all the rest of a file. So it fails with its first piece, and does not fill the region.
+/// Checks the room for all the rest of a file. So it fails with its first piece, and does not fill
+/// the region.
 pub(super) fn check_room(
     data: &RegionData,
     room: &Room<'_>,

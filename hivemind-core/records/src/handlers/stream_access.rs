@@ -39,7 +39,8 @@ pub(crate) fn check_stream_access(
         Operation::Renew { subject: key, .. } | Operation::Purge { key, .. } => {
             rights.check(key.as_str())?
         }
-        // The first entry creates the registry, so a grant on any path is enough. Its writer chooses no limit.
+        // The first entry creates the registry, so a grant on any path is enough. Its writer
+        // chooses no limit.
         Operation::ConfigureStream {
             config,
             is_new: true,
@@ -53,7 +54,8 @@ pub(crate) fn check_stream_access(
 
 /// The records of an operation that adds them to a log, and has no other effect.
 fn appended_records<'a>(streams: &StreamMap, operation: &'a Operation) -> Option<&'a [NewRecord]> {
-    // All senders share the ids of batches. So a sender could take the id of another's write, which would then count as a repetition.
+    // All senders share the ids of batches. So a sender could take the id of another's write, which
+    // would then count as a repetition.
     let Operation::Write {
         stream,
         records,

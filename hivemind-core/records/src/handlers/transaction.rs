@@ -24,7 +24,8 @@ use crate::stream::Stream;
 use crate::stream::map::StreamMap;
 use crate::stream::stored::{Newest, StoredRecord};
 
-/// The maximum number of keys that a transaction returns. Their revisions must fit in the 4 KiB that voters remember of a result.
+/// The maximum number of keys that a transaction returns. Their revisions must fit in the 4 KiB
+/// that voters remember of a result.
 const MAX_RETURNED: usize = 300;
 
 /// The maximum number of keys that a transaction changes.
@@ -51,7 +52,8 @@ impl Condition {
 
 type Write = (Record, Attributes);
 
-/// A transaction while it runs. The table stays as it is. Conditions need only its index, so they also work for a key whose value is lost.
+/// A transaction while it runs. The table stays as it is. Conditions need only its index, so they
+/// also work for a key whose value is lost.
 struct Draft<'a> {
     sessions: &'a Sessions,
     /// The last revision of the region.
@@ -70,7 +72,8 @@ struct Draft<'a> {
 struct Attempt {
     outcome: Outcome,
     writes: Vec<Write>,
-    /// Set if it returns or keeps a lost value. That must not change its effect: it may be acknowledged, and applied again after a restart.
+    /// Set if it returns or keeps a lost value. That must not change its effect: it may be
+    /// acknowledged, and applied again after a restart.
     loss: Option<ReadError>,
 }
 
@@ -133,7 +136,8 @@ impl Draft<'_> {
         if let Some((record, _)) = self.written(key) {
             return Ok(record.body == body);
         }
-        // Without a checksum, a restart could not decide alike if the value were lost by then. Writing it once more gives it one.
+        // Without a checksum, a restart could not decide alike if the value were lost by then.
+        // Writing it once more gives it one.
         if found.revision <= self.table.summed_after && self.table.is_paced {
             return Ok(false);
         }

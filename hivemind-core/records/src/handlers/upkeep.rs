@@ -12,8 +12,9 @@ use crate::state::data::RegionData;
 use crate::state::sessions::Sessions;
 use crate::stream::Stream;
 
-/// While something is going to end, the time without a command stays below this part of its rest, or below [`MIN_IDLE_MS`]. A new leader
-/// cannot tell that time from the time without a leader, and adds both to all lifetimes.
+/// While something is going to end, the time without a command stays below this part of its rest,
+/// or below [`MIN_IDLE_MS`]. A new leader cannot tell that time from the time without a leader, and
+/// adds both to all lifetimes.
 const IDLE_FRACTION: u64 = 20;
 const MIN_IDLE_MS: u64 = 1_000;
 
@@ -64,7 +65,8 @@ pub(crate) fn upkeep_command(
     command.as_ref().map(wire::encode_operation)
 }
 
-/// Ends the sessions of hosts and credentials that are gone, or ties sessions to hosts that have returned.
+/// Ends the sessions of hosts and credentials that are gone, or ties sessions to hosts that have
+/// returned.
 pub(crate) fn membership_command(sessions: &Sessions, rules: &AccessRules) -> Option<Vec<u8>> {
     let end = sessions
         .end_of_orphans(rules)

@@ -18,7 +18,8 @@ pub struct Question(pub(crate) Asked);
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) enum Asked {
-    /// If the sender has found new damage, the receiver verifies its own files, because it may have the last copies.
+    /// If the sender has found new damage, the receiver verifies its own files, because it may have
+    /// the last copies.
     Condition { is_damage_new: bool },
     Page {
         stream: StreamName,

@@ -49,9 +49,11 @@ impl FromStr for SessionId {
 /// The attributes of a key. A write outside a transaction keeps them.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Attributes {
-    /// The revision of its first record. In storage, 0 stands for the revision of the record itself.
+    /// The revision of its first record. In storage, 0 stands for the revision of the record
+    /// itself.
     pub created: Revision,
-    /// In a table, a number that only programs interpret. In a log, the time at which the record was queued, or 0.
+    /// In a table, a number that only programs interpret. In a log, the time at which the record
+    /// was queued, or 0.
     pub flags: u64,
     /// The number of sessions that have acquired it since a transaction last set it without one.
     pub locks: u64,
@@ -60,7 +62,8 @@ pub struct Attributes {
 }
 
 impl Attributes {
-    /// The stored attributes of the record with this revision, with the real [`Attributes::created`].
+    /// The stored attributes of the record with this revision, with the real
+    /// [`Attributes::created`].
     pub(crate) fn at(self, revision: Revision) -> Self {
         Attributes {
             created: if self.created == Revision(0) {

@@ -1,18 +1,22 @@
 //! The time that does not count for the age of records, because the log clock has jumped over it.
 //!
-//! A leader cannot tell a wrong clock from a long time without power. So a jump of more than a day counts only after the date is confirmed.
+//! A leader cannot tell a wrong clock from a long time without power. So a jump of more than a day
+//! counts only after the date is confirmed.
 //!
-//! The log clock of a region never goes back. If a wrong clock is corrected, the log clock keeps a *lead* over the date. That much of the jumps
-//! has never passed, so it stays here also after a confirmation.
+//! The log clock of a region never goes back. If a wrong clock is corrected, the log clock keeps a
+//! *lead* over the date. That much of the jumps has never passed, so it stays here also after a
+//! confirmation.
 
 use hivemind_types::time::Timestamp;
 use serde::{Deserialize, Serialize};
 
 /// A clock has jumped if it moves by more than this at once: a day, in milliseconds.
 pub const MAX_CLOCK_STEP_MS: u64 = 86_400_000;
-/// A lead of up to this many milliseconds comes from delays and from small differences between clocks.
+/// A lead of up to this many milliseconds comes from delays and from small differences between
+/// clocks.
 const MAX_DATE_ERROR_MS: u64 = 60_000;
-/// The maximum number of jumps. Beyond it, the two oldest become one, which only keeps records longer.
+/// The maximum number of jumps. Beyond it, the two oldest become one, which only keeps records
+/// longer.
 const MAX_JUMPS: usize = 32;
 
 /// A date, and the jumps for which it is evidence.
@@ -73,13 +77,15 @@ impl ClockJumps {
 
     /// The jumps that remain if a date is confirmed while the log clock shows `now`.
     ///
-    /// It is unknown which jumps have caused the lead. It goes to the newest ones, because then no record leaves too early.
+    /// It is unknown which jumps have caused the lead. It goes to the newest ones, because then no
+    /// record leaves too early.
     pub(crate) fn confirmed(&self, known: KnownDate, now: Timestamp) -> Self {
         let mut lead_ms = now.0.saturating_sub(known.date.0);
         let mut remaining = Vec::new();
         for &jump in self.0.iter().rev() {
             let has_lead = lead_ms > MAX_DATE_ERROR_MS;
-            // Each restart shortens the lead a little, because the log clock stops meanwhile. That needs no confirmation.
+            // Each restart shortens the lead a little, because the log clock stops meanwhile. That
+            // needs no confirmation.
             let is_within_lead =
                 has_lead && jump.length_ms.saturating_sub(lead_ms) <= MAX_CLOCK_STEP_MS;
             if is_within_lead || !jump.was_witnessed_by(known) {

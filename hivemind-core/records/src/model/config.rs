@@ -11,7 +11,8 @@ use super::names::SubjectFilter;
 /// The settings of a stream.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct StreamConfig {
-    /// Whether the stream always keeps the newest record of each subject. The limits below then apply to all others. Cannot be changed.
+    /// Whether the stream always keeps the newest record of each subject. The limits below then
+    /// apply to all others. Cannot be changed.
     pub is_table: bool,
     /// The maximum age of records in milliseconds.
     pub max_age_ms: Option<u64>,
@@ -22,8 +23,8 @@ pub struct StreamConfig {
 }
 
 impl StreamConfig {
-    /// A table that keeps replaced records for one hour, but at most 32 MiB of them. So a watcher that was disconnected for a shorter time
-    /// sees all changes.
+    /// A table that keeps replaced records for one hour, but at most 32 MiB of them. So a watcher
+    /// that was disconnected for a shorter time sees all changes.
     pub const fn table() -> Self {
         StreamConfig {
             is_table: true,
@@ -33,7 +34,8 @@ impl StreamConfig {
         }
     }
 
-    /// The settings with which the first event creates the stream [`EVENTS`](crate::EVENTS): 7 days and 64 MiB.
+    /// The settings with which the first event creates the stream [`EVENTS`](crate::EVENTS): 7 days
+    /// and 64 MiB.
     pub const fn events() -> Self {
         StreamConfig {
             is_table: false,
@@ -60,8 +62,8 @@ impl StreamConfig {
     }
 }
 
-/// A secret that all readers of a consumer need, for example to sign what they pass on. Only senders with the right `write` get it. `Debug` hides
-/// it.
+/// A secret that all readers of a consumer need, for example to sign what they pass on. Only
+/// senders with the right `write` get it. `Debug` hides it.
 #[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ReaderSecret(Arc<str>);
 
@@ -98,8 +100,8 @@ pub struct ConsumerConfig {
     pub max_attempts: u32,
     /// The maximum number of records that are delivered but not settled.
     pub max_pending: u32,
-    /// [`RegionQuery::ReaderSecret`](crate::RegionQuery::ReaderSecret) returns it. The status of a consumer does not contain it. `None`: an existing
-    /// consumer keeps its secret.
+    /// [`RegionQuery::ReaderSecret`](crate::RegionQuery::ReaderSecret) returns it. The status of a
+    /// consumer does not contain it. `None`: an existing consumer keeps its secret.
     pub secret: Option<ReaderSecret>,
 }
 

@@ -18,8 +18,9 @@ pub struct Delivery {
 }
 
 impl Delivery {
-    /// Whether a reader must ignore the records that arrive so long after its request. Another reader may have them by now, or later ones of the
-    /// same subjects. A tenth of the consumer's timeout is left for clocks that differ.
+    /// Whether a reader must ignore the records that arrive so long after its request. Another
+    /// reader may have them by now, or later ones of the same subjects. A tenth of the consumer's
+    /// timeout is left for clocks that differ.
     pub fn is_too_late(since_request: Duration, timeout_ms: u64) -> bool {
         since_request >= Duration::from_millis(timeout_ms - timeout_ms / 10)
     }
@@ -38,13 +39,14 @@ pub struct FailedRecord {
     pub attempts: u32,
 }
 
-/// What became of a record that a reader got from a consumer. For a record on the list of failed ones, `Done` removes it from the list, and
-/// `Returned` lets it be delivered again.
+/// What became of a record that a reader got from a consumer. For a record on the list of failed
+/// ones, `Done` removes it from the list, and `Returned` lets it be delivered again.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Settlement {
     /// It was processed.
     Done,
-    /// It could not be processed. It is delivered again after this time, until [`max_attempts`](crate::ConsumerConfig::max_attempts) is reached.
+    /// It could not be processed. It is delivered again after this time, until
+    /// [`max_attempts`](crate::ConsumerConfig::max_attempts) is reached.
     Failed {
         /// The time in milliseconds.
         retry_after_ms: u64,

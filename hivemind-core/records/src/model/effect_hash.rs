@@ -6,13 +6,15 @@ use serde::Serialize;
 /// An odd number, so that the multiplication loses no bit.
 const MULTIPLIER: u64 = 0x9E37_79B9_7F4A_7C15;
 
-/// The hash of one effect. Each step is reversible, so a change within one word always changes the result.
+/// The hash of one effect. Each step is reversible, so a change within one word always changes the
+/// result.
 #[derive(Clone, Copy, Debug)]
 #[must_use]
 pub struct EffectHash(u64);
 
 impl EffectHash {
-    /// Raise this if the hash changes, or what is added to it. Voters do not compare the effects of different versions.
+    /// Raise this if the hash changes, or what is added to it. Voters do not compare the effects of
+    /// different versions.
     pub const VERSION: u8 = 1;
 
     /// Begins with a number that tells this effect from others, such as a revision.
@@ -54,7 +56,8 @@ impl EffectHash {
         self.0
     }
 
-    /// Adds the hash to a wrapping sum. The difference of two such sums covers the effects between them.
+    /// Adds the hash to a wrapping sum. The difference of two such sums covers the effects between
+    /// them.
     pub fn add_to(self, sum: &mut u64) {
         *sum = sum.wrapping_add(self.0);
     }

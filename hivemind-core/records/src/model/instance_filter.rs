@@ -1,4 +1,5 @@
-//! Selects the instances in the registry. Wildcards cannot do that: a lock has a key of the same shape, `srv/NAME/leader`.
+//! Selects the instances in the registry. Wildcards cannot do that: a lock has a key of the same
+//! shape, `srv/NAME/leader`.
 
 use std::collections::BTreeSet;
 
@@ -8,7 +9,8 @@ use super::record::Record;
 /// The keys of all instances and locks.
 const CANDIDATES: &str = "srv/*/*";
 
-/// A filter whose first part is [`InstanceFilter::START`] and a list with commas: `srv/*/*//web,@ship1 app/dm`.
+/// A filter whose first part is [`InstanceFilter::START`] and a list with commas:
+/// `srv/*/*//web,@ship1 app/dm`.
 ///
 /// | item | selects |
 /// |---|---|
@@ -17,7 +19,8 @@ const CANDIDATES: &str = "srv/*/*";
 /// | `@ship1` | those whose entries name this host |
 /// | `!aurora` | none of them if it is [private](InstanceFilter::PRIVATE_TO) to another ship |
 ///
-/// Only reads of the registry take it. Its empty token makes it invalid in all other requests, and for voters of version 0.1.2.
+/// Only reads of the registry take it. Its empty token makes it invalid in all other requests, and
+/// for voters of version 0.1.2.
 #[derive(Clone, Debug)]
 pub struct InstanceFilter {
     services: BTreeSet<String>,
@@ -30,7 +33,8 @@ pub struct InstanceFilter {
 impl InstanceFilter {
     /// The text before the list.
     pub const START: &str = "srv/*/*//";
-    /// The field of an entry that has only private addresses of one ship. It has the name of that ship.
+    /// The field of an entry that has only private addresses of one ship. It has the name of that
+    /// ship.
     pub const PRIVATE_TO: &str = "@private_to";
 
     /// `None` for an ordinary filter.

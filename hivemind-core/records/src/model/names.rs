@@ -3,16 +3,19 @@
 use smol_str::SmolStr;
 use thiserror::Error;
 
-/// The table for [`RegionQuery::Newest`](crate::RegionQuery::Newest) and the `kv` commands. It always exists.
+/// The table for [`RegionQuery::Newest`](crate::RegionQuery::Newest) and the `kv` commands. It
+/// always exists.
 pub const DEFAULT_TABLE: &str = "kv";
 
-/// The table with the registry and the locks. Like [`EVENTS`], it can be created beyond [`MAX_STREAMS`](crate::MAX_STREAMS).
+/// The table with the registry and the locks. Like [`EVENTS`], it can be created beyond
+/// [`MAX_STREAMS`](crate::MAX_STREAMS).
 pub const REGISTRY: &str = "registry";
 
 /// The stream with the events of all hosts, in the region `global`.
 pub const EVENTS: &str = "events";
 
-/// The stream with a record for each run, and for each target that has ended. The grants on it also decide who may send and see runs.
+/// The stream with a record for each run, and for each target that has ended. The grants on it also
+/// decide who may send and see runs.
 pub const RUNS_STREAM: &str = "runs";
 
 /// The table with a key for each session. No stream of a user can have this name.
@@ -21,16 +24,19 @@ pub const SESSIONS_TABLE: &str = ".sessions";
 /// The table with the pieces of [parcels](crate::state::parcels).
 pub(crate) const PIECES_TABLE: &str = ".pieces";
 
-/// The folder whose keys protect paths. No other key has an empty part, so none of an earlier version is in it.
+/// The folder whose keys protect paths. No other key has an empty part, so none of an earlier
+/// version is in it.
 pub const PROTECTED: &str = ".protected//";
 
 /// The path that covers all keys of a table. No key has this name.
 pub const ALL_KEYS: &str = "*";
 
-/// Precedes the path in the mark of an exception, which a closed table leaves open. No grant can name this folder.
+/// Precedes the path in the mark of an exception, which a closed table leaves open. No grant can
+/// name this folder.
 pub const EXCEPTION: &str = "*except/";
 
-/// Stands for [`ALL_KEYS`] in a mark. It is the stored form of the empty path, which earlier versions refuse to import.
+/// Stands for [`ALL_KEYS`] in a mark. It is the stored form of the empty path, which earlier
+/// versions refuse to import.
 pub(crate) const STORED_ALL_KEYS: &str = "∅";
 
 /// The path that a key protects, if it is a mark.
@@ -62,8 +68,9 @@ pub(crate) fn path_from_stored(stored: &str) -> &str {
 /// The maximum size of a subject or filter without the feature `records-3`.
 pub(crate) const SHORT_BYTES: usize = 512;
 
-/// Readers wait for changes in folders up to this depth. One of a deeper folder also wakes for its neighbors, and then waits again.
-/// Otherwise the write of a key with 2,000 parts would copy it 2,000 times.
+/// Readers wait for changes in folders up to this depth. One of a deeper folder also wakes for its
+/// neighbors, and then waits again. Otherwise the write of a key with 2,000 parts would copy it
+/// 2,000 times.
 const MAX_TOPIC_DEPTH: usize = 40;
 
 hivemind_types::encoded_as_text!(StreamName::decode, Subject::new, SubjectFilter::new);
@@ -141,11 +148,11 @@ impl StreamName {
 
 hivemind_types::checked_text!(StreamName, StreamNameError);
 
-/// The subject of a record: a list of tokens, separated by `.` in a log (`ship1.event.nginx`), and by `/` in a table
-/// (`settings/colour`).
+/// The subject of a record: a list of tokens, separated by `.` in a log (`ship1.event.nginx`), and
+/// by `/` in a table (`settings/colour`).
 ///
-/// It has 1 to 4,096 bytes, without spaces, control characters or empty tokens. No token is `*` or `>`. Without the feature `records-3`,
-/// a region takes at most 512 bytes and 32 tokens.
+/// It has 1 to 4,096 bytes, without spaces, control characters or empty tokens. No token is `*` or
+/// `>`. Without the feature `records-3`, a region takes at most 512 bytes and 32 tokens.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Subject(SmolStr);
 
@@ -194,8 +201,9 @@ pub enum SubjectError {
 
 /// The length of a key as its user has written it, in bytes.
 ///
-/// A table stores a space or control character as its symbol, and adds `∅` to a part that is empty or a wildcard. These escapes do not
-/// count, and neither does the folder of the marks. So the stored form can be four times as long.
+/// A table stores a space or control character as its symbol, and adds `∅` to a part that is empty
+/// or a wildcard. These escapes do not count, and neither does the folder of the marks. So the
+/// stored form can be four times as long.
 fn written_length(text: &str) -> usize {
     let text = text.strip_prefix(PROTECTED).unwrap_or(text);
     let symbols = text
@@ -287,7 +295,8 @@ impl Subject {
         Subject(text.into())
     }
 
-    /// The [topics](SubjectFilter::topics) of the filters that may select this subject. Leaves out the shorter ones that `known` has too.
+    /// The [topics](SubjectFilter::topics) of the filters that may select this subject. Leaves out
+    /// the shorter ones that `known` has too.
     pub(crate) fn topics(
         &self,
         separator: char,
@@ -334,8 +343,9 @@ impl Subject {
 
 hivemind_types::checked_text!(Subject);
 
-/// Selects subjects: `*` stands for one token, and a final `>` for all remaining ones, at least one. The filter `>` selects everything. Several
-/// filters with spaces between them select what any of them selects.
+/// Selects subjects: `*` stands for one token, and a final `>` for all remaining ones, at least
+/// one. The filter `>` selects everything. Several filters with spaces between them select what any
+/// of them selects.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct SubjectFilter(SmolStr);
 
@@ -387,7 +397,8 @@ impl SubjectFilter {
             .any(|byte| matches!(byte, b' ' | b'*' | b'>'))
     }
 
-    /// The maximum number of records that one command or query compares with the filter. The search blocks the voter for some milliseconds.
+    /// The maximum number of records that one command or query compares with the filter. The search
+    /// blocks the voter for some milliseconds.
     pub(crate) fn max_scanned(&self) -> usize {
         const MAX_COMPARISONS: usize = 50_000;
         MAX_COMPARISONS

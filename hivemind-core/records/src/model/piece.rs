@@ -1,4 +1,5 @@
-//! What is large crosses a link in pieces. Each is confirmed by itself, so a cut of the link wastes only those under way.
+//! What is large crosses a link in pieces. Each is confirmed by itself, so a cut of the link wastes
+//! only those under way.
 
 use std::time::Duration;
 
@@ -10,14 +11,17 @@ use serde::{Deserialize, Serialize};
 
 use super::limits::MAX_BODY_BYTES;
 
-/// The time for which a single piece should occupy its link. With more, it would overflow the queue of a router, and a cut would waste more.
+/// The time for which a single piece should occupy its link. With more, it would overflow the queue
+/// of a router, and a cut would waste more.
 const PIECE_TIME: Duration = Duration::from_millis(1_200);
-/// The same if the next piece is already under way. Then the link does not idle during a confirmation.
+/// The same if the next piece is already under way. Then the link does not idle during a
+/// confirmation.
 const OVERLAPPING_TIME: Duration = Duration::from_millis(500);
 /// The same on a link that has confirmed pieces for [`STEADY_AFTER`].
 const STEADY_TIME: Duration = Duration::from_secs(3);
 const STEADY_AFTER: Duration = Duration::from_secs(60);
-/// Other traffic delays small pieces just as much. So a piece gets below this size only if it would take more than [`SLOW_TIME`].
+/// Other traffic delays small pieces just as much. So a piece gets below this size only if it would
+/// take more than [`SLOW_TIME`].
 const SMALL_BYTES: u64 = 8 << 10;
 const SLOW_TIME: Duration = Duration::from_secs(5);
 /// A slower confirmation has waited for something else than the distance.
@@ -25,7 +29,8 @@ const MAX_ROUND_TRIP: Duration = Duration::from_secs(4);
 /// One confirmation changes the size by at most this factor.
 const MAX_FACTOR: u64 = 4;
 
-/// Whether a node fetches its copies of a region's tables in pieces, because they cross the link of its ship.
+/// Whether a node fetches its copies of a region's tables in pieces, because they cross the link of
+/// its ship.
 pub fn reads_in_pieces(node: NodeId, region: &str, state: &ClusterState) -> bool {
     state.is_aboard(node) && state.has_feature(V0_1_3) && state.local_region(region, node).is_none()
 }
@@ -77,7 +82,8 @@ impl Piece {
     }
 }
 
-/// Fits the bytes that a transfer has under way to its link. It measures time, so transfers that share a link get smaller pieces.
+/// Fits the bytes that a transfer has under way to its link. It measures time, so transfers that
+/// share a link get smaller pieces.
 #[derive(Clone, Copy, Debug)]
 pub struct PieceSize {
     bytes: u64,
@@ -85,7 +91,8 @@ pub struct PieceSize {
     round_trip: Option<Duration>,
     /// The sum of the times of all pieces since the last failure.
     working_for: Duration,
-    /// Whether the last piece has failed. Repetitions can pile up while the link is down, so they must be cheap.
+    /// Whether the last piece has failed. Repetitions can pile up while the link is down, so they
+    /// must be cheap.
     has_failed: bool,
 }
 
@@ -146,7 +153,8 @@ impl PieceSize {
         let next = if took > wanted {
             scaled(self.bytes, wanted).max(self.bytes / MAX_FACTOR)
         } else {
-            // A short piece says little about a larger one. A large size fades while it is not used, because the link may become slower.
+            // A short piece says little about a larger one. A large size fades while it is not
+            // used, because the link may become slower.
             let kept = self.bytes.min(Piece::DEFAULT_BYTES).max(self.bytes / 2);
             scaled(bytes, wanted).min(bytes * MAX_FACTOR).max(kept)
         };

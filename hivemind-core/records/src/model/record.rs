@@ -9,7 +9,8 @@ use serde::{Deserialize, Serialize};
 
 use super::names::Subject;
 
-/// The number of a record in its region. Revisions only grow, so they also order records of different streams. 0 stands for no record.
+/// The number of a record in its region. Revisions only grow, so they also order records of
+/// different streams. 0 stands for no record.
 #[derive(
     Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize,
 )]
@@ -45,7 +46,8 @@ impl fmt::Display for Revision {
     }
 }
 
-/// The memory that a record needs besides its subject and body, in bytes. Approximate, but the same on all voters.
+/// The memory that a record needs besides its subject and body, in bytes. Approximate, but the same
+/// on all voters.
 const OVERHEAD: usize = 128;
 
 /// One record of a stream.
@@ -57,10 +59,11 @@ pub struct Record {
     pub subject: Subject,
     /// The content. Empty if the record is a deletion.
     pub body: Bytes,
-    /// The credential or node that wrote it, at most 64 characters. Empty if the lifetime of the former record ended.
+    /// The credential or node that wrote it, at most 64 characters. Empty if the lifetime of the
+    /// former record ended.
     pub author: Arc<str>,
-    /// When it was written, by the clock of the region's log, which never goes back. A reader of a queued event gets the earlier time at
-    /// which its host has queued it.
+    /// When it was written, by the clock of the region's log, which never goes back. A reader of a
+    /// queued event gets the earlier time at which its host has queued it.
     pub time: Timestamp,
     /// When it will be deleted, by the same clock.
     pub expires: Option<Timestamp>,
@@ -87,7 +90,8 @@ pub struct NewRecord {
     pub subject: Subject,
     /// The content.
     pub body: Bytes,
-    /// If set, the batch is refused unless the newest record of the subject has this revision. 0: there must be none.
+    /// If set, the batch is refused unless the newest record of the subject has this revision. 0:
+    /// there must be none.
     pub expected: Option<Revision>,
     /// After this time, the record is deleted. Only in tables.
     pub lifetime_ms: Option<u64>,

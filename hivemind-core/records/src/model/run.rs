@@ -12,7 +12,8 @@ use hivemind_types::wire::run::{
 use imbl::{OrdMap, OrdSet};
 use serde::{Deserialize, Serialize};
 
-/// A target that has taken a command has this much time for its result, besides the expiry and the timeout. In milliseconds.
+/// A target that has taken a command has this much time for its result, besides the expiry and the
+/// timeout. In milliseconds.
 const REPORT_GRACE_MS: u64 = 600_000;
 /// The memory that a target needs, in bytes. Approximate, but the same on all voters.
 const TARGET_BYTES: u64 = 256;
@@ -30,7 +31,8 @@ pub struct RunSummary {
     pub credential: Option<CredentialId>,
     /// When it was sent, by the clock of the region.
     pub time: Timestamp,
-    /// When targets that are still waiting expire, by the same clock. Like lifetimes, it moves while the region has no leader.
+    /// When targets that are still waiting expire, by the same clock. Like lifetimes, it moves
+    /// while the region has no leader.
     pub expires: Timestamp,
     /// The number of targets.
     pub targets: u32,
@@ -74,7 +76,8 @@ pub struct Target {
     pub state: TargetState,
     /// Since when it has this state, by the clock of the region.
     pub since: Timestamp,
-    /// Counts the changes of all targets of the run. A reader continues after the highest one that it has seen.
+    /// Counts the changes of all targets of the run. A reader continues after the highest one that
+    /// it has seen.
     pub version: u64,
 }
 
@@ -311,7 +314,8 @@ impl Run {
         }
     }
 
-    /// Ends the waiting targets. The others end when they report it, because only they know whether their command has started.
+    /// Ends the waiting targets. The others end when they report it, because only they know whether
+    /// their command has started.
     pub(crate) fn cancel(
         &mut self,
         cancellation: Cancellation,
@@ -331,7 +335,8 @@ impl Run {
         }
     }
 
-    /// Lets no further target start. Even the waiting ones end only when they report it, because they may have started after the backup.
+    /// Lets no further target start. Even the waiting ones end only when they report it, because
+    /// they may have started after the backup.
     pub(crate) fn stop_after_restore(&mut self) {
         if self.summary.cancellation.is_none() {
             let reason = "the cluster was restored from a backup".to_owned();

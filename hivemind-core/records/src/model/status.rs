@@ -44,11 +44,12 @@ pub struct ConsumerStatus {
     pub failed: u64,
 }
 
-/// How far the records of a stream were searched for those of a consumer. A reader returns it with its next question, so that the same records
-/// are not searched again.
+/// How far the records of a stream were searched for those of a consumer. A reader returns it with
+/// its next question, so that the same records are not searched again.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ConsumerScan {
-    /// Where the search began, and for what. The scan is worthless if the consumer has another position or filter now.
+    /// Where the search began, and for what. The scan is worthless if the consumer has another
+    /// position or filter now.
     pub(crate) start: Option<(Revision, SubjectFilter)>,
     /// No record up to this revision matches.
     pub(crate) through: Revision,

@@ -13,7 +13,8 @@ pub enum RegionTopic {
     Stream(StreamName),
     /// A consumer of a stream.
     Consumer(StreamName, StreamName),
-    /// The records whose subjects start with a text: all, those below some tokens, or those of one subject.
+    /// The records whose subjects start with a text: all, those below some tokens, or those of one
+    /// subject.
     Records(StreamName, Subject),
     /// The targets of a run.
     Run(RunId),
@@ -35,7 +36,8 @@ impl RegionTopic {
         }
     }
 
-    /// The topics of new records. Those that a record shares with the one before it are not repeated.
+    /// The topics of new records. Those that a record shares with the one before it are not
+    /// repeated.
     pub(crate) fn of_records(
         stream: &StreamName,
         config: StreamConfig,

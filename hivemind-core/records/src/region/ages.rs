@@ -1,4 +1,5 @@
-//! What the leader of a region needs to know about the [jumps of its clock](crate::model::clock_jumps).
+//! What the leader of a region needs to know about the
+//! [jumps of its clock](crate::model::clock_jumps).
 
 use hivemind_types::time::Timestamp;
 
@@ -16,13 +17,15 @@ impl Ages<'_> {
         !self.0.data.streams.clock_jumps().is_empty()
     }
 
-    /// Whether more time would count after a confirmation of this date. `now` is the time of the log clock.
+    /// Whether more time would count after a confirmation of this date. `now` is the time of the
+    /// log clock.
     pub fn would_change(self, known: KnownDate, now: Timestamp) -> bool {
         let jumps = self.0.data.streams.clock_jumps();
         jumps.confirmed(known, now) != *jumps
     }
 
-    /// The first stream that keeps records only because this date is not confirmed. It may read files.
+    /// The first stream that keeps records only because this date is not confirmed. It may read
+    /// files.
     pub fn waiting_stream(self, date: Timestamp, now: Timestamp) -> Option<StreamName> {
         let streams = &self.0.data.streams;
         let confirmed = streams

@@ -11,7 +11,8 @@ use crate::request::access::{Access, AccessRules};
 
 /// A query that waits for a change is answered after this time at the latest.
 pub const QUERY_WAIT: Duration = Duration::from_secs(2);
-/// The maximum number of queries that wait at a replica. Further ones are not answered. Nodes hold theirs back long before.
+/// The maximum number of queries that wait at a replica. Further ones are not answered. Nodes hold
+/// theirs back long before.
 pub const MAX_WAITING: usize = 196_608;
 
 /// The origin of a query.

@@ -4,14 +4,16 @@ use super::state::RegionState;
 use crate::model::{StreamName, Subject};
 use crate::storage::{FileError, Layout};
 
-/// Lets this node write files whose checksums cover the file and the place, and convert the others. It needs the feature `v0-1-3`.
+/// Lets this node write files whose checksums cover the file and the place, and convert the others.
+/// It needs the feature `v0-1-3`.
 pub fn allow_bound_files(region: &mut RegionState) {
     if let Some(jobs) = &mut region.jobs {
         jobs.layout = Layout::Bound;
     }
 }
 
-/// Has a job compare each file with its name. Unlike a digest, that covers the blocks which no read needs.
+/// Has a job compare each file with its name. Unlike a digest, that covers the blocks which no read
+/// needs.
 pub fn request_file_check(region: &mut RegionState) {
     if let Some(jobs) = &mut region.jobs {
         jobs.verifier.is_requested = true;
@@ -26,7 +28,8 @@ pub fn is_checking_files(region: &RegionState) -> bool {
         .is_some_and(|jobs| jobs.verifier.is_requested || jobs.verifier.is_running())
 }
 
-/// Accepts each block of the present files that has a right CRC-32. This is safe only if the caller has just compared them with their names.
+/// Accepts each block of the present files that has a right CRC-32. This is safe only if the caller
+/// has just compared them with their names.
 pub fn assume_intact_files(region: &RegionState) {
     for part in region.data.streams.parts() {
         part.assume_intact();

@@ -20,12 +20,14 @@ impl CommandContext {
         }
     }
 
-    /// The number of the command. It is higher than those of all earlier commands in the state, and can skip numbers.
+    /// The number of the command. It is higher than those of all earlier commands in the state, and
+    /// can skip numbers.
     pub fn position(self) -> u64 {
         self.position
     }
 
-    /// When the leader has logged the command. It never goes back, and several commands can have the same time.
+    /// When the leader has logged the command. It never goes back, and several commands can have
+    /// the same time.
     pub fn time(self) -> Timestamp {
         self.time
     }

@@ -14,17 +14,19 @@ use crate::storage::{FileError, FileId, Files};
 
 /// Replicated data that can have a part of itself in [`Files`].
 pub trait FileBacked {
-    /// Takes the handles of the files that the data names, and uses `files` for new ones. A missing one counts as damaged.
+    /// Takes the handles of the files that the data names, and uses `files` for new ones. A missing
+    /// one counts as damaged.
     fn open(&mut self, files: &Arc<dyn Files>);
 
     /// The files that the data needs now.
     fn file_ids(&self) -> Vec<FileId>;
 
-    /// Appends a snapshot that names the files instead of containing them. Returns false, and appends nothing, if there are none.
+    /// Appends a snapshot that names the files instead of containing them. Returns false, and
+    /// appends nothing, if there are none.
     fn encode_manifest(&self, bytes: &mut Vec<u8>) -> bool;
 
-    /// Takes the results of finished jobs, and starts new ones. Returns whether entries have moved from
-    /// memory to files, so that a manifest is small now.
+    /// Takes the results of finished jobs, and starts new ones. Returns whether entries have moved
+    /// from memory to files, so that a manifest is small now.
     fn tend(&mut self, now: Time) -> bool;
 
     /// Sets the least [`Files::room`] of the other voters that the leader needs for a majority.

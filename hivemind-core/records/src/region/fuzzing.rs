@@ -70,8 +70,8 @@ fn seal(original: &[u8], file: &mut [u8]) {
     }
 }
 
-/// Changes the manifest or a file of a sample region as the input says. Then it reads, merges and rescues all files. Returns whether all
-/// records could be read.
+/// Changes the manifest or a file of a sample region as the input says. Then it reads, merges and
+/// rescues all files. Returns whether all records could be read.
 ///
 /// # Panics
 /// If the store panics, or does not encode what it has accepted.

@@ -1,4 +1,5 @@
-//! What the simulator asks about a damaged copy. A failed read starts a repair, so it asks a clone that has a copy of the files.
+//! What the simulator asks about a damaged copy. A failed read starts a repair, so it asks a clone
+//! that has a copy of the files.
 
 use std::sync::Arc;
 
@@ -36,7 +37,8 @@ impl RegionState {
                 .is_none_or(|stream| stream.has_kept(record) == Ok(false))
     }
 
-    /// Changes the body of a record as a bug would: no checksum or count shows it. Returns false if there is no such body.
+    /// Changes the body of a record as a bug would: no checksum or count shows it. Returns false if
+    /// there is no such body.
     pub fn falsify_record(&mut self, stream: &StreamName, revision: Revision) -> bool {
         let Some(stream) = self.data.streams.uncounted_mut().get_mut(stream) else {
             return false;
@@ -61,7 +63,8 @@ impl RegionState {
             .is_ok()
     }
 
-    /// Whether the end of each lifetime is intact. After a renewal, it does not follow from the record.
+    /// Whether the end of each lifetime is intact. After a renewal, it does not follow from the
+    /// record.
     pub fn has_intact_lifetimes(&self) -> bool {
         self.data.streams.values().all(Stream::has_intact_lifetimes)
     }

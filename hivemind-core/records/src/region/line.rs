@@ -1,4 +1,5 @@
-//! The waiters for one lock or consumer. Each opening *calls* one of them, in the order of their tickets.
+//! The waiters for one lock or consumer. Each opening *calls* one of them, in the order of their
+//! tickets.
 //!
 //! | a waiter | can be called | until |
 //! |---|---|---|
@@ -6,8 +7,9 @@
 //! | has got an idle answer | yes; it learns that with its next query | it asks again, or is forgotten |
 //! | was called, or has left | no | the same |
 //!
-//! A call ends when its opening is gone, whichever waiter has taken it. If the opening is still there after [`CALL_TIME`], it calls the next
-//! waiter. A call reserves nothing: only the log decides which waiter gets a lock or a record. So a wrong or lost line costs only time.
+//! A call ends when its opening is gone, whichever waiter has taken it. If the opening is still
+//! there after [`CALL_TIME`], it calls the next waiter. A call reserves nothing: only the log
+//! decides which waiter gets a lock or a record. So a wrong or lost line costs only time.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -69,7 +71,8 @@ impl<Q> Line<Q> {
         self.places.len() + self.open_queries
     }
 
-    /// Keeps a query until its turn or its deadline. A waiter that can still be called keeps its earlier ticket.
+    /// Keeps a query until its turn or its deadline. A waiter that can still be called keeps its
+    /// earlier ticket.
     pub(crate) fn join(
         &mut self,
         waiter: u128,
@@ -98,7 +101,8 @@ impl<Q> Line<Q> {
         place.queries.push(query);
         self.open_queries += 1;
 
-        // The time of the call goes on, so a waiter that fails again and again cannot hold up the line.
+        // The time of the call goes on, so a waiter that fails again and again cannot hold up the
+        // line.
         if self
             .calls
             .values()
@@ -106,7 +110,8 @@ impl<Q> Line<Q> {
         {
             self.answer(waiter, true, now);
         } else if !self.callable.contains(&(place.ticket, waiter)) {
-            // It has lost its opening to another waiter. Over a slow link, that would happen at each turn.
+            // It has lost its opening to another waiter. Over a slow link, that would happen at
+            // each turn.
             place.call_time = if is_back {
                 RETURN_TIME.min(place.call_time * 2)
             } else {
@@ -151,7 +156,8 @@ impl<Q> Line<Q> {
         self.callable.len() + self.calls.len()
     }
 
-    /// Calls waiters for the openings that exist now, and ends the waits whose time is over. Returns all new answers.
+    /// Calls waiters for the openings that exist now, and ends the waits whose time is over.
+    /// Returns all new answers.
     pub(crate) fn advance(&mut self, openings: &[Revision], now: Time) -> Vec<(Q, Turn)> {
         let mut earlier = std::mem::take(&mut self.calls);
         for opening in openings {
@@ -181,7 +187,8 @@ impl<Q> Line<Q> {
     }
 
     fn call_next(&mut self, call: &mut Call, now: Time) {
-        // That is 1, 1, 1, 2, 4 and so on. A few slow waiters do not disturb the order, and a paused program with many costs little time.
+        // That is 1, 1, 1, 2, 4 and so on. A few slow waiters do not disturb the order, and a
+        // paused program with many costs little time.
         let count = call.missed.saturating_sub(1).max(1);
         call.ends_at = now;
         while call.waiters.len() < count

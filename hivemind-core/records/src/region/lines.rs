@@ -75,7 +75,8 @@ impl Lines {
         }
         let issued = Ticket::after(self.last_ticket, from.rules.time());
         self.last_ticket = Some(issued);
-        // The clock of the last leader may be ahead. Newcomers must not overtake its waiters for ever.
+        // The clock of the last leader may be ahead. Newcomers must not overtake its waiters for
+        // ever.
         let ticket = query
             .ticket
             .map_or(issued, |presented| presented.min(issued));
@@ -160,7 +161,8 @@ impl Lines {
         line
     }
 
-    /// Gives the answers of a line that was taken, each with the rights of this moment. Keeps the line if it still has waiters.
+    /// Gives the answers of a line that was taken, each with the rights of this moment. Keeps the
+    /// line if it still has waiters.
     fn advance(
         &mut self,
         wanted: Wanted,

@@ -16,7 +16,8 @@ use crate::request::queries::{AwaitTurn, LeaveLine};
 use crate::request::{Query, wire};
 use crate::state::data::RegionData;
 
-/// A call returns no further answers when they have this many bytes. [`QueryQueue::answer_expired`] continues.
+/// A call returns no further answers when they have this many bytes. [`QueryQueue::answer_expired`]
+/// continues.
 pub const ANSWER_BUDGET: usize = 4 << 20;
 /// The maximum size of an encoded query.
 const MAX_QUERY_BYTES: usize = 64 << 10;
@@ -42,7 +43,8 @@ struct WaitingQuery<D: ReplicatedData> {
 }
 
 impl<D: ReplicatedData> WaitingQuery<D> {
-    /// Answers the query with the rights that it has now. `None`: it must wait until the data changes.
+    /// Answers the query with the rights that it has now. `None`: it must wait until the data
+    /// changes.
     fn try_answer(&mut self, from: &Answering<'_, D>) -> Option<AskerAnswer> {
         match from.access(self.asker, self.credential.as_ref()) {
             Some(access) => {
@@ -59,7 +61,8 @@ impl<D: ReplicatedData> WaitingQuery<D> {
     }
 }
 
-/// The queries that wait for a change of the data. A change costs time only for those that wait for its topics.
+/// The queries that wait for a change of the data. A change costs time only for those that wait for
+/// its topics.
 pub struct QueryQueue<D: ReplicatedData> {
     /// The queries in the order of their arrival, which is also that of their deadlines.
     waiting: BTreeMap<u64, WaitingQuery<D>>,
@@ -242,12 +245,14 @@ impl<D: ReplicatedData> QueryQueue<D> {
         answers
     }
 
-    /// The [keys](ReplicatedData::topic_key) of the topics for which queries have begun to wait since the last call.
+    /// The [keys](ReplicatedData::topic_key) of the topics for which queries have begun to wait
+    /// since the last call.
     pub fn take_awaited(&mut self) -> BTreeSet<u64> {
         std::mem::take(&mut self.awaited)
     }
 
-    /// Whether the last call has left queries because of [`ANSWER_BUDGET`], or answers for other waiters of a line.
+    /// Whether the last call has left queries because of [`ANSWER_BUDGET`], or answers for other
+    /// waiters of a line.
     pub fn has_due(&self) -> bool {
         !self.due.is_empty() || !self.lines.answers.is_empty()
     }

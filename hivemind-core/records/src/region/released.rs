@@ -11,8 +11,9 @@ use crate::request::released::query::{RegionAnswer, RegionQuery};
 use crate::request::{released, wire};
 
 impl TableCopy {
-    /// Answers a query about the records of the table, with the rights that the sender has according to `view`: those of the credential, or
-    /// of the node. `None`: the copy cannot answer this query. It lacks replaced records, so it answers queries for them only if
+    /// Answers a query about the records of the table, with the rights that the sender has
+    /// according to `view`: those of the credential, or of the node. `None`: the copy cannot answer
+    /// this query. It lacks replaced records, so it answers queries for them only if
     /// `is_last_resort` says that no voter does.
     pub fn answer(
         &self,
@@ -32,7 +33,8 @@ impl TableCopy {
 }
 
 impl QueuedBatch {
-    /// Checks all that does not depend on the data of the region. A host calls it before it queues the events, and the leader again.
+    /// Checks all that does not depend on the data of the region. A host calls it before it queues
+    /// the events, and the leader again.
     ///
     /// # Errors
     /// Why the region refuses the events from a caller with these rights.

@@ -22,26 +22,30 @@ pub trait ReplicatedData: Clone + Send + 'static {
     const KIND: &'static str = "the Raft group";
     /// The size after which a result is cut. The state of the group contains the recent results.
     const MAX_RESULT_BYTES: usize = 4 << 10;
-    /// Whether queries and snapshots run the code of a program, which may be slow. The group then runs them beside Raft, each on a clone.
-    /// No query of such data waits for a change, and no command of it fails with a [`ReadError`].
-    /// It must not ask the leader for commands, such as [`ReplicatedData::due_command`].
+    /// Whether queries and snapshots run the code of a program, which may be slow. The group then
+    /// runs them beside Raft, each on a clone. No query of such data waits for a change, and no
+    /// command of it fails with a [`ReadError`]. It must not ask the leader for commands, such as
+    /// [`ReplicatedData::due_command`].
     const RUNS_PROGRAM: bool = false;
-    /// The highest version that such a program supports. The version of the log rises when all voters and learners support a later one.
+    /// The highest version that such a program supports. The version of the log rises when all
+    /// voters and learners support a later one.
     const VERSION: u32 = 1;
 
     /// A question about the data.
     type Query: DeserializeOwned + Send;
-    /// A part of the data that can change alone. A query that waits is answered again only if one of its topics has changed.
+    /// A part of the data that can change alone. A query that waits is answered again only if one
+    /// of its topics has changed.
     type Topic: Ord + Clone + Send;
     /// How far a snapshot of the data is encoded.
     type EncodeProgress: Default + Send;
 
-    /// Applies a command, and returns the result for the node that proposed it. `time` is the time of the log clock. Every voter must get the
-    /// same result, so this may not use a clock, randomness or settings. A result is cut after [`Self::MAX_RESULT_BYTES`].
+    /// Applies a command, and returns the result for the node that proposed it. `time` is the time
+    /// of the log clock. Every voter must get the same result, so this may not use a clock,
+    /// randomness or settings. A result is cut after [`Self::MAX_RESULT_BYTES`].
     fn apply(&mut self, command: &[u8], time: Timestamp) -> Vec<u8>;
 
-    /// Replaces [`ReplicatedData::apply`] if the data [runs a program](Self::RUNS_PROGRAM). Returns the result, and a hash of it that the voters
-    /// compare.
+    /// Replaces [`ReplicatedData::apply`] if the data [runs a program](Self::RUNS_PROGRAM). Returns
+    /// the result, and a hash of it that the voters compare.
     fn apply_with(&mut self, command: &[u8], context: CommandContext) -> (Vec<u8>, u64) {
         let result = self.apply(command, context.time());
         let hash = EffectHash::new(0).bytes(&result).finish();
@@ -51,14 +55,16 @@ pub trait ReplicatedData: Clone + Send + 'static {
     /// The version of the log has risen by one. See [`Self::VERSION`].
     fn begin_version(&mut self, _version: u32) {}
 
-    /// Adds data to a result just before it is sent, also for a repeated proposal. Unlike the result of [`ReplicatedData::apply`], this can
-    /// be large, because no voter remembers it. The data may have changed since the command. `None`: there is nothing to add.
+    /// Adds data to a result just before it is sent, also for a repeated proposal. Unlike the
+    /// result of [`ReplicatedData::apply`], this can be large, because no voter remembers it. The
+    /// data may have changed since the command. `None`: there is nothing to add.
     fn complete_result(&self, _result: &[u8]) -> Option<Vec<u8>> {
         None
     }
 
-    /// Answers a query with these rights. `None`: it must wait until the data changes. If `may_wait` is false, there must be an answer. The
-    /// query may remember what it has already seen.
+    /// Answers a query with these rights. `None`: it must wait until the data changes. If
+    /// `may_wait` is false, there must be an answer. The query may remember what it has already
+    /// seen.
     fn answer(
         &self,
         query: &mut Self::Query,
@@ -66,22 +72,25 @@ pub trait ReplicatedData: Clone + Send + 'static {
         access: &Access<'_>,
     ) -> Option<Vec<u8>>;
 
-    /// Answers a query that is not a [`ReplicatedData::Query`], for data whose type of queries cannot get new variants. It never waits. `None`: the
-    /// query is invalid.
+    /// Answers a query that is not a [`ReplicatedData::Query`], for data whose type of queries
+    /// cannot get new variants. It never waits. `None`: the query is invalid.
     fn answer_later(&self, _query: &[u8], _access: &Access<'_>) -> Option<Vec<u8>> {
         None
     }
 
-    /// Like [`ReplicatedData::apply`], for data in files. A node calls only the `try_` forms; the others unwind if a file fails.
+    /// Like [`ReplicatedData::apply`], for data in files. A node calls only the `try_` forms; the
+    /// others unwind if a file fails.
     ///
     /// # Errors
-    /// [`ReadError`]. The data is not valid any more. The node goes back to a clone, and applies the command again after the repair.
+    /// [`ReadError`]. The data is not valid any more. The node goes back to a clone, and applies
+    /// the command again after the repair.
     fn try_apply(&mut self, command: &[u8], time: Timestamp) -> Result<Vec<u8>, ReadError> {
         Ok(self.apply(command, time))
     }
 
-    /// Like [`ReplicatedData::try_apply`] for each command in turn, which passes its result to `on_result`. The commands are parts of one
-    /// buffer, which stays in memory as long as the data keeps any of it.
+    /// Like [`ReplicatedData::try_apply`] for each command in turn, which passes its result to
+    /// `on_result`. The commands are parts of one buffer, which stays in memory as long as the data
+    /// keeps any of it.
     ///
     /// # Errors
     /// See [`ReplicatedData::try_apply`].
@@ -130,7 +139,8 @@ pub trait ReplicatedData: Clone + Send + 'static {
         Ok(self.answer_later(query, access))
     }
 
-    /// Tells a query that waits that none of its topics has changed up to this [`ReplicatedData::last_revision`].
+    /// Tells a query that waits that none of its topics has changed up to this
+    /// [`ReplicatedData::last_revision`].
     fn skip_through(_query: &mut Self::Query, _revision: u64) {}
 
     /// The topics for which a query waits.
@@ -138,8 +148,8 @@ pub trait ReplicatedData: Clone + Send + 'static {
         Vec::new()
     }
 
-    /// The number by which a follower tells its leader that queries wait for a topic. Topics may share one. `None`: all followers need each
-    /// change at once.
+    /// The number by which a follower tells its leader that queries wait for a topic. Topics may
+    /// share one. `None`: all followers need each change at once.
     fn topic_key(_topic: &Self::Topic) -> Option<u64> {
         None
     }
@@ -154,7 +164,8 @@ pub trait ReplicatedData: Clone + Send + 'static {
         Vec::new()
     }
 
-    /// Whether the leader may append a command with these rights to the log. The data may have `max_bytes`.
+    /// Whether the leader may append a command with these rights to the log. The data may have
+    /// `max_bytes`.
     ///
     /// # Errors
     /// The outcome of the refused proposal.
@@ -167,7 +178,8 @@ pub trait ReplicatedData: Clone + Send + 'static {
         Ok(())
     }
 
-    /// Like [`ReplicatedData::check`], for data that can decode a command without copying its parts. A node calls only this form.
+    /// Like [`ReplicatedData::check`], for data that can decode a command without copying its
+    /// parts. A node calls only this form.
     ///
     /// # Errors
     /// The outcome of the refused proposal.
@@ -185,7 +197,8 @@ pub trait ReplicatedData: Clone + Send + 'static {
         None
     }
 
-    /// A command that the leader must propose now, because of the limit of the data, or because the cluster has enabled a feature.
+    /// A command that the leader must propose now, because of the limit of the data, or because the
+    /// cluster has enabled a feature.
     fn upkeep_command(
         &self,
         _max_bytes: u64,
@@ -194,18 +207,21 @@ pub trait ReplicatedData: Clone + Send + 'static {
         None
     }
 
-    /// A command that the leader must propose because members have left or failed. The leader asks a few times per second.
+    /// A command that the leader must propose because members have left or failed. The leader asks
+    /// a few times per second.
     fn membership_command(&self, _rules: &AccessRules) -> Option<Vec<u8>> {
         None
     }
 
-    /// The first command that each new leader proposes. It proposes the command again after its wall clock has jumped ahead. In both cases, the
-    /// time between this command and the one before says nothing about the time that has passed.
+    /// The first command that each new leader proposes. It proposes the command again after its
+    /// wall clock has jumped ahead. In both cases, the time between this command and the one before
+    /// says nothing about the time that has passed.
     fn begin_term_command() -> Option<Vec<u8>> {
         None
     }
 
-    /// Lasting problems, for operators. Their texts must not change while they last. `name` is the name of the group.
+    /// Lasting problems, for operators. Their texts must not change while they last. `name` is the
+    /// name of the group.
     fn problems(&self, _name: &str, _max_bytes: u64) -> Vec<String> {
         Vec::new()
     }
@@ -224,11 +240,13 @@ pub trait ReplicatedData: Clone + Send + 'static {
         Vec::new()
     }
 
-    /// The cluster continues after it lost the majority of its voters, and perhaps some commands. The data contains only committed ones.
-    /// `steps` is the number of generations since the data was written: more than one if other recoveries came between.
+    /// The cluster continues after it lost the majority of its voters, and perhaps some commands.
+    /// The data contains only committed ones. `steps` is the number of generations since the data
+    /// was written: more than one if other recoveries came between.
     fn begin_generation(&mut self, _steps: u16) {}
 
-    /// The data comes from a backup of the cluster, so it lacks all later commands. [`ReplicatedData::begin_generation`] follows.
+    /// The data comes from a backup of the cluster, so it lacks all later commands.
+    /// [`ReplicatedData::begin_generation`] follows.
     #[doc(hidden)]
     fn continue_from_backup(&mut self) {}
 
@@ -237,18 +255,20 @@ pub trait ReplicatedData: Clone + Send + 'static {
         0
     }
 
-    /// Like [`ReplicatedData::begin_generation`], when the data continues in a new Raft group. Other copies may have used all numbers up to
-    /// `revision`.
+    /// Like [`ReplicatedData::begin_generation`], when the data continues in a new Raft group.
+    /// Other copies may have used all numbers up to `revision`.
     fn continue_above(&mut self, _revision: u64) {
         self.begin_generation(1);
     }
 
-    /// Converts a command of the former generation that was perhaps not committed. It is applied after [`ReplicatedData::begin_generation`].
+    /// Converts a command of the former generation that was perhaps not committed. It is applied
+    /// after [`ReplicatedData::begin_generation`].
     fn in_new_generation(&self, command: Bytes) -> Bytes {
         command
     }
 
-    /// Appends the next part of a snapshot, with about `budget` bytes. Returns whether the snapshot is complete.
+    /// Appends the next part of a snapshot, with about `budget` bytes. Returns whether the snapshot
+    /// is complete.
     fn encode_part(
         &self,
         progress: &mut Self::EncodeProgress,
@@ -262,8 +282,9 @@ pub trait ReplicatedData: Clone + Send + 'static {
     /// [`SnapshotError`] if the bytes are not a valid snapshot.
     fn decode(bytes: &[u8]) -> Result<Self, SnapshotError>;
 
-    /// Slow work that a clone or [`ReplicatedData::decode`] has put off, and that the next command would have to do. If the data
-    /// [runs a program](Self::RUNS_PROGRAM), the group does it beside Raft. An error stops the replica, and is a text for operators.
+    /// Slow work that a clone or [`ReplicatedData::decode`] has put off, and that the next command
+    /// would have to do. If the data [runs a program](Self::RUNS_PROGRAM), the group does it beside
+    /// Raft. An error stops the replica, and is a text for operators.
     fn preparation(&self) -> Option<Box<dyn FnOnce() -> Result<(), String> + Send>> {
         None
     }

@@ -51,7 +51,8 @@ impl ReplicatedData for RegionState {
 
     fn try_apply(&mut self, command: &[u8], time: Timestamp) -> Result<Vec<u8>, ReadError> {
         let mut applier = self.applier()?;
-        // The leader appends only commands that it can decode, and only with features that all voters have.
+        // The leader appends only commands that it can decode, and only with features that all
+        // voters have.
         let operation =
             wire::decode_operation(command).expect("the command is not of a newer version");
         applier.result_of(operation, time)
@@ -139,7 +140,8 @@ impl ReplicatedData for RegionState {
         may_wait: bool,
         access: &Access<'_>,
     ) -> Result<Option<Vec<u8>>, ReadError> {
-        // The released trait keeps a waiting query in its released shape. The reader moves its position.
+        // The released trait keeps a waiting query in its released shape. The reader moves its
+        // position.
         let mut asked = Query::from(std::mem::replace(query, RegionQuery::Streams));
         let answer = self.encoded_answer(&mut asked, may_wait, access);
         *query = released::first_query(asked).expect("a query keeps its kind");

@@ -37,7 +37,8 @@ impl RegionState {
         RegionState::after(Revision(0))
     }
 
-    /// An empty region whose first record follows this revision. Readers with an earlier position get a gap.
+    /// An empty region whose first record follows this revision. Readers with an earlier position
+    /// get a gap.
     pub fn after(revision: Revision) -> Self {
         let name = StreamName::new(DEFAULT_TABLE).expect("a valid name");
         let table = Stream::new(StreamConfig::table(), revision, false);
@@ -47,7 +48,8 @@ impl RegionState {
         }
     }
 
-    /// A revision above those of all earlier Raft groups of regions. A group that follows another one of the same name begins after it.
+    /// A revision above those of all earlier Raft groups of regions. A group that follows another
+    /// one of the same name begins after it.
     pub fn first_revision(group: GroupId) -> Revision {
         Revisions::first_of(group)
     }
@@ -57,7 +59,8 @@ impl RegionState {
         self.data.streams.revision()
     }
 
-    /// The last revision that the last recovery has kept. Later records got new revisions. 0 without a recovery.
+    /// The last revision that the last recovery has kept. Later records got new revisions. 0
+    /// without a recovery.
     pub fn kept_by_recovery(&self) -> Revision {
         self.data
             .streams
@@ -101,19 +104,22 @@ impl RegionState {
         self.data.queues.reports()
     }
 
-    /// The size in bytes at which the large streams stop. `max_bytes` is the limit in the settings, or `u64::MAX`.
+    /// The size in bytes at which the large streams stop. `max_bytes` is the limit in the settings,
+    /// or `u64::MAX`.
     pub fn limit(&self, max_bytes: u64) -> u64 {
         self.room(max_bytes).limit()
     }
 
-    /// Whether the last snapshot and the log should be replaced now: they keep damaged files or removed records on the disk. Resets that.
+    /// Whether the last snapshot and the log should be replaced now: they keep damaged files or
+    /// removed records on the disk. Resets that.
     pub fn take_outdated(&mut self) -> bool {
         self.jobs
             .as_mut()
             .is_some_and(|jobs| std::mem::take(&mut jobs.is_outdated))
     }
 
-    /// Turns a clone into what a backup has: its files contain no removed record. Returns these files. Reads those that have one.
+    /// Turns a clone into what a backup has: its files contain no removed record. Returns these
+    /// files. Reads those that have one.
     ///
     /// # Errors
     /// [`ReadError`]: the region needs a repair first. Records that are lost on all voters are not an error; they are lost in the backup too.
@@ -148,8 +154,8 @@ impl RegionState {
         self.data.streams.losses()
     }
 
-    /// In the region of a backup: the first of the wanted records, as many as fit in one command. Takes their revisions out of `wanted`, so
-    /// call it until that is empty.
+    /// In the region of a backup: the first of the wanted records, as many as fit in one command.
+    /// Takes their revisions out of `wanted`, so call it until that is empty.
     ///
     /// # Errors
     /// [`ReadError`]: the backup is damaged.
@@ -169,15 +175,16 @@ impl RegionState {
         voters::answer_voter(&self.data.streams, self.jobs.as_deref_mut(), question)
     }
 
-    /// Lets this node replace damaged files of records, because the cluster has the feature `records-3`.
+    /// Lets this node replace damaged files of records, because the cluster has the feature
+    /// `records-3`.
     pub fn allow_repairs(&mut self) {
         if let Some(jobs) = &mut self.jobs {
             jobs.allow_repairs(self.data.streams.rules());
         }
     }
 
-    /// Mends a clone that continues without the other voters, and takes the records that it misses as lost. It waits for the disk. Returns
-    /// whether something has changed.
+    /// Mends a clone that continues without the other voters, and takes the records that it misses
+    /// as lost. It waits for the disk. Returns whether something has changed.
     pub fn mend_alone(&mut self) -> bool {
         let was_distrusted = self.data.streams.uncounted_mut().trust_all();
         let Some(jobs) = &mut self.jobs else {
@@ -203,8 +210,8 @@ impl RegionState {
     }
 }
 
-/// A wrapping sum that each command changes alike on all voters. `None` before the rules of `records-3`, because correct copies could
-/// differ until then.
+/// A wrapping sum that each command changes alike on all voters. `None` before the rules of
+/// `records-3`, because correct copies could differ until then.
 pub fn effects_of(region: &RegionState) -> Option<u64> {
     let streams = &region.data.streams;
     (streams.rules() >= Rules::Paced).then(|| {

@@ -7,7 +7,8 @@ use super::state::RegionState;
 use crate::model::{SESSIONS_TABLE, StreamName};
 use crate::storage::{FileReader, Files};
 
-/// Opens and reads all files of a region, and replaces the damaged ones. Records that cannot be read count as lost.
+/// Opens and reads all files of a region, and replaces the damaged ones. Records that cannot be
+/// read count as lost.
 pub fn verify_and_mend(region: &mut RegionState, files: &Arc<dyn Files>) {
     region.open(files);
     region.allow_repairs();
@@ -30,7 +31,8 @@ pub fn mark_missing_as_lost(region: &mut RegionState) {
     }
 }
 
-/// Empties the streams whose files could not be replaced, so that a backup can have all others. Returns their names.
+/// Empties the streams whose files could not be replaced, so that a backup can have all others.
+/// Returns their names.
 pub fn leave_out_damaged_streams(region: &mut RegionState) -> Vec<StreamName> {
     let streams = &mut region.data.streams;
     let mut damaged = streams.names();

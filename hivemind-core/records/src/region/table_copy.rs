@@ -21,7 +21,8 @@ use crate::state::revisions::GENERATION_STEP;
 use crate::stream::Stream;
 use crate::stream::stored::StoredRecord;
 
-/// The newest record of each key of a table, except for protected keys. It answers queries like the region itself.
+/// The newest record of each key of a table, except for protected keys. It answers queries like the
+/// region itself.
 #[derive(Clone, Debug)]
 pub struct TableCopy {
     /// A region that has only this table.
@@ -45,8 +46,9 @@ impl TableCopy {
         TableCopy { region, table }
     }
 
-    /// Adds a record that a reader of the table got. Returns whether the copy has changed: it ignores a record that it has, and one that is
-    /// older than the newest of its key. So the changes since the start of a list can follow the list.
+    /// Adds a record that a reader of the table got. Returns whether the copy has changed: it
+    /// ignores a record that it has, and one that is older than the newest of its key. So the
+    /// changes since the start of a list can follow the list.
     pub fn add(&mut self, record: &Arc<Record>) -> bool {
         let Some(stream) = self.region.streams.get(&self.table) else {
             return false;
@@ -79,7 +81,8 @@ impl TableCopy {
         is_new
     }
 
-    /// The copy includes all changes up to this revision. The first call follows a list of all keys, which has no earlier changes.
+    /// The copy includes all changes up to this revision. The first call follows a list of all
+    /// keys, which has no earlier changes.
     pub fn set_revision(&mut self, revision: Revision) {
         // Only voters know which changes a recovery has undone.
         let is_recovered = revision.0.saturating_sub(self.revision().0) >= GENERATION_STEP;
@@ -132,7 +135,8 @@ impl TableCopy {
         })
     }
 
-    /// The keys that were written or deleted since an earlier state of the copy. Fast if the two share most of their memory.
+    /// The keys that were written or deleted since an earlier state of the copy. Fast if the two
+    /// share most of their memory.
     pub fn changed_since(&self, earlier: &TableCopy) -> Vec<Subject> {
         let newest = |copy: &TableCopy| {
             copy.region

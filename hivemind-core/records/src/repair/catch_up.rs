@@ -1,13 +1,15 @@
 //! Brings this voter to the state of the leader's snapshot. The voter keeps its own files.
 //!
-//! It makes three passes over the streams, each with its [stages](Stage). All that is not in the maps comes with the manifest.
+//! It makes three passes over the streams, each with its [stages](Stage). All that is not in the
+//! maps comes with the manifest.
 //!
 //! 1. It removes the records that the snapshot lacks. That frees room before any stream needs it.
 //! 2. It adds the new records, as a write would.
 //! 3. It [proves](Proof) that it has the content of the snapshot, and corrects what differs.
 //!
-//! This is safe because it works on a clone, so the replica keeps its state until the new one is whole. A page changes that clone entirely
-//! or not at all. If the clone still differs after its correction, the result is [`CatchUpStep::Mismatch`].
+//! This is safe because it works on a clone, so the replica keeps its state until the new one is
+//! whole. A page changes that clone entirely or not at all. If the clone still differs after its
+//! correction, the result is [`CatchUpStep::Mismatch`].
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -36,12 +38,14 @@ pub enum Plan {
     Files,
     /// It uses a [`CatchUp`].
     Records,
-    /// The snapshot misses records that this voter may have. It must wait for the repair of the leader.
+    /// The snapshot misses records that this voter may have. It must wait for the repair of the
+    /// leader.
     Wait,
 }
 
 impl Plan {
-    /// `can_catch_up`: the leader knows the questions, and no [`CatchUpStep::Mismatch`] has happened.
+    /// `can_catch_up`: the leader knows the questions, and no [`CatchUpStep::Mismatch`] has
+    /// happened.
     pub fn new(own: &RegionState, newer: &RegionState, can_catch_up: bool) -> Plan {
         let mut misses_older = false;
         let mut misses_newer = false;
@@ -90,7 +94,8 @@ pub enum CatchUpStep {
 /// How a [`CatchUp`] makes sure that the records which it keeps are those of the snapshot.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Proof {
-    /// It compares digests, and fetches the ranges that differ. The leader needs a [`SnapshotSource`](crate::internal::SnapshotSource).
+    /// It compares digests, and fetches the ranges that differ. The leader needs a
+    /// [`SnapshotSource`](crate::internal::SnapshotSource).
     Digests,
     /// It fetches them all, and compares each. Released versions can answer that.
     Records,
@@ -173,7 +178,8 @@ pub struct CatchUp {
     has_dropped_records: bool,
     /// The own indexes contradict each other so that they take no new record.
     is_broken: bool,
-    /// The revisions without a record in the current stream of the snapshot, as far as they are listed.
+    /// The revisions without a record in the current stream of the snapshot, as far as they are
+    /// listed.
     absent: RevisionSet,
     /// The job that changes the current stream.
     job: Option<Outcome<ChangedStream, ReadError>>,
@@ -220,7 +226,8 @@ impl CatchUp {
         catch_up
     }
 
-    /// Continues towards another snapshot, which is not older than the last one. What has arrived stays.
+    /// Continues towards another snapshot, which is not older than the last one. What has arrived
+    /// stays.
     pub fn aim_at(&mut self, newer: RegionState) {
         let mut former = std::mem::take(&mut self.own);
         self.expected_bytes = self.fetched_bytes + newer.data.streams.memory();
@@ -294,7 +301,8 @@ impl CatchUp {
         self.jobs.files.room_with_reserve() < MEMORY_FACTOR * self.jobs.files.sizes().memory_bytes
     }
 
-    /// If room is short, the files of the replica that can go before the new state is whole: the region has removed all their records.
+    /// If room is short, the files of the replica that can go before the new state is whole: the
+    /// region has removed all their records.
     pub fn take_obsolete_files(&mut self) -> Vec<FileId> {
         if self.jobs.files.room() < 0 || self.failure().is_some() {
             std::mem::take(&mut self.obsolete)
@@ -451,7 +459,8 @@ impl CatchUp {
         true
     }
 
-    /// Changes the current stream in a job, as soon as no other job works on it. `change` returns whether the indexes are valid.
+    /// Changes the current stream in a job, as soon as no other job works on it. `change` returns
+    /// whether the indexes are valid.
     fn start_job(
         &mut self,
         name: &StreamName,
@@ -474,7 +483,8 @@ impl CatchUp {
         if self.own[name].has_suspect_records() {
             return Some(CatchUpStep::Wait);
         }
-        // The removals come before any repair, because the leader cannot send a record that it has removed.
+        // The removals come before any repair, because the leader cannot send a record that it has
+        // removed.
         let is_removing = matches!(stage, Stage::ListRemovals { .. } | Stage::Remove { .. });
         if !is_removing && let Some(step) = self.prepare_for_writes(name, stage) {
             return Some(step);
@@ -545,7 +555,8 @@ impl CatchUp {
         }
     }
 
-    /// A write needs memory, the older records and the indexes. Returns the step that provides the first of these that the stream lacks.
+    /// A write needs memory, the older records and the indexes. Returns the step that provides the
+    /// first of these that the stream lacks.
     fn prepare_for_writes(&mut self, name: &StreamName, stage: Stage) -> Option<CatchUpStep> {
         if has_flush_backlog(&self.own, Some(&self.jobs)) {
             return Some(CatchUpStep::Wait);
@@ -607,7 +618,8 @@ impl CatchUp {
             .unwrap_or_default()
     }
 
-    /// The revisions of which a page has all records. Another history may have used some that the snapshot has not reached.
+    /// The revisions of which a page has all records. Another history may have used some that the
+    /// snapshot has not reached.
     fn covered_by(&self, page: &RecordPage) -> RevisionSet {
         let mut covered = page.covered.clone();
         covered.insert(self.newer.revision().next()..=Revision::MAX);
@@ -674,7 +686,8 @@ impl CatchUp {
                 })
             }
             (Answered::Records(page), Stage::NewRecords) => {
-                // A copy that differs may break any invariant, and must still get the files of the leader.
+                // A copy that differs may break any invariant, and must still get the files of the
+                // leader.
                 let Ok(taken) = catch_panic(|| stream.take_new_records(page)) else {
                     self.is_broken = true;
                     return;

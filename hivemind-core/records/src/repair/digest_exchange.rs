@@ -1,4 +1,5 @@
-//! At the end of a catch-up, both voters take a digest: the leader of its snapshot, and the follower of what it has built.
+//! At the end of a catch-up, both voters take a digest: the leader of its snapshot, and the
+//! follower of what it has built.
 
 use super::digester::Digester;
 use crate::handlers::voters::{Answer, Answered, Asked, Question};

@@ -75,7 +75,8 @@ impl Digester {
         }
     }
 
-    /// About how much it has read, and all that it must read. In bytes, with a fixed amount for each entry.
+    /// About how much it has read, and all that it must read. In bytes, with a fixed amount for
+    /// each entry.
     pub fn progress(&self) -> (u64, u64) {
         (self.read_bytes.min(self.all_bytes), self.all_bytes)
     }

@@ -4,9 +4,11 @@ use crate::model::Revision;
 use crate::region::state::RegionState;
 use crate::state::digest::Difference;
 
-/// Lets all reads of the differing records fail, as if they were damaged. It destroys nothing, and no snapshot has the marks.
+/// Lets all reads of the differing records fail, as if they were damaged. It destroys nothing, and
+/// no snapshot has the marks.
 ///
-/// Returns false, and marks nothing, if more than records differ. All streams share the revisions, so then any command may go wrong.
+/// Returns false, and marks nothing, if more than records differ. All streams share the revisions,
+/// so then any command may go wrong.
 pub fn distrust_records(region: &mut RegionState, difference: &Difference) -> bool {
     if !difference.is_only_in_records {
         return false;
@@ -27,7 +29,8 @@ pub fn trust_records(region: &mut RegionState) {
     region.data.streams.uncounted_mut().trust_all();
 }
 
-/// Whether `own` has writes that did not lead to `later`, so that replacing it would lose them. It reads the last record of each stream.
+/// Whether `own` has writes that did not lead to `later`, so that replacing it would lose them. It
+/// reads the last record of each stream.
 pub fn has_other_history(own: &RegionState, later: &RegionState) -> bool {
     let own = &own.data.streams;
     let later = &later.data.streams;

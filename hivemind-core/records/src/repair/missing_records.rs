@@ -8,9 +8,12 @@
 //!
 //! This is safe for three reasons:
 //!
-//! - A revision names the same record on all voters, and an answer only fills places that are missing.
-//! - A voter that is behind may still have removed records. The indexes of this node must confirm its records.
-//! - A voter that is ahead may have removed needed records. What it lacks counts only when this node has reached its position.
+//! - A revision names the same record on all voters, and an answer only fills places that are
+//!   missing.
+//! - A voter that is behind may still have removed records. The indexes of this node must confirm
+//!   its records.
+//! - A voter that is ahead may have removed needed records. What it lacks counts only when this
+//!   node has reached its position.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -41,7 +44,8 @@ const LOST_DESPITE_ERRORS_AFTER: Duration = Duration::from_secs(30);
 /// After this time, a record with an outdated end of its lifetime is better than none.
 const OUTDATED_END_AFTER: Duration = Duration::from_secs(15);
 
-/// The maximum size of the command that marks records as lost: about 100,000 ranges. Voters could not decode many more.
+/// The maximum size of the command that marks records as lost: about 100,000 ranges. Voters could
+/// not decode many more.
 const MAX_LOSS_BYTES: usize = 200 << 10;
 
 /// Where a replica stands.
@@ -53,7 +57,8 @@ pub struct Situation {
 }
 
 impl Situation {
-    /// The replica has applied its log up to `position`. If it `is_stalled`, the next entry needs data that it cannot read.
+    /// The replica has applied its log up to `position`. If it `is_stalled`, the next entry needs
+    /// data that it cannot read.
     pub fn new(position: u64, is_stalled: bool, now: Time) -> Self {
         Situation {
             position,
@@ -77,7 +82,8 @@ struct KnownDamage {
     found: Situation,
 }
 
-/// Revisions without a record, according to other voters. That holds here too when this replica reaches their position.
+/// Revisions without a record, according to other voters. That holds here too when this replica
+/// reaches their position.
 #[derive(Default)]
 struct Absence {
     position: u64,
@@ -105,7 +111,8 @@ pub struct Repair {
 }
 
 impl Repair {
-    /// The next question, and its receiver. Call this at each tick, and after each answer. `voters` are the other voters and learners.
+    /// The next question, and its receiver. Call this at each tick, and after each answer. `voters`
+    /// are the other voters and learners.
     pub fn poll(
         &mut self,
         region: &mut RegionState,
@@ -151,7 +158,8 @@ impl Repair {
         question
     }
 
-    /// Asserts what holds after each poll of a damaged replica, whatever the other voters have answered.
+    /// Asserts what holds after each poll of a damaged replica, whatever the other voters have
+    /// answered.
     fn debug_assert_invariants(&self, voters: &BTreeSet<NodeId>, situation: Situation) {
         debug_assert!(
             voters
@@ -185,7 +193,8 @@ impl Repair {
             .is_some_and(|known| now.since(known.found.now) >= wait)
     }
 
-    /// Stops looking for the revisions that had no record at a position that this replica has reached.
+    /// Stops looking for the revisions that had no record at a position that this replica has
+    /// reached.
     fn rule_out_absent(&mut self, streams: &mut StreamMap, position: u64) {
         for (name, absence) in self
             .absent_later
@@ -361,7 +370,8 @@ impl Repair {
             .map(|(voter, _)| *voter)
     }
 
-    /// Whether this replica must skip to the state of the leader. The others may have removed the very record that it needs.
+    /// Whether this replica must skip to the state of the leader. The others may have removed the
+    /// very record that it needs.
     pub fn needs_state_of(
         &self,
         leader: NodeId,
@@ -380,7 +390,8 @@ impl Repair {
 
     /// The command that the leader must propose, because records are on no voter, or are back.
     ///
-    /// If the leader is stalled, all voters must apply the command before the entry that needs the records. So none may have passed that.
+    /// If the leader is stalled, all voters must apply the command before the entry that needs the
+    /// records. So none may have passed that.
     pub fn loss_command(&self, region: &RegionState, situation: Situation) -> Option<Vec<u8>> {
         let may_be_passed = !self.silent.is_empty()
             || self
@@ -436,7 +447,8 @@ impl Repair {
         nowhere.get(stream) == Some(missing) && self.has_waited(wait, now)
     }
 
-    /// Whether a stall can have no other cause than records that are on no voter. Otherwise, another voter may still pass the entry.
+    /// Whether a stall can have no other cause than records that are on no voter. Otherwise,
+    /// another voter may still pass the entry.
     fn is_only_loss_left(&self, region: &RegionState) -> bool {
         let is_in_repair = |stream: &Stream| {
             stream.has_suspect_records()
@@ -449,7 +461,8 @@ impl Repair {
     }
 }
 
-/// Whether only the whole state of another voter can help: an index is damaged that does not follow from the records.
+/// Whether only the whole state of another voter can help: an index is damaged that does not follow
+/// from the records.
 fn is_beyond_repair(region: &RegionState) -> bool {
     let is_underivable = |name| {
         region

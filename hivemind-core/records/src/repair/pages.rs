@@ -9,7 +9,8 @@ use crate::stream::{RecordPage, Stream};
 
 /// Pages start with this size, so that they also pass a slow link in time. In bytes.
 pub(super) const FIRST_PAGE_BYTES: u64 = 16 << 10;
-/// A node stops asking for records while it has this many times the usual amount in memory, or less room than that on the disk.
+/// A node stops asking for records while it has this many times the usual amount in memory, or less
+/// room than that on the disk.
 pub(super) const MEMORY_FACTOR: u64 = 3;
 /// The maximum number of ranges of revisions in a question.
 const MAX_RANGES: usize = 1_024;
@@ -27,11 +28,14 @@ pub(super) fn has_flush_backlog(streams: &StreamMap, jobs: Option<&FileJobs>) ->
 /// Which records of another voter fill the missing ones.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Trust {
-    /// The sender has passed the position at which the damage was found, and no missing record was removed since.
+    /// The sender has passed the position at which the damage was found, and no missing record was
+    /// removed since.
     All,
-    /// The sender is behind, and may have records that this replica has removed. The indexes must confirm each.
+    /// The sender is behind, and may have records that this replica has removed. The indexes must
+    /// confirm each.
     Indexed,
-    /// Like `Indexed`, without the records whose lifetime may have changed since the position of the sender.
+    /// Like `Indexed`, without the records whose lifetime may have changed since the position of
+    /// the sender.
     IndexedAndFinal,
 }
 
@@ -58,7 +62,8 @@ pub(super) fn take_page(stream: &mut Stream, page: RecordPage, trust: Trust) -> 
         if is_kept != Ok(false) {
             offered.insert(record.revision..=record.revision);
         }
-        // A record gets the last end of its lifetime when it is replaced, which the sender may not have seen.
+        // A record gets the last end of its lifetime when it is replaced, which the sender may not
+        // have seen.
         let may_be_outdated = trust != Trust::All
             && record.expires.is_some()
             && stream.newest_revision(&record.subject) != Ok(Some(record.revision));

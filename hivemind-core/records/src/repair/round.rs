@@ -1,4 +1,5 @@
-//! One pass over the other voters. Each is asked for its condition, and then for the missing records of each stream.
+//! One pass over the other voters. Each is asked for its condition, and then for the missing
+//! records of each stream.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;
@@ -74,7 +75,8 @@ impl OpenRequest {
 
 /// The requests of one pass. At most one is open, so an answer needs no id.
 pub(super) struct Round {
-    /// What was missing at its start. Later damage waits for the next round, because answers are judged by the position at that start.
+    /// What was missing at its start. Later damage waits for the next round, because answers are
+    /// judged by the position at that start.
     pub(super) missing: MissingRevisions,
     /// The requests that are not sent yet, with their receivers.
     queue: VecDeque<(NodeId, RepairRequest)>,

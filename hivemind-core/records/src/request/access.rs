@@ -1,15 +1,19 @@
 //! What the sender of a request may do with the data of a group.
 //!
-//! The leader checks each command before it appends it to the log, and a voter checks each query before it answers. Both use their
-//! current cluster state. When a command is applied, rights play no role, so all copies of the data stay the same.
+//! The leader checks each command before it appends it to the log, and a voter checks each query
+//! before it answers. Both use their current cluster state. When a command is applied, rights play
+//! no role, so all copies of the data stay the same.
 //!
-//! A request without a credential has the rights of the member that sent it. A program with a credential can use any member: the
-//! member passes the secret on, and the request has only the rights of the credential.
+//! A request without a credential has the rights of the member that sent it. A program with a
+//! credential can use any member: the member passes the secret on, and the request has only the
+//! rights of the credential.
 //!
-//! After an ordinary rotation and its overlap, the former secret has one use left: it delivers queued events. Their host must still present
-//! the secret itself. Every member knows the id and the hash of a credential, so these prove nothing.
+//! After an ordinary rotation and its overlap, the former secret has one use left: it delivers
+//! queued events. Their host must still present the secret itself. Every member knows the id and
+//! the hash of a credential, so these prove nothing.
 //!
-//! While the grants of the cluster are off, every member and every known credential has all rights on all streams.
+//! While the grants of the cluster are off, every member and every known credential has all rights
+//! on all streams.
 
 use std::collections::BTreeSet;
 use std::fmt;
@@ -55,7 +59,8 @@ pub struct Access<'a> {
     /// Verifies signatures. Only the leader's check of a command has it.
     keys: Option<&'a dyn Keys>,
     are_grants_off: bool,
-    /// The rules of the cluster, and the member that has sent the request. `None` for the node itself.
+    /// The rules of the cluster, and the member that has sent the request. `None` for the node
+    /// itself.
     origin: Option<(&'a AccessRules, NodeId)>,
 }
 
@@ -150,12 +155,14 @@ impl Access<'_> {
             .unwrap_or(*self)
     }
 
-    /// Whether a host has sent the request for a client that has neither a credential nor access to its socket.
+    /// Whether a host has sent the request for a client that has neither a credential nor access to
+    /// its socket.
     pub(crate) fn is_anonymous(&self, author: &str) -> bool {
         self.host().is_some() && author.split(' ').next() == Some(ANONYMOUS)
     }
 
-    /// Whether a request in the name of this author may do everything in the region. Anonymous clients only borrow the grants of their host.
+    /// Whether a request in the name of this author may do everything in the region. Anonymous
+    /// clients only borrow the grants of their host.
     pub(crate) fn is_admin(&self, author: &str) -> bool {
         match self.holder {
             Holder::Credential(_, credential) if credential.right == Some(Right::Admin) => true,
@@ -201,7 +208,8 @@ impl Access<'_> {
         }
     }
 
-    /// Whether the protected paths of a table are open to the request. A host never passes: all its programs would.
+    /// Whether the protected paths of a table are open to the request. A host never passes: all its
+    /// programs would.
     pub(crate) fn passes_protection(&self, table: &str) -> bool {
         (self.are_grants_off || self.host().is_none()) && self.check(Right::Admin, table).is_ok()
     }
@@ -258,8 +266,9 @@ impl Access<'_> {
 }
 
 impl Access<'_> {
-    /// Whether the request may change a stream in this name. That is the label of its credential, or the name of the host, alone or at the end:
-    /// `user 0 on web1`. With the right [`Right::Admin`], every name is possible.
+    /// Whether the request may change a stream in this name. That is the label of its credential,
+    /// or the name of the host, alone or at the end: `user 0 on web1`. With the right
+    /// [`Right::Admin`], every name is possible.
     pub fn may_act_as(&self, name: &str, stream: &str) -> bool {
         self.check(Right::Admin, stream).is_ok()
             || match self.holder {
@@ -340,7 +349,8 @@ impl<'a> Access<'a> {
         host.is_some_and(|host| self.host() == Some(&host.name))
     }
 
-    /// Whether the node of a tied host has sent the request to a region of its site, and not for one of its clients.
+    /// Whether the node of a tied host has sent the request to a region of its site, and not for
+    /// one of its clients.
     pub(crate) fn is_local_node_of(&self, tie: MemberTie, author: &str) -> bool {
         let cluster_state = self
             .origin
@@ -459,7 +469,8 @@ impl AccessRules {
         self.now
     }
 
-    /// Sets the hosts that have been silent for too long. Their sessions end if all voters of the region are in their site.
+    /// Sets the hosts that have been silent for too long. Their sessions end if all voters of the
+    /// region are in their site.
     pub fn set_silent_hosts(&mut self, hosts: OrdSet<NodeId>) {
         self.silent_hosts = hosts;
     }
@@ -473,14 +484,16 @@ impl AccessRules {
         self.members.get(&member).map(|member| member.name.clone())
     }
 
-    /// Whether a tie is known to have ended. Rules that are older than the tie do not know its member yet.
+    /// Whether a tie is known to have ended. Rules that are older than the tie do not know its
+    /// member yet.
     pub(crate) fn has_ended(&self, tie: MemberTie) -> bool {
         let Some(state) = self.cluster_state.as_ref().filter(|state| state.is_full()) else {
             return false;
         };
         let is_known = self.position >= tie.since;
         match tie.local_host(&self.region, state) {
-            // The cluster cannot tell a cut link from a failure, and may hear of a reboot weeks later. So the site decides about both.
+            // The cluster cannot tell a cut link from a failure, and may hear of a reboot weeks
+            // later. So the site decides about both.
             Some(host) if self.silent_hosts.contains(&host.node) => true,
             Some(host) => {
                 is_known && !state.is_member(host.node) && !state.holds_ties_of(&host.name)
@@ -489,7 +502,8 @@ impl AccessRules {
         }
     }
 
-    /// Replaces a tie that only its site has kept. The new tie also lasts if the region gets a voter in another site.
+    /// Replaces a tie that only its site has kept. The new tie also lasts if the region gets a
+    /// voter in another site.
     pub(crate) fn renewed(&self, tie: MemberTie) -> Option<MemberTie> {
         let state = self
             .cluster_state

@@ -15,9 +15,11 @@ pub(crate) enum NeededRight<'a> {
     Leader,
 }
 
-/// Declares an enum of requests, and a struct for each variant that implements [`Request`](super::Request).
+/// Declares an enum of requests, and a struct for each variant that implements
+/// [`Request`](super::Request).
 ///
-/// `wire` is `released`, or a byte that identifies the request in its enum. The other values can use the fields.
+/// `wire` is `released`, or a byte that identifies the request in its enum. The other values can
+/// use the fields.
 macro_rules! requests {
     (
         $(#[$kind_doc:meta])*

@@ -17,7 +17,8 @@ pub struct EntryQuery {
     pub with_values: bool,
     /// For a further page: [`Entries::next`].
     pub after: Option<Subject>,
-    /// The revision of the state. If the history does not reach it, the query is refused with [`RegionError::Conflict`](crate::RegionError::Conflict). Default: the last.
+    /// The revision of the state. If the history does not reach it, the query is refused with
+    /// [`RegionError::Conflict`](crate::RegionError::Conflict). Default: the last.
     pub at: Option<Revision>,
 }
 
@@ -26,7 +27,8 @@ pub struct EntryQuery {
 pub struct Entries {
     /// The keys that the sender may read, sorted.
     pub entries: Vec<Entry>,
-    /// No key of this page was written or deleted after this revision. It never goes back. For one key that exists, it is its revision.
+    /// No key of this page was written or deleted after this revision. It never goes back. For one
+    /// key that exists, it is its revision.
     pub changed: Revision,
     /// The revision of the state.
     pub through: Revision,

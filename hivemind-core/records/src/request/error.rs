@@ -8,7 +8,8 @@ use super::runs::{FileRefusal, RunError};
 use crate::model::{Revision, SessionId, StreamName, Subject, SubjectError, SubjectFilter};
 use crate::storage::{FileError, ReadError};
 
-/// Why a region has refused a request. Nothing was changed. Add variants at the end, and return them only if a feature is enabled.
+/// Why a region has refused a request. Nothing was changed. Add variants at the end, and return
+/// them only if a feature is enabled.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, Error)]
 pub enum Refusal {
     /// The stream does not exist.
@@ -109,7 +110,8 @@ pub enum Refusal {
     Newer(u8),
 }
 
-/// How lost records stand in the way of a request. Releases send and store these messages, so they cannot change.
+/// How lost records stand in the way of a request. Releases send and store these messages, so they
+/// cannot change.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, Error)]
 #[allow(missing_docs, reason = "the messages explain the variants")]
 pub enum LostRecords {

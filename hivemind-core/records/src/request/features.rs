@@ -18,7 +18,8 @@ pub(super) const NEW_CONSUMERS: &[&str] = CLOCK_JUMPS;
 pub(super) const FENCES: &[&str] = CLOCK_JUMPS;
 pub(super) const CLOSED_TABLES: &[&str] = CLOCK_JUMPS;
 
-/// Whether a key is the mark of a closed table. Earlier versions would store it, and leave the table open.
+/// Whether a key is the mark of a closed table. Earlier versions would store it, and leave the
+/// table open.
 pub(super) fn closes_table(key: &str) -> bool {
     marked_path(key) == Some(ALL_KEYS)
 }

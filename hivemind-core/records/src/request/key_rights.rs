@@ -1,10 +1,12 @@
 //! Which keys of a table a request may use.
 //!
-//! A grant on the table covers all keys that are not protected. A grant on a path covers that key and all below it. In a [protected](crate::request::protection)
-//! path, only grants on this path or below it count, and credentials with the right `admin` on the table.
+//! A grant on the table covers all keys that are not protected. A grant on a path covers that key
+//! and all below it. In a [protected](crate::request::protection) path, only grants on this path or
+//! below it count, and credentials with the right `admin` on the table.
 //!
-//! [`ALL_KEYS`] is the path above all others, and has the same rules. A table in which it is protected is *closed*. A grant on such a
-//! table counts as one on each of its [exceptions](EXCEPTION).
+//! [`ALL_KEYS`] is the path above all others, and has the same rules. A table in which it is
+//! protected is *closed*. A grant on such a table counts as one on each of its
+//! [exceptions](EXCEPTION).
 
 use hivemind_types::wire::grants::{Grant, Right};
 
@@ -58,7 +60,8 @@ pub(crate) fn guard<'k>(protected: &[String], key: &'k str) -> Option<&'k str> {
         .map(path_from_stored)
 }
 
-/// The paths that a closed table leaves open. A protected path stays closed, whatever the exceptions.
+/// The paths that a closed table leaves open. A protected path stays closed, whatever the
+/// exceptions.
 fn exceptions(protected: &[String]) -> impl Iterator<Item = &str> {
     let first = protected.partition_point(|path| path.as_str() < EXCEPTION);
     let marked = protected[first..]
@@ -89,7 +92,8 @@ pub(crate) fn path_to_grant<'k>(guard: Option<&'k str>, key: &'k str) -> Option<
         .or(guard)
 }
 
-/// Checks a right on a key of the registry. That needs no copy, because the registry has no protected paths.
+/// Checks a right on a key of the registry. That needs no copy, because the registry has no
+/// protected paths.
 pub fn check_registry_key(access: &Access<'_>, right: Right, key: &str) -> Result<(), AccessError> {
     KeyRights::new(access, right, REGISTRY, Some(&[]))?.check(key)
 }
@@ -102,7 +106,8 @@ pub(crate) struct KeyRights<'a> {
     has_stream: bool,
     /// The paths in the grants.
     paths: Vec<&'a str>,
-    /// The protected paths that bind this request. Sorted. `None` if the stream has no rules for keys.
+    /// The protected paths that bind this request. Sorted. `None` if the stream has no rules for
+    /// keys.
     protected: Option<&'a [String]>,
 }
 
@@ -180,8 +185,8 @@ impl<'a> KeyRights<'a> {
         let Some(guard) = self.guard(path) else {
             return self.access.check(Right::Admin, self.stream);
         };
-        // Anonymous clients have the grants of their host, and must not change the protection of a closed path. The admin of one path
-        // gains nothing if its table is closed.
+        // Anonymous clients have the grants of their host, and must not change the protection of a
+        // closed path. The admin of one path gains nothing if its table is closed.
         let needed = if guard == ALL_KEYS { ALL_KEYS } else { path };
         KeyRights::new(self.access, Right::Admin, self.stream, self.protected)?.check_path(needed)
     }
@@ -229,8 +234,8 @@ impl<'a> KeyRights<'a> {
 
     /// Refuses a list within a protected folder that would always be empty.
     pub(crate) fn check_list(&self, prefix: &str) -> Result<(), AccessError> {
-        // This is the stored form of `/`. Released tools list it before each export, to learn what the cluster supports. They still get
-        // only the keys that they may read.
+        // This is the stored form of `/`. Released tools list it before each export, to learn what
+        // the cluster supports. They still get only the keys that they may read.
         if prefix == "∅/" {
             return Ok(());
         }

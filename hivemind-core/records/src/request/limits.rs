@@ -10,7 +10,8 @@ use crate::model::{
 
 /// The maximum length of the name of an author or reader in bytes.
 pub(crate) const MAX_AUTHOR_BYTES: usize = 256;
-/// The maximum number of records that are written or settled at once, so that a command never takes long.
+/// The maximum number of records that are written or settled at once, so that a command never takes
+/// long.
 pub(crate) const MAX_BATCH: usize = 1_000;
 /// The maximum time before a failed record is delivered again: one hour.
 const MAX_RETRY_MS: u64 = 3_600_000;
@@ -136,7 +137,8 @@ impl Operation {
 }
 
 impl Query {
-    /// Fails if a voter without the feature `records-3` knows the query, but cannot decode its subjects.
+    /// Fails if a voter without the feature `records-3` knows the query, but cannot decode its
+    /// subjects.
     pub fn check_released_lengths(&self) -> Result<(), Refusal> {
         match self {
             Query::Newest { filter, after, .. } => {

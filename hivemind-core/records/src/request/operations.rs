@@ -37,10 +37,11 @@ use crate::model::{
 pub enum OperationRetry {
     /// The region keeps a receipt, and a repetition gets the first reply.
     AtMostOnce,
-    /// The same. The node also repeats it for a moment after a refusal about lost records, because the leader asks all voters again
-    /// after each change of these.
+    /// The same. The node also repeats it for a moment after a refusal about lost records, because
+    /// the leader asks all voters again after each change of these.
     WhileLossesChange,
-    /// A repetition has its effect again, because the sender counts a lifetime from its last request.
+    /// A repetition has its effect again, because the sender counts a lifetime from its last
+    /// request.
     Again,
     /// A repetition changes nothing, so it needs no receipt.
     Idempotent,
@@ -74,7 +75,8 @@ requests! {
         wire: released, features: NONE, right: On(stream, Right::Admin), retry: AtMostOnce
     }
 
-    /// Writes records: all of them or none. If the region knows the id `batch`, it only repeats its reply.
+    /// Writes records: all of them or none. If the region knows the id `batch`, it only repeats its
+    /// reply.
     Write { stream: StreamName, records: SmallVec<[NewRecord; 1]>, author: SmolStr, batch: Option<u128> } -> Written {
         wire: released,
         features: if records.iter().any(|record| closes_table(record.subject.as_str())) { CLOSED_TABLES } else { NONE },
@@ -98,12 +100,14 @@ requests! {
         retry: AtMostOnce,
     }
 
-    /// Like [`Transact`], if all these locks are held. Otherwise the refusal is a conflict with the key of a lock.
+    /// Like [`Transact`], if all these locks are held. Otherwise the refusal is a conflict with the
+    /// key of a lock.
     TransactFenced { fences: Vec<Fence>, transaction: Transaction, author: Arc<str> } -> Outcome {
         wire: 10, features: FENCES, right: OwnRules, retry: AtMostOnce
     }
 
-    /// Deletes a key, and removes some of its former values. The reply counts these, and is `None` if none was left.
+    /// Deletes a key, and removes some of its former values. The reply counts these, and is `None`
+    /// if none was left.
     Purge { stream: StreamName, key: Subject, author: Arc<str> } -> Option<Written> {
         wire: released, features: PACED, right: On(stream, Right::Admin), retry: WhileLossesChange
     }
@@ -116,22 +120,26 @@ requests! {
         retry: if matches!(command, SessionCommand::Renew(_)) { Again } else { AtMostOnce },
     }
 
-    /// Applies another operation, unless this step has a receipt. It saves `answer` unless that operation is refused.
+    /// Applies another operation, unless this step has a receipt. It saves `answer` unless that
+    /// operation is refused.
     Once { step: RequestStep, answer: Option<Bytes>, operation: Box<Operation> } -> Reply {
         wire: released, features: PACED, right: OwnRules, retry: Idempotent
     }
 
-    /// Saves the answer to an HTTP request. The reply counts 0 if it has one already. A purge erases an answer that `has_values`.
+    /// Saves the answer to an HTTP request. The reply counts 0 if it has one already. A purge
+    /// erases an answer that `has_values`.
     SaveAnswer { request: RequestKey, answer: Bytes, has_values: bool } -> Written {
         wire: released, features: PACED, right: OwnRules, retry: Idempotent
     }
 
-    /// Creates a consumer, or changes its settings. Without `start`, it keeps its position, or starts with the oldest record.
+    /// Creates a consumer, or changes its settings. Without `start`, it keeps its position, or
+    /// starts with the oldest record.
     ConfigureConsumer { stream: StreamName, consumer: StreamName, config: ConsumerConfig, start: Option<ReadStart> } -> () {
         wire: released, features: NONE, right: On(stream, Right::Write), retry: AtMostOnce
     }
 
-    /// Like [`ConfigureConsumer`], but leaves an existing consumer as it is. The reply says whether the consumer is new.
+    /// Like [`ConfigureConsumer`], but leaves an existing consumer as it is. The reply says whether
+    /// the consumer is new.
     CreateConsumer { stream: StreamName, consumer: StreamName, config: ConsumerConfig, start: Option<ReadStart> } -> bool {
         wire: 40, features: NEW_CONSUMERS, right: On(stream, Right::Write), retry: AtMostOnce
     }
@@ -141,7 +149,8 @@ requests! {
         wire: released, features: NONE, right: On(stream, Right::Write), retry: AtMostOnce
     }
 
-    /// Settles records of a reader, and gives it up to `max` new ones. `with_records` asks for their content too.
+    /// Settles records of a reader, and gives it up to `max` new ones. `with_records` asks for
+    /// their content too.
     Fetch {
         stream: StreamName,
         consumer: StreamName,
@@ -163,7 +172,8 @@ requests! {
         wire: released, features: command.features(), right: OwnRules, retry: AtMostOnce
     }
 
-    /// Adds a piece to the file for a run. `upload` is a random number. The reply is the length that the region has.
+    /// Adds a piece to the file for a run. `upload` is a random number. The reply is the length
+    /// that the region has.
     UploadRunFile { upload: u128, piece: Piece } -> u64 {
         wire: 30, features: PIECES, right: OwnRules, retry: Idempotent
     }
@@ -193,12 +203,14 @@ requests! {
         wire: released, features: PACED, right: On(stream, Right::Admin), retry: WhileLossesChange
     }
 
-    /// Appends the new events of a host's queue. The reply counts the consecutive events that the region has from the first one on.
+    /// Appends the new events of a host's queue. The reply counts the consecutive events that the
+    /// region has from the first one on.
     WriteQueued { batch: Box<QueuedBatch> } -> Written {
         wire: released, features: QUEUES, right: OwnRules, retry: Idempotent
     }
 
-    /// Like [`WriteQueued`], for one event whose body comes in pieces. The reply counts the bytes that the region has.
+    /// Like [`WriteQueued`], for one event whose body comes in pieces. The reply counts the bytes
+    /// that the region has.
     WriteQueuedPiece { batch: Box<QueuedBatch>, piece: Piece } -> u64 {
         wire: 11, features: PIECES, right: OwnRules, retry: Idempotent
     }
@@ -208,7 +220,8 @@ requests! {
         wire: released, features: QUEUES, right: OwnRules, retry: Idempotent
     }
 
-    /// Notes that the queue of a host has stored the secret of a credential. That gives the host no right.
+    /// Notes that the queue of a host has stored the secret of a credential. That gives the host no
+    /// right.
     ReportQueueCredential { host: NodeName, credential: CredentialId } -> () {
         wire: 20, features: QUEUE_CREDENTIALS, right: OwnRules, retry: Idempotent
     }
@@ -228,12 +241,14 @@ requests! {
         wire: 8, features: CLOCK_JUMPS, right: Leader, retry: AtMostOnce
     }
 
-    /// Lets the jumps of the clock count for the ages of records, up to this date. The reply says whether more time counts now.
+    /// Lets the jumps of the clock count for the ages of records, up to this date. The reply says
+    /// whether more time counts now.
     ConfirmDate { known: KnownDate } -> bool {
         wire: 9, features: CLOCK_JUMPS, right: OwnRules, retry: AtMostOnce
     }
 
-    /// Removes what has reached its age or lifetime, and delivers again what was not settled in time.
+    /// Removes what has reached its age or lifetime, and delivers again what was not settled in
+    /// time.
     Expire {} -> () {
         wire: released, features: NONE, right: Leader, retry: AtMostOnce
     }

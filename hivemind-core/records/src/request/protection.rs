@@ -1,7 +1,8 @@
 //! Protection closes a path of a table, or a whole log, to those with a grant on everything.
 //!
-//! It is a property of the stream, and only a command that does nothing else ends it. A table also shows each protected path as a *mark*, a
-//! record below [`PROTECTED`](crate::model::PROTECTED). So lists, exports and the copies on hosts get the paths in the same order as the keys.
+//! It is a property of the stream, and only a command that does nothing else ends it. A table also
+//! shows each protected path as a *mark*, a record below [`PROTECTED`](crate::model::PROTECTED). So
+//! lists, exports and the copies on hosts get the paths in the same order as the keys.
 
 use hivemind_types::wire::grants::Right;
 
@@ -9,7 +10,8 @@ use super::access::{Access, AccessError};
 use super::key_rights::{KeyRights, covers, paths_with_prefix};
 use crate::model::{StreamName, path_from_stored};
 
-/// The target of the log lines about reads of protected keys. Only the voter that answers knows both the keys and the reader.
+/// The target of the log lines about reads of protected keys. Only the voter that answers knows
+/// both the keys and the reader.
 pub const AUDIT_READ: &str = "hivemind::audit::read";
 
 /// The target of the log lines about changes that need the right `admin`.
@@ -26,7 +28,8 @@ pub struct LeftOut {
 }
 
 impl LeftOut {
-    /// What a reader does not get of the keys with a prefix. `protected` has the sorted paths of the table.
+    /// What a reader does not get of the keys with a prefix. `protected` has the sorted paths of
+    /// the table.
     ///
     /// # Errors
     /// The reader may not read any key.
@@ -37,7 +40,8 @@ impl LeftOut {
         protected: &[String],
     ) -> Result<Self, AccessError> {
         let rights = KeyRights::new(access, Right::Read, table.as_str(), Some(protected))?;
-        // A closed table leaves its reader only the paths in its grants, which the other field says.
+        // A closed table leaves its reader only the paths in its grants, which the other field
+        // says.
         let closed = paths_with_prefix(protected, prefix).filter(|path| !rights.allows(path));
         Ok(LeftOut {
             protected: closed.cloned().collect(),

@@ -42,17 +42,20 @@ requests! {
     /// A question about a region.
     enum Query, retry: QueryRetry;
 
-    /// The newest record of each selected subject that starts with `prefix`, in the order of the subjects.
+    /// The newest record of each selected subject that starts with `prefix`, in the order of the
+    /// subjects.
     Newest { stream: StreamName, filter: SubjectFilter, prefix: String, after: Option<Subject>, limit: u32 } -> Page {
         wire: released, features: NONE, right: On(stream, Right::Read), retry: WithQuorum
     }
 
-    /// Asks [`Query::Newest`] about a table as it was. If the history is too short, the page has a gap and no records.
+    /// Asks [`Query::Newest`] about a table as it was. If the history is too short, the page has a
+    /// gap and no records.
     At { revision: Revision, query: Box<Query> } -> Page {
         wire: released, features: VERSIONS, right: OwnRules, retry: Never
     }
 
-    /// Records in the order of their revisions. It can `wait` for one, and from [`ReadStart::Newest`] also for the stream.
+    /// Records in the order of their revisions. It can `wait` for one, and from
+    /// [`ReadStart::Newest`] also for the stream.
     Records { stream: StreamName, filter: SubjectFilter, from: ReadStart, limit: u32, wait: bool } -> Page {
         wire: released, features: NONE, right: On(stream, Right::Read), retry: WithQuorum
     }
@@ -112,7 +115,8 @@ requests! {
         wire: released, features: VERSIONS, right: On(stream, Right::Read), retry: Never
     }
 
-    /// The revision that divides the records by their arrival before or after a time. 0 if none arrived before it.
+    /// The revision that divides the records by their arrival before or after a time. 0 if none
+    /// arrived before it.
     RevisionBefore { stream: StreamName, time: Timestamp } -> Revision {
         wire: released, features: &[SITES, RECORDS_2], right: On(stream, Right::Read), retry: WithQuorum
     }
@@ -127,7 +131,8 @@ requests! {
         wire: released, features: NONE, right: On(stream, Right::Read), retry: WithQuorum
     }
 
-    /// Joins a line, or stays in it, and can `wait` for the turn. `waiter` is a random id, and `ticket` is from the last reply.
+    /// Joins a line, or stays in it, and can `wait` for the turn. `waiter` is a random id, and
+    /// `ticket` is from the last reply.
     AwaitTurn { wanted: Wanted, waiter: u128, ticket: Option<Ticket>, wait: bool } -> Turn {
         wire: 0, features: LINES, right: OwnRules, retry: WithQuorum
     }
@@ -137,7 +142,8 @@ requests! {
         wire: 1, features: LINES, right: OwnRules, retry: Never
     }
 
-    /// Whether a consumer has records for a reader, or an earlier attempt of the request has already fetched with this `step`.
+    /// Whether a consumer has records for a reader, or an earlier attempt of the request has
+    /// already fetched with this `step`.
     IsFetchUseful { stream: StreamName, consumer: StreamName, step: Option<RequestStep> } -> bool {
         wire: 2, features: LINES, right: On(stream, Right::Write), retry: WithQuorum
     }
@@ -199,7 +205,8 @@ requests! {
 
     /// Up to 1,000 sessions that are tied to the asking host.
     OwnSessions {} -> Vec<SessionId> {
-        // A host asks only regions whose voters all have a site, so they know it even before the feature `sites`.
+        // A host asks only regions whose voters all have a site, so they know it even before the
+        // feature `sites`.
         wire: released, features: VERSIONS, right: OwnRules, retry: Never
     }
 
@@ -215,7 +222,8 @@ requests! {
 }
 
 impl Query {
-    /// The query that follows this one, if its reply was [`Reply::Continue`](super::Reply::Continue) with `rest`.
+    /// The query that follows this one, if its reply was
+    /// [`Reply::Continue`](super::Reply::Continue) with `rest`.
     #[must_use]
     pub fn continued_by(&self, rest: Box<Query>) -> Query {
         match self {

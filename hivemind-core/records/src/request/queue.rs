@@ -53,7 +53,8 @@ pub struct QueuedBatch {
     pub author: Arc<str>,
     /// The id of the first event.
     pub first: u128,
-    /// If set, nothing is written unless the region has the event before the first one. So several batches can travel at once.
+    /// If set, nothing is written unless the region has the event before the first one. So several
+    /// batches can travel at once.
     pub needs_previous: bool,
     /// Without any, the batch only asks what has arrived, and needs no grant.
     pub events: Vec<QueuedEvent>,

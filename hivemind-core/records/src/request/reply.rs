@@ -41,7 +41,8 @@ pub enum Reply {
     Done,
     Written(Written),
     Fetched(Fetched),
-    /// All voters remember this reply and the next one without records. The voter that sends it adds them.
+    /// All voters remember this reply and the next one without records. The voter that sends it
+    /// adds them.
     FetchedWithRecords {
         stream: StreamName,
         fetched: Fetched,
@@ -51,7 +52,8 @@ pub enum Reply {
         outcome: Outcome,
     },
     Page(Page),
-    /// The search has reached its limit without a match, and `query` asks for the rest. The final page is complete only up to `through`.
+    /// The search has reached its limit without a match, and `query` asks for the rest. The final
+    /// page is complete only up to `through`.
     Continue {
         query: Box<Query>,
         through: Option<Revision>,
@@ -80,7 +82,8 @@ pub enum Reply {
 }
 
 impl Reply {
-    /// The reply to a request that has a number on the wire. It travels as its declared type, so it needs no variant.
+    /// The reply to a request that has a number on the wire. It travels as its declared type, so it
+    /// needs no variant.
     pub fn to<R: Request<Reply: Serialize>>(value: &R::Reply) -> Self {
         Reply::Encoded(codec::encode(value))
     }
@@ -91,7 +94,8 @@ impl Reply {
             Reply::Encoded(bytes) => codec::decode::<T, MAX_REPLY_BYTES>(&bytes).ok(),
             // Its type is `()`, which has no bytes.
             Reply::Done => codec::decode::<T, MAX_REPLY_BYTES>(&[]).ok(),
-            // All transactions have this shape, because the voter that sends the reply adds the values.
+            // All transactions have this shape, because the voter that sends the reply adds the
+            // values.
             Reply::Transacted { outcome, .. } => Reply::Encoded(codec::encode(&outcome)).decode(),
             _ => None,
         }

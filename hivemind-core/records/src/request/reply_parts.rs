@@ -23,7 +23,8 @@ pub struct Fetched {
     pub deliveries: Vec<Delivery>,
     /// Their content, in the same order. Some or all may be missing.
     pub records: Vec<Arc<Record>>,
-    /// Whether the limits of the stream have removed records since the last fetch that no reader got.
+    /// Whether the limits of the stream have removed records since the last fetch that no reader
+    /// got.
     pub has_gap: bool,
     /// The timeout of the consumer in milliseconds.
     pub timeout_ms: u64,
@@ -36,7 +37,8 @@ pub struct Page {
     pub records: Vec<Arc<Record>>,
     /// The page contains everything that the query selects up to this revision.
     pub through: Revision,
-    /// Whether limits have removed records that the reader may not have seen, or a recovery has undone some that it has seen.
+    /// Whether limits have removed records that the reader may not have seen, or a recovery has
+    /// undone some that it has seen.
     pub has_gap: bool,
     /// Whether there are further records.
     pub has_more: bool,
@@ -77,7 +79,8 @@ pub struct Readiness {
 pub struct Loss {
     /// The stream that has lost them.
     pub stream: StreamName,
-    /// Each record has one of these revisions. The others belong to other streams, or to removed records.
+    /// Each record has one of these revisions. The others belong to other streams, or to removed
+    /// records.
     pub revisions: RevisionSet,
     /// The number of records that the answering voter misses.
     pub records: u64,

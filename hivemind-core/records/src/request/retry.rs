@@ -1,8 +1,9 @@
 //! Requests that a client can repeat: each has one effect, and keeps its first answer.
 //!
-//! A request consists of a few commands, its *steps*. The region keeps a *receipt* with the result of each step. If the client repeats the
-//! request, at any node, each step gets that result again, and changes nothing. The answer to a request can depend on more than these results.
-//! Then its node also saves the answer.
+//! A request consists of a few commands, its *steps*. The region keeps a *receipt* with the result
+//! of each step. If the client repeats the request, at any node, each step gets that result again,
+//! and changes nothing. The answer to a request can depend on more than these results. Then its
+//! node also saves the answer.
 
 use hivemind_types::ids::NodeName;
 use hivemind_types::keys::hash;
@@ -14,7 +15,8 @@ use serde::{Deserialize, Serialize};
 use super::access::{Access, AccessError};
 use crate::model::SESSIONS_TABLE;
 
-/// For whom the id of a request counts. The leader checks it, so no client gets the answer of another one.
+/// For whom the id of a request counts. The leader checks it, so no client gets the answer of
+/// another one.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[non_exhaustive]
 pub enum Sender {
@@ -37,11 +39,13 @@ pub struct RequestKey {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct RequestStep {
     request: RequestKey,
-    /// See [`kind_of`](crate::later::kind_of). A repetition may leave out a command, such as the creation of a table, so each kind has its own count.
+    /// See [`kind_of`](crate::later::kind_of). A repetition may leave out a command, such as the
+    /// creation of a table, so each kind has its own count.
     kind: u16,
     /// The number of earlier commands of this kind that were not refused.
     number: u32,
-    /// The number of refusals since then. A later attempt of the same request replaces a refusal, but a repetition of the request does not.
+    /// The number of refusals since then. A later attempt of the same request replaces a refusal,
+    /// but a repetition of the request does not.
     pub(crate) attempt: u32,
 }
 

@@ -18,7 +18,8 @@ use crate::model::{RUNS_STREAM, RunSummary, SubjectFilter, Target};
 /// A change of the runs.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum RunCommand {
-    /// Adds a run. The result names its id as the first revision. If the run exists, nothing changes, and the result is the same.
+    /// Adds a run. The result names its id as the first revision. If the run exists, nothing
+    /// changes, and the result is the same.
     Send {
         /// What the sender has signed.
         run: Arc<SignedRun>,
@@ -91,7 +92,8 @@ pub enum RunAnswer {
 pub struct RunChanges {
     /// The command and the counts of its targets.
     pub summary: RunSummary,
-    /// The targets, in the order of their versions. With each, the earlier run that it must end before it takes this one.
+    /// The targets, in the order of their versions. With each, the earlier run that it must end
+    /// before it takes this one.
     pub targets: Vec<(NodeName, Target, Option<RunId>)>,
     /// The version after which to continue.
     pub through: u64,

@@ -14,7 +14,8 @@ pub struct Session {
     pub host: Option<String>,
     /// It ends if it is not renewed for this time, in milliseconds.
     pub lifetime_ms: Option<u64>,
-    /// For this time after its end, no session can acquire the keys that it has held. In milliseconds.
+    /// For this time after its end, no session can acquire the keys that it has held. In
+    /// milliseconds.
     pub lock_delay_ms: u64,
     /// Whether its end deletes these keys. Otherwise they are only released.
     pub deletes_keys: bool,
@@ -27,7 +28,8 @@ pub struct Session {
 pub enum SessionCommand {
     /// Creates a session, unless it exists. The tie is that to [`Session::host`].
     Create(SessionId, Session, Option<MemberTie>),
-    /// Starts the lifetime again. Refused with [`RegionError::Conflict`](crate::RegionError::Conflict) if the session has ended.
+    /// Starts the lifetime again. Refused with
+    /// [`RegionError::Conflict`](crate::RegionError::Conflict) if the session has ended.
     Renew(SessionId),
     /// Ends those of these sessions that exist.
     End(Vec<SessionId>),

@@ -1,7 +1,8 @@
 //! The limits of subjects and filters in released versions.
 //!
-//! Released versions cannot decode more than [`SHORT_BYTES`], and refuse more than [`SHORT_TOKENS`]. So a region takes longer subjects only
-//! with the feature `records-3`. The leader keeps what cannot be decoded out of the log, and all voters refuse the rest alike.
+//! Released versions cannot decode more than [`SHORT_BYTES`], and refuse more than
+//! [`SHORT_TOKENS`]. So a region takes longer subjects only with the feature `records-3`. The
+//! leader keeps what cannot be decoded out of the log, and all voters refuse the rest alike.
 
 use super::Refusal;
 use super::error::shown;

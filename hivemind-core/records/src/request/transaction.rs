@@ -1,4 +1,5 @@
-//! Transactions: reads, checks and writes of keys in one table. Each step sees the earlier ones. If one fails, nothing is written.
+//! Transactions: reads, checks and writes of keys in one table. Each step sees the earlier ones. If
+//! one fails, nothing is written.
 
 use bytes::Bytes;
 use hivemind_types::wire::grants::Right;
@@ -28,11 +29,13 @@ pub struct Fence {
     pub table: StreamName,
     /// The key of the lease.
     pub key: Subject,
-    /// The revision that this key must have. A renewal keeps it, and each later holder has a higher one.
+    /// The revision that this key must have. A renewal keeps it, and each later holder has a higher
+    /// one.
     pub token: Revision,
 }
 
-/// One step of a transaction. All but deletions return their keys; only the two reads return values.
+/// One step of a transaction. All but deletions return their keys; only the two reads return
+/// values.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Step {
     /// Reads a key, which must exist.
@@ -105,7 +108,8 @@ pub struct Returned {
     pub revision: Revision,
     /// Whether the step reads values.
     pub has_value: bool,
-    /// The voter that sends the outcome adds this. `None` if the value was lost just then, or dropped before a late repetition.
+    /// The voter that sends the outcome adds this. `None` if the value was lost just then, or
+    /// dropped before a late repetition.
     pub entry: Option<Entry>,
 }
 

@@ -20,12 +20,14 @@ pub enum Wanted {
     Unheld { table: StreamName, key: Subject },
 }
 
-/// A place in a line. A voter issues it, and the waiter presents it again, so the order outlasts a change of the leader.
+/// A place in a line. A voter issues it, and the waiter presents it again, so the order outlasts a
+/// change of the leader.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub struct Ticket(pub u64);
 
 impl Ticket {
-    /// The ticket after `last`. It follows the voter's clock in microseconds, so that the tickets of different voters can be compared.
+    /// The ticket after `last`. It follows the voter's clock in microseconds, so that the tickets
+    /// of different voters can be compared.
     pub(crate) fn after(last: Option<Ticket>, now: Timestamp) -> Ticket {
         let next = last.map_or(0, |last| last.0.saturating_add(1));
         Ticket(next.max(now.0.saturating_mul(1_000)))

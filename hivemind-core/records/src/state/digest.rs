@@ -1,7 +1,7 @@
 //! The digest of all that a region contains, and the comparison of two digests.
 //!
-//! Copies that have applied the same log have the same digest, whatever their files, restarts and repairs. What a copy cannot read is
-//! marked as unread, and never counts as a difference.
+//! Copies that have applied the same log have the same digest, whatever their files, restarts and
+//! repairs. What a copy cannot read is marked as unread, and never counts as a difference.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -14,7 +14,8 @@ use crate::model::{RevisionSet, StreamName, hash_of};
 use crate::request::Rules;
 use crate::stream::{StreamDigest, StreamScan};
 
-/// Raise this if the same content gets another digest. Digests of different versions are not compared.
+/// Raise this if the same content gets another digest. Digests of different versions are not
+/// compared.
 pub(crate) const VERSION: u8 = 1;
 /// The number of ranges that all streams share.
 const MAX_RANGES: usize = 4_096;

@@ -1,4 +1,5 @@
-//! Format 13 of snapshots: the identities of the bound files, followed by a manifest of any other format.
+//! Format 13 of snapshots: the identities of the bound files, followed by a manifest of any other
+//! format.
 //!
 //! A node writes it only if it has such a file, which needs the feature `v0-1-3`.
 

@@ -1,7 +1,8 @@
 //! The events that hosts have queued, and what they report about their queues.
 //!
-//! A host gives each event an id. The ids of one process are consecutive, and begin at a random number. The region remembers the ranges of
-//! ids that it has written, by the name of the host. They depend neither on time nor on the records, so a host can repeat a batch at any time.
+//! A host gives each event an id. The ids of one process are consecutive, and begin at a random
+//! number. The region remembers the ranges of ids that it has written, by the name of the host.
+//! They depend neither on time nor on the records, so a host can repeat a batch at any time.
 
 use std::ops::Range;
 
@@ -14,20 +15,25 @@ use serde::{Deserialize, Serialize};
 
 use crate::request::queue::{CredentialsByHost, QueueLength, QueueReport};
 
-/// The maximum number of hosts. Beyond it, the host that was silent for the longest time is forgotten.
+/// The maximum number of hosts. Beyond it, the host that was silent for the longest time is
+/// forgotten.
 const MAX_HOSTS: usize = 20_000;
-/// The maximum number of ranges of one host. It repeats only its last batches, which are in the newest range.
+/// The maximum number of ranges of one host. It repeats only its last batches, which are in the
+/// newest range.
 const MAX_RANGES: usize = 64;
-/// The maximum number of credentials of one host. Beyond it, the one with the oldest report is forgotten.
+/// The maximum number of credentials of one host. Beyond it, the one with the oldest report is
+/// forgotten.
 const MAX_CREDENTIALS: usize = 256;
 
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 struct HostQueue {
-    /// The ids that were written. No two ranges touch, and the range that has grown last is at the end.
+    /// The ids that were written. No two ranges touch, and the range that has grown last is at the
+    /// end.
     written: Vec<Range<u128>>,
     length: QueueLength,
     heard: Timestamp,
-    /// They stay after the delivery, because the host queues further events while it cannot report. A snapshot has them in a later part.
+    /// They stay after the delivery, because the host queues further events while it cannot report.
+    /// A snapshot has them in a later part.
     #[serde(skip)]
     credentials: Vec<CredentialId>,
 }

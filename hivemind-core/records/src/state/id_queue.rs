@@ -1,11 +1,13 @@
 //! A queue whose entries can be found by their ids.
 //!
-//! Each write with an idempotency key adds a random id to as many as two million others, and a replica clones its state all the time.
-//! A persistent tree would miss the cache on each level, and copy a path for most ids. So the index consists of many small tables with
-//! linear probing. A search reads one place, and a change after a clone copies one table.
+//! Each write with an idempotency key adds a random id to as many as two million others, and a
+//! replica clones its state all the time. A persistent tree would miss the cache on each level, and
+//! copy a path for most ids. So the index consists of many small tables with linear probing. A
+//! search reads one place, and a change after a clone copies one table.
 //!
-//! The index has no random seed, and neither an order nor an encoding depends on it.
-//! Only members choose ids that are not digests. They can crowd one table, but only with the limited number of batches.
+//! The index has no random seed, and neither an order nor an encoding depends on it. Only members
+//! choose ids that are not digests. They can crowd one table, but only with the limited number of
+//! batches.
 
 use std::num::NonZeroU32;
 use std::sync::Arc;
@@ -38,7 +40,8 @@ struct Slot {
     number: u32,
 }
 
-/// The slot of a removed entry stays until the table is rebuilt. That does no harm, because a search compares the whole id.
+/// The slot of a removed entry stays until the table is rebuilt. That does no harm, because a
+/// search compares the whole id.
 #[derive(Clone, Debug, Default)]
 struct Table {
     slots: Arc<[Option<Slot>]>,

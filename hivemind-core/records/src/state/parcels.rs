@@ -1,9 +1,11 @@
 //! Keeps what arrives in [pieces](Piece). Such a byte string is a *parcel*.
 //!
-//! Each piece is a record of one table, with the key `NAME/END`. So parcels are stored, repaired and counted like all records, and the
-//! index alone has their lengths. No ordinary request reaches that table: each user of parcels has its own requests and rights.
+//! Each piece is a record of one table, with the key `NAME/END`. So parcels are stored, repaired
+//! and counted like all records, and the index alone has their lengths. No ordinary request reaches
+//! that table: each user of parcels has its own requests and rights.
 //!
-//! All pieces of a parcel have the same end of their lifetime, so an abandoned parcel leaves nothing behind.
+//! All pieces of a parcel have the same end of their lifetime, so an abandoned parcel leaves
+//! nothing behind.
 
 use std::sync::Arc;
 
@@ -42,7 +44,8 @@ pub(crate) fn length(streams: &StreamMap, name: &str) -> Result<u64, Fault> {
     Ok(last.and_then(|key| end_in(&key, name)).unwrap_or(0))
 }
 
-/// Appends a piece if it is the next one, and returns the length of the parcel. The lifetime counts from the first piece.
+/// Appends a piece if it is the next one, and returns the length of the parcel. The lifetime counts
+/// from the first piece.
 pub(crate) fn add(
     streams: &mut Streams,
     name: &str,
@@ -70,7 +73,8 @@ pub(crate) fn add(
     Ok(end)
 }
 
-/// Up to `max` bytes from an offset on. They end before a piece that has expired, or that a salvage has given up.
+/// Up to `max` bytes from an offset on. They end before a piece that has expired, or that a salvage
+/// has given up.
 pub(crate) fn read(streams: &StreamMap, name: &str, offset: u64, max: u64) -> Result<Bytes, Fault> {
     let Some(table) = streams.get(&TABLE) else {
         return Ok(Bytes::new());

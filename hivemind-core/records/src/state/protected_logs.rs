@@ -1,4 +1,5 @@
-//! The logs that are [protected](crate::request::protection). A table keeps its protected paths itself.
+//! The logs that are [protected](crate::request::protection). A table keeps its protected paths
+//! itself.
 
 use hivemind_types::wire::grants::Right;
 use imbl::OrdSet;
@@ -29,7 +30,8 @@ impl ProtectedLogs {
                 "it cannot be protected, because the grants on it also permit runs",
             ));
         }
-        // The first event creates its stream, also after a deletion. So the name keeps the protection.
+        // The first event creates its stream, also after a deletion. So the name keeps the
+        // protection.
         let needs_stream = name.as_str() != EVENTS && !self.names.contains(&name);
         if needs_stream && streams.find(&name)?.config.is_table {
             return Err(Refusal::unsuitable(
@@ -55,7 +57,8 @@ impl ProtectedLogs {
                 .is_none_or(|stream| !stream.config.is_table)
     }
 
-    /// Refuses a request for the records of a protected log, unless it has a credential for exactly this stream.
+    /// Refuses a request for the records of a protected log, unless it has a credential for exactly
+    /// this stream.
     pub(crate) fn check_access(
         &self,
         streams: &StreamMap,

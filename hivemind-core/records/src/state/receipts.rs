@@ -16,9 +16,11 @@ const MAX_AGE_MS: u64 = 600_000;
 const MAX_REMOVED: usize = 4_096;
 /// The leader lets old entries gather for this time, so that each does not need a command.
 const SWEEP_DELAY_MS: u64 = 10_000;
-/// Above this size of all receipts, the leader refuses new steps. Forgetting a receipt early would apply its command twice.
+/// Above this size of all receipts, the leader refuses new steps. Forgetting a receipt early would
+/// apply its command twice.
 const MAX_RECEIPT_BYTES: u64 = 256 << 20;
-/// Above this size of all receipts, no further answer stays with them. All versions must agree on it.
+/// Above this size of all receipts, no further answer stays with them. All versions must agree on
+/// it.
 const ROOM_FOR_ANSWERS_BYTES: u64 = 128 << 20;
 /// A result of up to this size needs no allocation. The result of a write is shorter.
 const SHORT_RESULT_BYTES: usize = 22;
@@ -66,7 +68,8 @@ impl Retention {
     }
 }
 
-/// An encoded result. A million small allocations that last a minute would fragment the heap, and slow down each snapshot.
+/// An encoded result. A million small allocations that last a minute would fragment the heap, and
+/// slow down each snapshot.
 #[derive(Clone, Debug, Deserialize)]
 #[serde(from = "Vec<u8>")]
 enum ResultBytes {
@@ -136,7 +139,8 @@ impl AsRef<[u8]> for Receipt {
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub(crate) struct Receipts {
     steps: Recent<Receipt>,
-    /// The answers and results that can contain values. Without them, a repetition still has no effect.
+    /// The answers and results that can contain values. Without them, a repetition still has no
+    /// effect.
     contents: Recent<Bytes>,
     /// The time without a leader, in which no client could repeat a request. It does not count.
     paused_ms: u64,
@@ -209,7 +213,8 @@ impl Receipts {
         lasting.or_else(|| self.contents.get(request.digest()).cloned())
     }
 
-    /// Returns false if the request has an answer already. An answer without values lasts as long as a receipt: a refusal may have no other.
+    /// Returns false if the request has an answer already. An answer without values lasts as long
+    /// as a receipt: a refusal may have no other.
     pub(crate) fn save_answer(
         &mut self,
         request: &RequestKey,

@@ -5,7 +5,8 @@ use serde::{Deserialize, Serialize, Serializer};
 use super::id_queue::IdQueue;
 use crate::model::effect_hash::EffectHash;
 
-/// What an entry counts without its bytes. It decides when entries go, so it is the same in all versions. An entry takes less memory.
+/// What an entry counts without its bytes. It decides when entries go, so it is the same in all
+/// versions. An entry takes less memory.
 const ENTRY_BYTES: u64 = 128;
 
 /// Values by digests, in the order of their arrival. Clones share memory.

@@ -4,10 +4,11 @@ use hivemind_types::ids::GroupId;
 
 use crate::model::Revision;
 
-/// After a recovery, revisions continue this much higher than the last one that was certainly committed, so that the revision of a lost record
-/// never names another one.
+/// After a recovery, revisions continue this much higher than the last one that was certainly
+/// committed, so that the revision of a lost record never names another one.
 pub(crate) const GENERATION_STEP: u64 = 1 << 32;
-/// A region that may replace a deleted one starts this much higher for each earlier region, so that the readers of that one notice it.
+/// A region that may replace a deleted one starts this much higher for each earlier region, so that
+/// the readers of that one notice it.
 const REGION_STEP: u64 = 4 * GENERATION_STEP;
 /// Revisions must stay exact in JSON.
 const MAX_FIRST_REVISION: u64 = 1 << 52;
@@ -16,7 +17,8 @@ const MAX_FIRST_REVISION: u64 = 1 << 52;
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Revisions {
     pub(crate) last: Revision,
-    /// The revisions that each recovery has skipped: after the first, and before the second one. The lost records had some of them.
+    /// The revisions that each recovery has skipped: after the first, and before the second one.
+    /// The lost records had some of them.
     pub(super) skipped: Vec<(Revision, Revision)>,
 }
 
@@ -66,7 +68,8 @@ impl Recovery {
         self.kept < revision && revision < self.continued
     }
 
-    /// Gives a skipped revision its new number. Another voter may have committed another record with the old one.
+    /// Gives a skipped revision its new number. Another voter may have committed another record
+    /// with the old one.
     pub(crate) fn renumber(self, revision: &mut Revision) {
         if self.has_skipped(*revision) {
             revision.0 += self.continued.0 - self.kept.0;

@@ -1,11 +1,13 @@
-//! The records of the stream `runs`: who has sent which command to which hosts, and with which result. Their content is JSON.
+//! The records of the stream `runs`: who has sent which command to which hosts, and with which
+//! result. Their content is JSON.
 
 use hivemind_types::ids::NodeName;
 use serde::Serialize;
 
 use crate::model::{NewRecord, Run, Subject};
 
-/// The maximum number of targets that the record of a run names. Each target also gets a record of its own when it ends.
+/// The maximum number of targets that the record of a run names. Each target also gets a record of
+/// its own when it ends.
 const MAX_NAMED_TARGETS: usize = 1_000;
 
 #[derive(Serialize)]

@@ -48,7 +48,8 @@ pub struct RunTable {
     /// The runs that have not ended.
     #[serde(with = "imbl_serde::set")]
     open: OrdSet<RunId>,
-    /// The ids of the last runs by their hash, also of removed ones. So a run that was cancelled cannot be sent again.
+    /// The ids of the last runs by their hash, also of removed ones. So a run that was cancelled
+    /// cannot be sent again.
     ids: BoundedMap<Digest256, RunId, MAX_REMEMBERED_RUNS>,
     hosts: BoundedMap<NodeName, Arc<HostDescription>, MAX_ENROLLED>,
     bytes: u64,
@@ -113,7 +114,8 @@ impl RunTable {
             .map(|other| other.summary().id)
     }
 
-    /// Another rollout that works on the service of `run`. Together, they would drain more hosts than either allows.
+    /// Another rollout that works on the service of `run`. Together, they would drain more hosts
+    /// than either allows.
     fn active_rollout(&self, run: &Run) -> Option<&Run> {
         let own = run.summary();
         own.spec().rollout.as_ref()?;

@@ -1,7 +1,7 @@
 //! Sessions: leases that hold other keys.
 //!
-//! A session is a key of [`SESSIONS_TABLE`], with a lifetime like any [lease](crate::HeldLease). When that key ends, the same command releases
-//! or deletes all keys that the session holds.
+//! A session is a key of [`SESSIONS_TABLE`], with a lifetime like any [lease](crate::HeldLease).
+//! When that key ends, the same command releases or deletes all keys that the session holds.
 
 use std::sync::Arc;
 
@@ -23,7 +23,8 @@ use crate::request::session::{Session, SessionCommand};
 use crate::request::{Refusal, Rules};
 use crate::stream::map::StreamMap;
 
-/// The maximum number of sessions in a region. An owner gets a further one only while it has fewer than are free.
+/// The maximum number of sessions in a region. An owner gets a further one only while it has fewer
+/// than are free.
 const MAX_SESSIONS: usize = 100_000;
 
 /// The maximum before sessions had owners. It is part of the released rules.
@@ -72,7 +73,8 @@ impl Sessions {
         self.terms(id).is_some()
     }
 
-    /// Renewing or ending a session needs the right to write all keys that it holds. Without keys, its owner decides about its end.
+    /// Renewing or ending a session needs the right to write all keys that it holds. Without keys,
+    /// its owner decides about its end.
     pub(crate) fn check_access(
         &self,
         streams: &StreamMap,
@@ -80,7 +82,8 @@ impl Sessions {
         author: &str,
         access: &Access<'_>,
     ) -> Result<(), Refusal> {
-        // After a reboot, a node ends the sessions of its host one by one. In other regions, its report to the cluster has that effect.
+        // After a reboot, a node ends the sessions of its host one by one. In other regions, its
+        // report to the cluster has that effect.
         if let SessionCommand::End(ids) = command
             && let [id] = ids[..]
             && self
@@ -221,7 +224,8 @@ impl Sessions {
         self.finish_writes(streams, &table, last, now)
     }
 
-    /// Like [`Streams::finish_writes`]. It also ends the sessions whose keys the writes have deleted.
+    /// Like [`Streams::finish_writes`]. It also ends the sessions whose keys the writes have
+    /// deleted.
     pub(super) fn finish_writes(
         &mut self,
         streams: &mut Streams,

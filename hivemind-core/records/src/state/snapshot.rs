@@ -1,19 +1,22 @@
 //! Encodes a region in parts: first everything but the records, then the records of each stream.
 //!
-//! A region keeps format 1 until it is upgraded. Format 2 has additions for each stream after the head. Format 3 is the manifest of a
-//! region that uses files: their list comes first, and a [`StreamManifest`] for each stream takes the place of the records. In format 4,
-//! the index of subjects may also have filters, and the sizes of records.
+//! A region keeps format 1 until it is upgraded. Format 2 has additions for each stream after the
+//! head. Format 3 is the manifest of a region that uses files: their list comes first, and a
+//! [`StreamManifest`] for each stream takes the place of the records. In format 4, the index of
+//! subjects may also have filters, and the sizes of records.
 //!
-//! With the feature `sessions`, format 5 replaces 2, and format 6 replaces 4. The sessions and the [`KeyState`] of each stream follow the
-//! additions, and records have attributes.
+//! With the feature `sessions`, format 5 replaces 2, and format 6 replaces 4. The sessions and the
+//! [`KeyState`] of each stream follow the additions, and records have attributes.
 //!
-//! With the feature `records-3`, formats 7 and 8 replace these. The [`Removals`] of each stream follow the sessions, and then the [`Guarantees`]. In a manifest, a
-//! [`LocalState`] follows each stream, and the list of files also has the damaged ones that the node keeps.
+//! With the feature `records-3`, formats 7 and 8 replace these. The [`Removals`] of each stream
+//! follow the sessions, and then the [`Guarantees`]. In a manifest, a [`LocalState`] follows each
+//! stream, and the list of files also has the damaged ones that the node keeps.
 //!
-//! Once a host has used its queue, which needs the feature `sites`, formats 9 and 10 replace these. The [`HostQueues`] follow the guarantees.
+//! Once a host has used its queue, which needs the feature `sites`, formats 9 and 10 replace these.
+//! The [`HostQueues`] follow the guarantees.
 //!
-//! While the clock has [jumps](ClockJumps) or a queue has credentials, formats 11 and 12 replace these. Both need the feature `v0-1-3`, and
-//! follow the queues.
+//! While the clock has [jumps](ClockJumps) or a queue has credentials, formats 11 and 12 replace
+//! these. Both need the feature `v0-1-3`, and follow the queues.
 
 use hivemind_types::error::SnapshotError;
 use hivemind_types::time::Timestamp;
@@ -59,7 +62,8 @@ const MAX_HEAD_BYTES: usize = 1 << 30;
 /// The maximum size of an encoded record.
 const MAX_RECORD_BYTES: usize = MAX_BODY_BYTES + (64 << 10);
 
-/// How far a region is encoded: the stream, by its number, and its last encoded record. `None` at the start.
+/// How far a region is encoded: the stream, by its number, and its last encoded record. `None` at
+/// the start.
 pub(crate) type Progress = Option<(u32, Revision)>;
 
 #[derive(Serialize, Deserialize)]

@@ -1,6 +1,8 @@
-//! The streams of a region, with what each change must keep up to date: the revision, the total sizes, and the topics of watchers.
+//! The streams of a region, with what each change must keep up to date: the revision, the total
+//! sizes, and the topics of watchers.
 //!
-//! A write has two steps. [`Streams::change`] adds the records, and [`Streams::finish_writes`] makes their revisions those of the region.
+//! A write has two steps. [`Streams::change`] adds the records, and [`Streams::finish_writes`]
+//! makes their revisions those of the region.
 
 use std::ops::Deref;
 
@@ -21,7 +23,8 @@ use crate::stream::consumer::Consumer;
 use crate::stream::history::HistoryHead;
 use crate::stream::map::StreamMap;
 
-/// The maximum size of all consumers in bytes. Above it, new consumers are refused, and the others track only [`MIN_CONSUMER_ROOM`] bytes of records.
+/// The maximum size of all consumers in bytes. Above it, new consumers are refused, and the others
+/// track only [`MIN_CONSUMER_ROOM`] bytes of records.
 pub(crate) const MAX_CONSUMER_BYTES: u64 = 64 << 20;
 const MIN_CONSUMER_ROOM: u64 = 4 << 10;
 
@@ -238,7 +241,8 @@ impl Streams {
 
     /// A stream has new records up to this revision. Returns their subjects.
     ///
-    /// A record can end a session, so handlers call [`RegionData::finish_writes`](super::data::RegionData::finish_writes).
+    /// A record can end a session, so handlers call
+    /// [`RegionData::finish_writes`](super::data::RegionData::finish_writes).
     pub(super) fn finish_writes(&mut self, name: &StreamName, last: Revision) -> Vec<Subject> {
         let before = std::mem::replace(&mut self.revisions.last, last);
         let Some(stream) = self.by_name.get_mut(name) else {
@@ -363,7 +367,8 @@ impl Streams {
         }
     }
 
-    /// Asserts what holds between two commands. It visits all streams and consumers, so it runs only for each snapshot.
+    /// Asserts what holds between two commands. It visits all streams and consumers, so it runs
+    /// only for each snapshot.
     pub(crate) fn debug_assert_invariants(&self) {
         debug_assert_eq!(
             self.bytes,

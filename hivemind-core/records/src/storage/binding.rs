@@ -1,15 +1,18 @@
 //! Binds each *piece* of a file, a block or a large body, to that file and to its place.
 //!
-//! A disk can return a piece of another place, of another file, or of a deleted one. Such a piece has a right CRC-32, so that is not enough.
+//! A disk can return a piece of another place, of another file, or of a deleted one. Such a piece
+//! has a right CRC-32, so that is not enough.
 //!
 //! ```text
 //! bound layout:  content   stamp (u64)   CRC-32 of both
 //! plain layout:  content   CRC-32
 //! ```
 //!
-//! The stamp is the identity of the file plus the offset of the piece. The manifest has the identity.
+//! The stamp is the identity of the file plus the offset of the piece. The manifest has the
+//! identity.
 //!
-//! A plain file has only its name. So a node *confirms* it before the first read: it hashes all pieces, and keeps a fingerprint of each.
+//! A plain file has only its name. So a node *confirms* it before the first read: it hashes all
+//! pieces, and keeps a fingerprint of each.
 
 use hivemind_types::ids::Digest256;
 use hivemind_types::rng::split_mix;
@@ -37,7 +40,8 @@ impl Layout {
     }
 }
 
-/// Differs between files with different content. The name cannot serve for that, because it is known only after the last piece.
+/// Differs between files with different content. The name cannot serve for that, because it is
+/// known only after the last piece.
 #[derive(Clone, Copy, Debug, Serialize, Deserialize)]
 pub(crate) struct FileIdentity(u64);
 
@@ -52,7 +56,8 @@ impl FileIdentity {
 #[derive(Clone)]
 pub(super) enum Binding {
     Stamps(FileIdentity),
-    /// One for each piece of a plain file. They are only in memory, and are sorted when the file is complete.
+    /// One for each piece of a plain file. They are only in memory, and are sorted when the file is
+    /// complete.
     Fingerprints(Vec<u32>),
 }
 
@@ -72,7 +77,8 @@ impl Binding {
         if let Binding::Stamps(identity) = self {
             output.extend_from_slice(&identity.stamp(offset));
         }
-        // The checksum covers the stamp, so a piece cannot consist of the content of one place and the stamp of another.
+        // The checksum covers the stamp, so a piece cannot consist of the content of one place and
+        // the stamp of another.
         let sum = checksum(&output[start..]);
         output.extend_from_slice(&sum);
         self.note(&output[start..], offset);

@@ -72,7 +72,8 @@ pub(super) enum ReadMode {
     Cached,
     /// For a job, which must not displace the blocks that searches need.
     Once,
-    /// Corrects one wrong byte. With more damage the result can be wrong, so another check must follow.
+    /// Corrects one wrong byte. With more damage the result can be wrong, so another check must
+    /// follow.
     Correcting,
 }
 
@@ -84,8 +85,8 @@ pub(super) fn is_intact(bytes: &[u8]) -> bool {
 
 /// Changes at most one byte, so that the checksum at the end fits.
 ///
-/// A CRC is linear: the difference of the checksums is the wrong bits, shifted through the register once for each later bit. This shifts
-/// them back until they are one byte.
+/// A CRC is linear: the difference of the checksums is the wrong bits, shifted through the register
+/// once for each later bit. This shifts them back until they are one byte.
 fn corrected(mut bytes: Vec<u8>) -> Option<Bytes> {
     const POLYNOMIAL: u32 = 0xedb8_8320;
     let (content, stored) = bytes.split_last_chunk_mut::<CHECKSUM_BYTES>()?;

@@ -1,5 +1,5 @@
-//! A file without its removed entries, for a backup. It takes no room on disk: its bytes are encoded once for its name, and again while they
-//! are read.
+//! A file without its removed entries, for a backup. It takes no room on disk: its bytes are
+//! encoded once for its name, and again while they are read.
 
 use std::fmt;
 use std::sync::Arc;

@@ -1,7 +1,8 @@
-//! Compares a plain file with its name, and collects the [fingerprints](super::binding) of its pieces.
+//! Compares a plain file with its name, and collects the [fingerprints](super::binding) of its
+//! pieces.
 //!
-//! The pieces fill the file without a gap, and each block follows the pieces that it points to. So one pass hashes the very bytes from which
-//! it takes the fingerprints.
+//! The pieces fill the file without a gap, and each block follows the pieces that it points to. So
+//! one pass hashes the very bytes from which it takes the fingerprints.
 
 use hivemind_types::keys::Hasher;
 
@@ -20,7 +21,8 @@ struct Confirmation<'a> {
     binding: Binding,
 }
 
-/// Reads the whole file. It also succeeds with one wrong byte in a piece. Then only the reads of that piece fail.
+/// Reads the whole file. It also succeeds with one wrong byte in a piece. Then only the reads of
+/// that piece fail.
 pub(super) fn confirm(file: &dyn File, top: Place) -> Result<Binding, FileError> {
     let mut confirmation = Confirmation {
         file,

@@ -98,7 +98,8 @@ pub type Pass = Box<dyn FnMut(u64, usize) -> Result<Bytes, FileError> + Send + S
 pub struct Sizes {
     /// If a region has more than this in memory, it writes about half of it to files.
     pub memory_bytes: u64,
-    /// The files of a large stream are merged until they have between a quarter of this size and all of it.
+    /// The files of a large stream are merged until they have between a quarter of this size and
+    /// all of it.
     pub file_bytes: u64,
     /// The unit of reads and checksums.
     pub block_bytes: usize,
@@ -119,7 +120,8 @@ impl Sizes {
     };
 }
 
-/// The large streams stop this long before the disk counts as full, so that small ones can go on. In bytes.
+/// The large streams stop this long before the disk counts as full, so that small ones can go on.
+/// In bytes.
 pub const DISK_RESERVE: u64 = 256 << 20;
 
 /// The files of all regions of a node. A file stays as long as a handle of it exists.
@@ -142,11 +144,12 @@ pub trait Files: Debug + Send + Sync {
     /// Runs a job beside the state machine. If the node stops before, it may never run.
     fn spawn(&self, job: Job);
 
-    /// Drops a value that may take milliseconds to free, beside the state machine. By default, it is dropped at once.
+    /// Drops a value that may take milliseconds to free, beside the state machine. By default, it
+    /// is dropped at once.
     fn drop_later(&self, _value: Box<dyn Send>) {}
 
-    /// By how many bytes the regions may grow until their large streams must stop. Negative if they are beyond that, and `i64::MIN`
-    /// without a disk. Does not wait for the disk.
+    /// By how many bytes the regions may grow until their large streams must stop. Negative if they
+    /// are beyond that, and `i64::MIN` without a disk. Does not wait for the disk.
     fn room(&self) -> i64;
 
     /// The room together with what is left of the [`DISK_RESERVE`].
@@ -159,7 +162,8 @@ pub trait Files: Debug + Send + Sync {
         }
     }
 
-    /// The files for which [`File::mark_damaged`] was called, and that were not replaced since. Does not wait for the disk.
+    /// The files for which [`File::mark_damaged`] was called, and that were not replaced since.
+    /// Does not wait for the disk.
     fn damaged(&self) -> Vec<FileId> {
         Vec::new()
     }
@@ -179,7 +183,8 @@ pub trait File: Debug + Send + Sync {
     /// [`FileError`].
     fn read(&self, offset: u64, length: usize) -> Result<Bytes, FileError>;
 
-    /// Set for a file whose bytes are computed from its start, so that single reads are slow. A [`FileReader`] uses it.
+    /// Set for a file whose bytes are computed from its start, so that single reads are slow. A
+    /// [`FileReader`] uses it.
     fn pass(&self) -> Option<Pass> {
         None
     }
@@ -187,10 +192,12 @@ pub trait File: Debug + Send + Sync {
     /// Tells the region of damage that another reader has found, such as a backup.
     fn mark_damaged(&self) {}
 
-    /// Notes that the whole file has matched its name just now. This ends [`File::mark_damaged`]. It may wait for the disk.
+    /// Notes that the whole file has matched its name just now. This ends [`File::mark_damaged`].
+    /// It may wait for the disk.
     fn mark_verified(&self) {}
 
-    /// Orders the files by their creation or last verification, also after a restart. Damaged files come first. Does not wait for the disk.
+    /// Orders the files by their creation or last verification, also after a restart. Damaged files
+    /// come first. Does not wait for the disk.
     fn verified_at(&self) -> u64 {
         0
     }
@@ -222,7 +229,8 @@ pub trait NewFile: Send {
     /// [`FileError::Failed`].
     fn append(&mut self, bytes: &[u8]) -> Result<(), FileError>;
 
-    /// Waits for the disk if much is not synced yet, so that the final sync does not delay the Raft logs.
+    /// Waits for the disk if much is not synced yet, so that the final sync does not delay the Raft
+    /// logs.
     ///
     /// # Errors
     /// [`FileError::Failed`].
@@ -230,7 +238,8 @@ pub trait NewFile: Send {
         Ok(())
     }
 
-    /// Makes the file durable under this name. It replaces a file of the same name, which may be damaged.
+    /// Makes the file durable under this name. It replaces a file of the same name, which may be
+    /// damaged.
     ///
     /// # Errors
     /// [`FileError::Failed`].
@@ -320,7 +329,8 @@ impl FileReader {
     /// Reads at most `max` bytes. Empty at the end.
     ///
     /// # Errors
-    /// [`FileError`]. If the chunks were read in their order, the last one fails unless all are intact.
+    /// [`FileError`]. If the chunks were read in their order, the last one fails unless all are
+    /// intact.
     pub fn chunk_at(&mut self, offset: u64, max: usize) -> Result<Bytes, FileError> {
         let chunk = self.read_chunk(offset, max);
         if chunk.is_err() {

@@ -1,4 +1,5 @@
-//! A Bloom filter of the keys in one leaf. It rules out about 99 of 100 other keys, so that a search need not read the leaf.
+//! A Bloom filter of the keys in one leaf. It rules out about 99 of 100 other keys, so that a
+//! search need not read the leaf.
 //!
 //! The hash and the bits are part of the format of files.
 
@@ -17,7 +18,8 @@ impl KeyHash {
         ))
     }
 
-    /// The byte and the mask of each bit of the key, in a filter of this size (Kirsch and Mitzenmacher, "Less hashing, same performance").
+    /// The byte and the mask of each bit of the key, in a filter of this size (Kirsch and
+    /// Mitzenmacher, "Less hashing, same performance").
     fn bits(self, bytes: usize) -> impl Iterator<Item = (usize, u8)> {
         let (first, step) = (self.0 as u32, (self.0 >> 32) as u32);
         let bits = (0..PROBES).map(move |probe| {

@@ -1,7 +1,8 @@
 //! Finds the leaves of a damaged file, also without the blocks that point to them.
 //!
-//! The end of a block states its length, so a pass over the bytes finds each intact one. The bits of removed entries also need the numbers
-//! of its entries. These follow from a block that points to the leaf, or from the piece before it.
+//! The end of a block states its length, so a pass over the bytes finds each intact one. The bits
+//! of removed entries also need the numbers of its entries. These follow from a block that points
+//! to the leaf, or from the piece before it.
 
 use std::collections::BTreeMap;
 
@@ -146,7 +147,8 @@ impl<'a> Leaves<'a> {
         let mut leaves = Vec::new();
         for_each_block(self.file, |place, block| {
             let Some(last) = block.last() else { return };
-            // Only records have large bodies. Their files have no filters, and their values are longer than a count.
+            // Only records have large bodies. Their files have no filters, and their values are
+            // longer than a count.
             let is_parent =
                 last.place.is_some() && (has_filters || last.value.len() == size_of::<u32>());
             if !is_parent {

@@ -48,11 +48,13 @@ pub(crate) trait Value: Clone + Send + Sync + 'static {
     fn write(&self, bytes: &mut Vec<u8>) -> &[u8];
     fn read(bytes: &[u8], body: Body) -> Option<Self>;
 
-    /// The memory that it points to, in bytes. Memory that it shares counts too, because a manifest repeats it.
+    /// The memory that it points to, in bytes. Memory that it shares counts too, because a manifest
+    /// repeats it.
     fn memory(&self) -> u64;
 }
 
-/// Clones share memory and files. After a change has returned an error, the map is not valid any more.
+/// Clones share memory and files. After a change has returned an error, the map is not valid any
+/// more.
 #[derive(Clone)]
 pub(crate) struct Map<K, V> {
     recent: OrdMap<K, V>,
@@ -106,7 +108,8 @@ fn value_at<V: Value>(position: &Position<'_>) -> Result<V, FileError> {
     V::read(entry.value, position.cursor.body(entry)).ok_or_else(|| position.damaged())
 }
 
-/// Like [`value_at`], but the value does not keep its block in memory. A command may put it into a map, which counts only its own size.
+/// Like [`value_at`], but the value does not keep its block in memory. A command may put it into a
+/// map, which counts only its own size.
 fn owned_value_at<V: Value>(position: &Position<'_>) -> Result<V, FileError> {
     let entry = position.entry()?;
     if entry.body.is_empty() {
@@ -155,7 +158,8 @@ fn write_all<'a, K: Key, V: Value, E>(
     })
 }
 
-/// The [origin](Binding::new) of a file with these entries. A CRC suffices, and is much faster than a second SHA-256 of the content.
+/// The [origin](Binding::new) of a file with these entries. A CRC suffices, and is much faster than
+/// a second SHA-256 of the content.
 fn origin_of_flush<K: Key, V: Value>(entries: &OrdMap<K, V>) -> Digest256 {
     let mut sums: [crc32fast::Hasher; 3] = Default::default();
     let Ok(()) = write_all::<K, V, std::convert::Infallible>(entries.iter(), |key, value, body| {
@@ -167,7 +171,8 @@ fn origin_of_flush<K: Key, V: Value>(entries: &OrdMap<K, V>) -> Digest256 {
     hash(&[sums.map(|sum| sum.finalize().to_le_bytes()).as_flattened()])
 }
 
-/// Joins two sorted lists that have no key in common. An error of the second one comes at once, because it may hide the next key.
+/// Joins two sorted lists that have no key in common. An error of the second one comes at once,
+/// because it may hide the next key.
 fn joined<K: Ord, V>(
     one: impl Iterator<Item = Result<(K, V), FileError>>,
     other: Option<impl Iterator<Item = Result<(K, V), FileError>>>,
@@ -216,7 +221,8 @@ impl<K: Key, V: Value> Map<K, V> {
         in_memory.chain(self.parts.iter().flat_map(|part| part.readable(|_| true)))
     }
 
-    /// Passes all entries to a function. It reads one file after the other, in the order that they have in a backup.
+    /// Passes all entries to a function. It reads one file after the other, in the order that they
+    /// have in a backup.
     pub(crate) fn for_each_by_file(
         &self,
         mut take: impl FnMut(K, V) -> Result<(), FileError>,

@@ -8,11 +8,11 @@ use super::sorted_writer::SortedWriter;
 /// The maximum number of files in one merge.
 const MAX_MERGED: usize = 64;
 
-/// The parts that should become one file. Empty if there are none. `is_ascending`: new keys are usually higher than all others, so that the
-/// parts do not overlap.
+/// The parts that should become one file. Empty if there are none. `is_ascending`: new keys are
+/// usually higher than all others, so that the parts do not overlap.
 pub(super) fn choose_merge<'a>(parts: &'a [Part], is_ascending: bool, sizes: Sizes) -> &'a [Part] {
-    // A search reads each part that overlaps, so these must be few. The others are only merged to save files. A small map has few
-    // anyway, so it keeps the files of its flushes.
+    // A search reads each part that overlaps, so these must be few. The others are only merged to
+    // save files. A small map has few anyway, so it keeps the files of its flushes.
     let kept: u64 = parts.iter().map(Part::bytes).sum();
     let file_bytes = (kept / 8).clamp(sizes.file_bytes / 8, sizes.file_bytes);
     let (min_parts, ratio, max_bytes) = if is_ascending {
@@ -53,7 +53,8 @@ pub(super) fn choose_merge<'a>(parts: &'a [Part], is_ascending: bool, sizes: Siz
         .unwrap_or_default()
 }
 
-/// The part whose file shrinks most for its size if it is written again. None whose file would shrink by less than a 32nd.
+/// The part whose file shrinks most for its size if it is written again. None whose file would
+/// shrink by less than a 32nd.
 pub(crate) fn most_wasteful<'a, T>(
     parts: impl Iterator<Item = (T, &'a Part)>,
 ) -> Option<(T, &'a Part)> {
@@ -123,7 +124,8 @@ impl Merge {
         Ok(Merge::new(inputs, writer.finish()?, origins))
     }
 
-    /// Replaces the inputs. What was removed from them in the meantime is removed from the new file.
+    /// Replaces the inputs. What was removed from them in the meantime is removed from the new
+    /// file.
     pub(super) fn apply(&self, parts: &mut Vec<Part>) {
         let is_input = |part: &Part| self.inputs.iter().any(|input| input.is_same(part));
         let Some(place) = parts.iter().position(is_input) else {

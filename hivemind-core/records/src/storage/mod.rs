@@ -1,16 +1,19 @@
 //! Keeps the records and indexes of a region in files, so that only the disk limits its size.
 //!
-//! A `Map` has its newest entries in memory, and the others in sorted files. A file never changes, and its hash is its name. A bit in
-//! memory marks an entry of a file as removed, so each key is in one place. This has three consequences:
+//! A `Map` has its newest entries in memory, and the others in sorted files. A file never changes,
+//! and its hash is its name. A bit in memory marks an entry of a file as removed, so each key is in
+//! one place. This has three consequences:
 //!
 //! - A clone of a region is cheap, and stays valid. Backups and recoveries work on clones.
 //! - A snapshot is a *manifest*: the list of the files, their bits, and the entries in memory.
-//! - Which entries are in which file is a matter of one node. It never changes the result of a command or query.
+//! - Which entries are in which file is a matter of one node. It never changes the result of a
+//!   command or query.
 //!
-//! Jobs write and merge the files. This crate does no I/O itself: the driver of a node implements [`Files`].
+//! Jobs write and merge the files. This crate does no I/O itself: the driver of a node implements
+//! [`Files`].
 //!
-//! A command must not continue without an entry that it cannot read. So a failed read returns a [`ReadError`], and marks its
-//! file for the [repair](crate::repair).
+//! A command must not continue without an entry that it cannot read. So a failed read returns a
+//! [`ReadError`], and marks its file for the [repair](crate::repair).
 
 mod binding;
 mod block;

@@ -20,7 +20,8 @@ use super::sorted_file::{Cursor, FileHead, SortedFile};
 #[derive(Debug, Serialize, Deserialize)]
 pub(crate) struct PartHead {
     file: FileHead,
-    /// One bit for each entry, the lowest bit of a byte first. The end is left out if it has no set bit.
+    /// One bit for each entry, the lowest bit of a byte first. The end is left out if it has no set
+    /// bit.
     removed: Bytes,
     removed_bytes: u64,
 }
@@ -248,7 +249,8 @@ impl Part {
         self.removed_bytes += bytes;
     }
 
-    /// Whether a key is in the range of the file. With its `hash`, the filters of the file are asked too.
+    /// Whether a key is in the range of the file. With its `hash`, the filters of the file are
+    /// asked too.
     pub(super) fn may_have(&self, key: &[u8], hash: Option<KeyHash>) -> Result<bool, FileError> {
         let (first, last) = self.key_range();
         if key < first || key > last {
@@ -293,7 +295,8 @@ impl Position<'_> {
         self.part.file.damaged()
     }
 
-    /// Moves to the entry of a key that the part [may have](Part::may_have). Returns whether there is one.
+    /// Moves to the entry of a key that the part [may have](Part::may_have). Returns whether there
+    /// is one.
     pub(super) fn find(&mut self, key: &[u8]) -> Result<bool, FileError> {
         self.number = self.cursor.seek(key)?;
         if !self.part.has(self.number) {
@@ -303,7 +306,8 @@ impl Position<'_> {
         Ok(self.entry()?.key == key)
     }
 
-    /// Moves to the first entry from a number on, or downwards to the last one before it. Returns whether there is one.
+    /// Moves to the first entry from a number on, or downwards to the last one before it. Returns
+    /// whether there is one.
     pub(super) fn move_to(&mut self, number: u32, is_down: bool) -> Result<bool, FileError> {
         let Some(number) = (if is_down {
             self.part.last_before(number)
@@ -317,7 +321,8 @@ impl Position<'_> {
     }
 }
 
-/// Reads the entries of several parts in the order of their keys. It reads nothing of a part before it reaches its keys.
+/// Reads the entries of several parts in the order of their keys. It reads nothing of a part before
+/// it reaches its keys.
 pub(super) struct Scan<'a> {
     /// The parts that it has not reached, the next one last.
     waiting: Vec<&'a Part>,

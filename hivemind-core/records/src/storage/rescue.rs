@@ -17,7 +17,8 @@ pub(crate) type KeyRange = (Bound<Vec<u8>>, Bound<Vec<u8>>);
 pub(crate) enum Evidence {
     /// Something outside its block confirms it.
     Confirmed,
-    /// It is not near any damage. This is the last resort for a plain file, if no voter has a better copy.
+    /// It is not near any damage. This is the last resort for a plain file, if no voter has a
+    /// better copy.
     Plausible,
 }
 
@@ -106,7 +107,8 @@ impl Rescue {
         })
     }
 
-    /// Whether the map still has all unreadable entries. A read that succeeded at another time may have removed one.
+    /// Whether the map still has all unreadable entries. A read that succeeded at another time may
+    /// have removed one.
     pub(crate) fn is_current(&self, parts: &[Part]) -> bool {
         parts.iter().any(|part| {
             part.is_same(&self.unreadable)
@@ -126,7 +128,8 @@ impl Rescue {
 }
 
 impl Part {
-    /// The part with only the entries that may be wrong, even if they can be read. A file that can be confirmed has none.
+    /// The part with only the entries that may be wrong, even if they can be read. A file that can
+    /// be confirmed has none.
     pub(crate) fn doubted(&self, has_filters: bool, evidence: Evidence) -> Part {
         if self.confirm().is_ok() {
             let mut none = self.clone();
@@ -139,8 +142,9 @@ impl Part {
         }
     }
 
-    /// A misplaced run of bytes breaks the pieces at its ends, and a leaf within it has the wrong keys. So a leaf is plausible if it and all
-    /// its bodies can be read. If nothing at all is broken, the wrong bytes can be anywhere.
+    /// A misplaced run of bytes breaks the pieces at its ends, and a leaf within it has the wrong
+    /// keys. So a leaf is plausible if it and all its bodies can be read. If nothing at all is
+    /// broken, the wrong bytes can be anywhere.
     fn implausible(&self, has_filters: bool) -> Part {
         let leaves = Leaves::of(&self.file, has_filters);
         let has_all_parents = leaves.has_all_parents;

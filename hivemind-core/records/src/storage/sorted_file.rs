@@ -1,11 +1,13 @@
 //! A file of sorted entries. They can be found by their key, and by their number.
 //!
-//! The entries are in *leaves*. An index block has an entry for each of its leaves, and the top block has one for each index block: the last
-//! key as its key, the number of entries up to there (u32) as its value, and the place of the block as its body. The top block stays in
-//! memory, so a search takes two reads.
+//! The entries are in *leaves*. An index block has an entry for each of its leaves, and the top
+//! block has one for each index block: the last key as its key, the number of entries up to there
+//! (u32) as its value, and the place of the block as its body. The top block stays in memory, so a
+//! search takes two reads.
 //!
-//! If the files of a map overlap, a search asks each of them. Then a [filter](super::key_filter) follows the number in the entry of each leaf,
-//! and the index blocks stay in memory too, unless the keys are long. So most searches read only the leaf that has the key.
+//! If the files of a map overlap, a search asks each of them. Then a [filter](super::key_filter)
+//! follows the number in the entry of each leaf, and the index blocks stay in memory too, unless
+//! the keys are long. So most searches read only the leaf that has the key.
 
 use std::borrow::Cow;
 use std::ops::Range;
@@ -21,7 +23,8 @@ use super::confirmation::confirm;
 use super::files::{File, FileError, FileId};
 use super::key_filter::KeyHash;
 
-/// An index block stays in memory only if it has at most this many bytes for each entry below it. It repeats some of the keys.
+/// An index block stays in memory only if it has at most this many bytes for each entry below it.
+/// It repeats some of the keys.
 const MAX_KEPT_BYTES_PER_ENTRY: usize = 16;
 
 /// What a manifest has about a file.
@@ -47,7 +50,8 @@ pub(super) struct SortedFile {
     pub(super) is_assumed_intact: AtomicBool,
     /// Whether a read has failed, in any clone of the region. This starts the repair.
     pub(super) is_suspect: AtomicBool,
-    /// Whether the last failed read had an error of the operating system, so that the content may be intact.
+    /// Whether the last failed read had an error of the operating system, so that the content may
+    /// be intact.
     pub(super) may_be_intact: AtomicBool,
 }
 
@@ -158,7 +162,8 @@ impl SortedFile {
         self.read_plausible(place, mode)
     }
 
-    /// Like [`SortedFile::read`], but if the file is not confirmed, the bytes may be those of another file or place.
+    /// Like [`SortedFile::read`], but if the file is not confirmed, the bytes may be those of
+    /// another file or place.
     pub(super) fn read_plausible(&self, place: Place, mode: ReadMode) -> Result<Bytes, FileError> {
         let handle = self.handle.as_deref().ok_or_else(|| self.damaged())?;
         let mut piece = place
@@ -226,8 +231,8 @@ impl SortedFile {
         Ok(hash.may_be_in(filter.ok_or_else(|| self.damaged())?))
     }
 
-    /// The first child of a block that `is_before` refuses: its number, its place, and the numbers of its entries. Those below the block
-    /// begin with `start`.
+    /// The first child of a block that `is_before` refuses: its number, its place, and the numbers
+    /// of its entries. Those below the block begin with `start`.
     fn child(
         &self,
         parent: &Block,
@@ -281,7 +286,8 @@ impl Loaded {
     }
 }
 
-/// Reads entries of a file. It keeps the last leaf and index block, so searches in the order of the keys read each block once.
+/// Reads entries of a file. It keeps the last leaf and index block, so searches in the order of the
+/// keys read each block once.
 pub(super) struct Cursor<'a> {
     file: &'a Arc<SortedFile>,
     mode: ReadMode,
@@ -322,8 +328,8 @@ impl<'a> Cursor<'a> {
         Ok(self.index.insert(index))
     }
 
-    /// For a file whose keys are integers: the number of a key in its range, if that needs no leaf. It needs none if the file or the leaf has
-    /// as many entries as its range has integers.
+    /// For a file whose keys are integers: the number of a key in its range, if that needs no leaf.
+    /// It needs none if the file or the leaf has as many entries as its range has integers.
     pub(super) fn number_if_dense(&mut self, key: u64) -> Result<Option<u32>, FileError> {
         let integer = |bytes: &[u8]| bytes.try_into().ok().map(u64::from_be_bytes);
         let among = |first: u64, last: u64, numbers: Range<u32>| {

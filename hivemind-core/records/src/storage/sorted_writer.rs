@@ -81,7 +81,8 @@ impl Encoder {
             .get_or_insert_with(|| Bytes::copy_from_slice(key));
         self.entries += 1;
         self.bytes += entry.bytes();
-        // The level above repeats the last key of each block, and stays in memory. So a block needs several entries.
+        // The level above repeats the last key of each block, and stays in memory. So a block needs
+        // several entries.
         let min_bytes = if key.len() > LONG_KEY_BYTES {
             LONG_KEYS_PER_BLOCK * key.len()
         } else {

@@ -1,4 +1,5 @@
-//! The steps that turn an older state of a stream into a newer one, and what the voter with the newer one sends for them.
+//! The steps that turn an older state of a stream into a newer one, and what the voter with the
+//! newer one sends for them.
 
 use std::ops::Bound::{Excluded, Included};
 use std::sync::Arc;
@@ -73,7 +74,8 @@ impl Stream {
             kept,
             next: None,
         };
-        // With the same history, the same number means the same records. The other voter compares the content at its end.
+        // With the same history, the same number means the same records. The other voter compares
+        // the content at its end.
         if kept == count {
             return Ok(page);
         }
@@ -157,7 +159,8 @@ impl Stream {
     }
 }
 
-/// The side that has the older state. Only its maps and [`Stream::last`] are valid until [`Stream::take_maps`].
+/// The side that has the older state. Only its maps and [`Stream::last`] are valid until
+/// [`Stream::take_maps`].
 impl Stream {
     /// Lifetimes change in place, so all come from the newer state.
     pub(crate) fn begin_catch_up(&mut self, newer: &Stream) {
@@ -172,8 +175,8 @@ impl Stream {
         }
     }
 
-    /// Removes the records that the newer state lacks. It reads the indexes, but no record, because these may be damaged. Returns whether the
-    /// indexes are still valid.
+    /// Removes the records that the newer state lacks. It reads the indexes, but no record, because
+    /// these may be damaged. Returns whether the indexes are still valid.
     pub(crate) fn remove_absent(
         &mut self,
         absent: &RevisionSet,
@@ -223,7 +226,8 @@ impl Stream {
             .try_for_each(|(revision, end)| self.lifetimes.set(*revision, *end))?)
     }
 
-    /// Makes the records with some revisions equal to those of `newer`. The page has all of these. It writes only what differs.
+    /// Makes the records with some revisions equal to those of `newer`. The page has all of these.
+    /// It writes only what differs.
     pub(crate) fn correct(
         &mut self,
         revisions: &RevisionSet,
@@ -285,7 +289,8 @@ impl Stream {
         }
     }
 
-    /// Whether both have the same number of entries in each map, and this one misses at most as many records.
+    /// Whether both have the same number of entries in each map, and this one misses at most as
+    /// many records.
     pub(crate) fn has_counts_of(&self, other: &Stream) -> bool {
         self.counts() == other.counts() && self.records.missing.count <= other.records.missing.count
     }

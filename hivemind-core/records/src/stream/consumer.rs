@@ -1,10 +1,12 @@
 //! A consumer: a durable position in a stream that several readers share.
 //!
-//! All records up to `cursor` were given to a reader, or do not match the filter. The ones that are not settled are in `pending`. Records of
-//! one subject are delivered in order: while one is pending, later ones wait, except in the same delivery.
+//! All records up to `cursor` were given to a reader, or do not match the filter. The ones that are
+//! not settled are in `pending`. Records of one subject are delivered in order: while one is
+//! pending, later ones wait, except in the same delivery.
 //!
-//! In an upgraded region, a consumer that has looked at all records is *caught up*: its cursor follows the end of the stream until a record
-//! matches. So records that it does not want are neither a lag nor a gap.
+//! In an upgraded region, a consumer that has looked at all records is *caught up*: its cursor
+//! follows the end of the stream until a record matches. So records that it does not want are
+//! neither a lag nor a gap.
 
 use std::collections::{BTreeSet, VecDeque};
 use std::sync::Arc;
@@ -44,7 +46,8 @@ pub(crate) struct DeliveryLimits {
     pub(crate) records: u16,
     /// The size above which the delivery gets no further records, in bytes.
     pub(crate) bytes: u64,
-    /// The consumer takes no new records from the stream if those that it tracks have this size, in bytes.
+    /// The consumer takes no new records from the stream if those that it tracks have this size, in
+    /// bytes.
     pub(crate) room: u64,
 }
 
@@ -78,7 +81,8 @@ pub(crate) struct Consumer {
     known_removed: Revision,
     gaps: u64,
     failed: VecDeque<FailedRecord>,
-    /// If set, `cursor` is outdated: no later record of the stream matches. Snapshots have this in a list of their own.
+    /// If set, `cursor` is outdated: no later record of the stream matches. Snapshots have this in
+    /// a list of their own.
     #[serde(skip)]
     pub(crate) is_caught_up: bool,
 }
@@ -169,7 +173,8 @@ impl Consumer {
         self.next_due
     }
 
-    /// Whether a failed record up to this revision may wait for its next attempt. If it is removed, those behind it can be delivered.
+    /// Whether a failed record up to this revision may wait for its next attempt. If it is removed,
+    /// those behind it can be delivered.
     pub(crate) fn delays_any_through(&self, revision: Revision) -> bool {
         self.next_due.is_some()
             && self
@@ -241,8 +246,9 @@ impl Consumer {
         self.pending.set(revision, None);
     }
 
-    /// Handles what became of delivered or failed records. A reader that is too late is ignored if another one has the record now, or has
-    /// settled it. Otherwise the next record of the subject would be delivered while that reader still works on this one.
+    /// Handles what became of delivered or failed records. A reader that is too late is ignored if
+    /// another one has the record now, or has settled it. Otherwise the next record of the subject
+    /// would be delivered while that reader still works on this one.
     pub(crate) fn settle(
         &mut self,
         reader: &str,
@@ -330,8 +336,8 @@ impl Consumer {
         }
     }
 
-    /// Skips the records that the limits of the stream have removed, and counts the gap. Returns whether there is one. A reader that has a
-    /// removed record may still settle it.
+    /// Skips the records that the limits of the stream have removed, and counts the gap. Returns
+    /// whether there is one. A reader that has a removed record may still settle it.
     pub(crate) fn skip_removed(&mut self, source: Source<'_>) -> Result<bool, ReadError> {
         let last_removed = source
             .removed_through
@@ -357,7 +363,8 @@ impl Consumer {
         Ok(has_gap)
     }
 
-    /// Counts a gap if the cursor has passed records since `before` that an operator has given up. Returns whether it has.
+    /// Counts a gap if the cursor has passed records since `before` that an operator has given up.
+    /// Returns whether it has.
     pub(crate) fn note_given_up(
         &mut self,
         source: Source<'_>,
@@ -376,8 +383,9 @@ impl Consumer {
         source.removed_through > self.known_removed.max(self.cursor)
     }
 
-    /// The maximum size of a delivery with a record that had this many attempts. A record may end its reader, together with the work on all
-    /// others of the delivery. So each attempt has half as many, and the last one is alone.
+    /// The maximum size of a delivery with a record that had this many attempts. A record may end
+    /// its reader, together with the work on all others of the delivery. So each attempt has half
+    /// as many, and the last one is alone.
     fn delivery_size(&self, max: usize, attempts: u32, source: Source<'_>) -> usize {
         match attempts {
             _ if attempts == 0 || !source.is_upgraded => max,
@@ -403,7 +411,8 @@ impl Consumer {
         let max = usize::from(limits.records)
             .min(MAX_DELIVERY)
             .min((self.config.max_pending as usize).saturating_sub(self.pending.delivered()));
-        // The records of this delivery do not block each other, so `pending` changes only at the end.
+        // The records of this delivery do not block each other, so `pending` changes only at the
+        // end.
         let (mut changed, mut size, mut delivered_bytes) = (Vec::new(), max, 0);
         for (revision, pending) in self.pending.deliverable() {
             size = size.min(self.delivery_size(max, pending.attempts, source));
@@ -424,7 +433,8 @@ impl Consumer {
                 },
             ));
         }
-        // If the delivery is full, records may still wait that come before new ones of the same subject.
+        // If the delivery is full, records may still wait that come before new ones of the same
+        // subject.
         let (mut free, mut tracked, mut bytes) = (
             size.saturating_sub(changed.len()),
             self.pending.len(),
@@ -528,8 +538,8 @@ impl Consumer {
         &self.config.filter
     }
 
-    /// Whether a fetch is useful now: the reader would get a record or a gap, or there are records to pass over. For `room`, see
-    /// [`DeliveryLimits::room`].
+    /// Whether a fetch is useful now: the reader would get a record or a gap, or there are records
+    /// to pass over. For `room`, see [`DeliveryLimits::room`].
     pub(crate) fn has_records(
         &self,
         source: Source<'_>,
@@ -582,7 +592,8 @@ impl Consumer {
         Ok(source.is_upgraded && has_no_match && scan.through > self.cursor)
     }
 
-    /// Up to `max` records that different readers could get now: the first one of each subject. There is one whenever a fetch is useful.
+    /// Up to `max` records that different readers could get now: the first one of each subject.
+    /// There is one whenever a fetch is useful.
     pub(crate) fn openings(
         &self,
         source: Source<'_>,
@@ -600,7 +611,8 @@ impl Consumer {
             openings.push(revision);
         }
         if self.takes_new_records(room) {
-            // This runs after each change, so it does not search a long backlog. Each fetch brings further records into view.
+            // This runs after each change, so it does not search a long backlog. Each fetch brings
+            // further records into view.
             let mut records = source.after(self.cursor).take(max + LOOKAHEAD);
             while openings.len() < max
                 && let Some(record) = unless_lost(records.next().transpose())?.flatten()
@@ -626,7 +638,8 @@ impl Consumer {
         !self.is_caught_up && self.pending.len() < MAX_TRACKED && self.record_bytes() < room
     }
 
-    /// The record that the next reader gets first, if all earlier ones are settled. Call it after [`Consumer::has_records`] has found one.
+    /// The record that the next reader gets first, if all earlier ones are settled. Call it after
+    /// [`Consumer::has_records`] has found one.
     pub(crate) fn next_record(
         &self,
         source: Source<'_>,
@@ -648,7 +661,8 @@ impl Consumer {
         !self.failed.is_empty()
     }
 
-    /// The last record that was given to a reader, or does not match the filter. `last` is the last record of the stream.
+    /// The last record that was given to a reader, or does not match the filter. `last` is the last
+    /// record of the stream.
     pub(crate) fn cursor(&self, last: Revision) -> Revision {
         if self.is_caught_up {
             self.cursor.max(last)
@@ -657,7 +671,8 @@ impl Consumer {
         }
     }
 
-    /// The last records that failed, the oldest first. If their subjects are long, only as many as fit in an answer.
+    /// The last records that failed, the oldest first. If their subjects are long, only as many as
+    /// fit in an answer.
     pub(crate) fn failed(&self) -> impl Iterator<Item = &FailedRecord> {
         let mut bytes = 0;
         let fitting = self.failed.iter().rev().take_while(|failed| {

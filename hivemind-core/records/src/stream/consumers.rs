@@ -207,7 +207,8 @@ impl Stream {
             .values()
             .map(|consumer| consumer.cursor(self.last))
             .collect();
-        // A table removes records from its middle, so one pass from the newest record counts them. Before these, removed ones count too.
+        // A table removes records from its middle, so one pass from the newest record counts them.
+        // Before these, removed ones count too.
         let counted = if self.config.is_table { MAX_COUNTED } else { 0 };
         let mut newest_first = self.records.down_from(self.last).peekable();
         let mut lags = BTreeMap::new();
@@ -240,7 +241,8 @@ impl Stream {
             .collect()
     }
 
-    /// Settles records, and delivers new ones to a reader. Also returns whether records were removed before any reader got them.
+    /// Settles records, and delivers new ones to a reader. Also returns whether records were
+    /// removed before any reader got them.
     pub(crate) fn fetch(
         &mut self,
         name: &StreamName,

@@ -48,7 +48,8 @@ pub(super) fn hash_of_record(record: &Record, attributes: Attributes) -> u64 {
 }
 
 impl Stream {
-    /// The end in a stored record, if readers see it. While a lifetime runs, its map has the end, and each voter may store another one.
+    /// The end in a stored record, if readers see it. While a lifetime runs, its map has the end,
+    /// and each voter may store another one.
     pub(super) fn last_end_of(&self, record: &Record) -> Result<Option<Timestamp>, ReadError> {
         let Some(end) = record.expires else {
             return Ok(None);
@@ -124,7 +125,8 @@ enum Index {
 struct Position(Option<Vec<u8>>);
 
 impl Position {
-    /// Visits the next entries until the budget is spent. `visit` returns the bytes that it has read. Returns whether the map has ended.
+    /// Visits the next entries until the budget is spent. `visit` returns the bytes that it has
+    /// read. Returns whether the map has ended.
     fn read<K: Key, V: Value>(
         &mut self,
         map: &Map<K, V>,
@@ -136,7 +138,8 @@ impl Position {
             let (key, value) = entry?;
             let cost = ENTRY_COST + key.memory() + visit(&key, value)?;
             *budget = budget.saturating_sub(cost);
-            // An earlier version may have kept a misplaced block. Its keys must not lead the scan in a circle.
+            // An earlier version may have kept a misplaced block. Its keys must not lead the scan
+            // in a circle.
             if highest.as_ref().is_some_and(|highest| key <= *highest) {
                 continue;
             }
@@ -170,7 +173,8 @@ impl StreamScan {
             Index::Lifetimes,
             Index::LifetimesByEnd,
         ];
-        // A voter that has derived the index of a log again does not know the subjects of its lost records.
+        // A voter that has derived the index of a log again does not know the subjects of its lost
+        // records.
         if stream.config.is_table || records.lost.is_empty() {
             indexes.push(Index::Subjects);
         }

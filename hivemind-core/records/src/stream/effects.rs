@@ -26,7 +26,8 @@ pub(super) fn hash_of(record: &Record, attributes: Attributes) -> EffectHash {
 }
 
 impl Stream {
-    /// A sum that changes with each write, renewal, removal and setting. Only its changes are equal on all voters.
+    /// A sum that changes with each write, renewal, removal and setting. Only its changes are equal
+    /// on all voters.
     pub(crate) fn effects(&self) -> u64 {
         let StreamConfig {
             max_age_ms,

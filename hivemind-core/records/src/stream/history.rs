@@ -1,7 +1,8 @@
 //! The history of a table: the records that newer ones have replaced, and the deletions.
 //!
-//! The limits of the table pass over these records in the order of their replacement. A record that they have passed stays if it is one of the
-//! last versions of a key that exists. The versions of a key never have a hole.
+//! The limits of the table pass over these records in the order of their replacement. A record that
+//! they have passed stays if it is one of the last versions of a key that exists. The versions of a
+//! key never have a hole.
 
 use std::ops::Bound::{self, Excluded, Included, Unbounded};
 
@@ -186,8 +187,9 @@ impl History {
         self.entries(Excluded(self.head.passed))
     }
 
-    /// The limits pass the oldest [recent entries](History::recent_entries). `versions_of` is the number of former versions that a key keeps.
-    /// It gets the keys in their order. Returns the entries that have left the history.
+    /// The limits pass the oldest [recent entries](History::recent_entries). `versions_of` is the
+    /// number of former versions that a key keeps. It gets the keys in their order. Returns the
+    /// entries that have left the history.
     pub(crate) fn pass(
         &mut self,
         mut passed: Vec<Version>,

@@ -28,7 +28,8 @@ pub(crate) struct KeyState {
     delays_end: u64,
     /// The [protected](crate::request::protection) paths. Sorted.
     pub(crate) protected: Arc<Vec<String>>,
-    /// The last change of `protected`. A reader before it gets a gap, because it may see other keys now.
+    /// The last change of `protected`. A reader before it gets a gap, because it may see other keys
+    /// now.
     pub(crate) protected_since: Revision,
     /// The last deletion that the history has lost.
     pub(crate) forgotten: Revision,
@@ -118,7 +119,8 @@ impl Stream {
         self.sweep_after_write(written, now)
     }
 
-    /// A key that is going to be released. If its value is lost, it gets an empty one: later commands in the log may rely on the key.
+    /// A key that is going to be released. If its value is lost, it gets an empty one: later
+    /// commands in the log may rely on the key.
     fn held_entry(&self, key: &Subject) -> Result<Option<Entry>, ReadError> {
         if let Some(stored) = unless_lost(self.stored(key))?.flatten() {
             return Ok(Some(self.entry(stored, true)?));

@@ -11,7 +11,8 @@ use crate::storage::{AnyMap, Body, FileError, Key, Map, Value};
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) struct End(u64);
 
-/// The lifetimes of the newest records. They are apart from the records, so that a renewal or an election rewrites none.
+/// The lifetimes of the newest records. They are apart from the records, so that a renewal or an
+/// election rewrites none.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Lifetimes {
     pub(super) ends: Map<Revision, End>,

@@ -130,7 +130,8 @@ impl Stream {
             .map(drop)
     }
 
-    /// The number of entries in each map, with the missing records. Damage and its repair change none of them.
+    /// The number of entries in each map, with the missing records. Damage and its repair change
+    /// none of them.
     pub(crate) fn counts(&self) -> [u64; MAPS] {
         let mut counts = self.maps().map(AnyMap::entries);
         counts[0] = self.records.len();

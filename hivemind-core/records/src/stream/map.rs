@@ -67,14 +67,16 @@ impl StreamMap {
             return Err(access.refusal(Right::Admin, "*", None));
         }
         let protected = match self.get(stream) {
-            // With a grant on a path, a DNS server must be able to wait for the first entry, and a program to write it.
+            // With a grant on a path, a DNS server must be able to wait for the first entry, and a
+            // program to write it.
             None if right <= Right::Write && stream.as_str() == REGISTRY => Some(&[][..]),
             found => found.and_then(Stream::protected),
         };
         KeyRights::new(access, right, stream.as_str(), protected)
     }
 
-    /// Like [`StreamMap::rights`], for a request about a key. If that is protected, a grant on the whole table would be the wrong advice.
+    /// Like [`StreamMap::rights`], for a request about a key. If that is protected, a grant on the
+    /// whole table would be the wrong advice.
     pub(crate) fn rights_for_key<'a>(
         &'a self,
         access: &'a Access<'a>,
@@ -123,7 +125,8 @@ impl StreamMap {
         sorted_ids(self.parts())
     }
 
-    /// The files that a snapshot keeps on this node: those in use, and the damaged ones whose records are still missing. Sorted.
+    /// The files that a snapshot keeps on this node: those in use, and the damaged ones whose
+    /// records are still missing. Sorted.
     pub(crate) fn kept_file_ids(&self) -> Vec<FileId> {
         sorted_ids(self.kept_parts())
     }
@@ -177,7 +180,8 @@ impl StreamMap {
         self.values().any(Stream::is_damaged)
     }
 
-    /// Lets reads use the [distrusted](super::record_map::Records::distrusted) records again. Returns whether there were any.
+    /// Lets reads use the [distrusted](super::record_map::Records::distrusted) records again.
+    /// Returns whether there were any.
     pub(crate) fn trust_all(&mut self) -> bool {
         let mut names = self.names();
         names.retain(|name| !self[name].records.distrusted.is_empty());

@@ -1,10 +1,12 @@
 //! What a node can do about the damaged files of a stream without other voters.
 //!
-//! It saves the readable entries in new files. The indexes follow from the records, so it fills their gaps itself. Records that it cannot read
-//! become [missing](crate::stream::record_map::Missing).
+//! It saves the readable entries in new files. The indexes follow from the records, so it fills
+//! their gaps itself. Records that it cannot read become
+//! [missing](crate::stream::record_map::Missing).
 //!
-//! A plain file with a wrong hash may have misplaced pieces that pass their checksums. So an index in such a file is derived as a whole, and
-//! all its records become missing. A record returns if the index confirms it, from another voter, or as the [last resort](Evidence).
+//! A plain file with a wrong hash may have misplaced pieces that pass their checksums. So an index
+//! in such a file is derived as a whole, and all its records become missing. A record returns if
+//! the index confirms it, from another voter, or as the [last resort](Evidence).
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Bound::{self, Excluded, Included, Unbounded};
@@ -426,7 +428,8 @@ impl Stream {
         Ok(Mending::Indexes(indexes))
     }
 
-    /// What the indexes know about the missing records. Without one of them, an older record of its subject would seem to be the newest.
+    /// What the indexes know about the missing records. Without one of them, an older record of its
+    /// subject would seem to be the newest.
     fn heads_of_missing(&self) -> Result<BTreeMap<Revision, Head>, MendingError> {
         let missing = &self.records.missing;
         let mut heads = BTreeMap::new();
@@ -468,7 +471,8 @@ impl Stream {
                 },
             );
         }
-        // The index of a log has only some of its records, so it waits until no more of them can come.
+        // The index of a log has only some of its records, so it waits until no more of them can
+        // come.
         let is_final = !self.config.is_table && missing.revisions.is_subset(&self.records.lost);
         if heads.len() as u64 == missing.count || is_final {
             Ok(heads)

@@ -68,8 +68,9 @@ pub(crate) struct Stream {
     pub(super) is_upgraded: bool,
     /// Whether the limits remove records in [small steps](retention).
     pub(super) is_paced: bool,
-    /// The index of a table has the checksums of the values after this revision, at which `records-3` began. A transaction does not write the
-    /// same value again. If a restart applies it once more, it must decide alike, even if that value is lost by then.
+    /// The index of a table has the checksums of the values after this revision, at which
+    /// `records-3` began. A transaction does not write the same value again. If a restart applies
+    /// it once more, it must decide alike, even if that value is lost by then.
     pub(super) summed_after: Revision,
     /// When this node last found the stream within its limits.
     swept_at: Timestamp,
@@ -94,7 +95,8 @@ pub(crate) struct Stream {
     pub(super) consumers: OrdMap<StreamName, Consumer>,
     /// The consumers that are caught up, by the prefixes of their filters.
     caught_up: OrdMap<Subject, OrdSet<StreamName>>,
-    /// The subjects of the records that were written, until the region takes them. The limits may have removed these records already.
+    /// The subjects of the records that were written, until the region takes them. The limits may
+    /// have removed these records already.
     pub(super) written: Vec<Subject>,
     /// The sum of the hashes of all writes and renewals since this node has loaded the stream.
     written_effects: u64,
@@ -103,7 +105,8 @@ pub(crate) struct Stream {
 }
 
 impl Stream {
-    /// An empty stream. `created` is the last revision of the region. A reader with an older position read a deleted stream of this name.
+    /// An empty stream. `created` is the last revision of the region. A reader with an older
+    /// position read a deleted stream of this name.
     pub(super) fn new(config: StreamConfig, created: Revision, is_upgraded: bool) -> Self {
         Stream {
             config,
@@ -151,7 +154,8 @@ impl Stream {
         self.bytes
     }
 
-    /// The size of the history that may give way to other records. A table without any limit never loses a record.
+    /// The size of the history that may give way to other records. A table without any limit never
+    /// loses a record.
     pub(super) fn history_bytes(&self) -> u64 {
         let StreamConfig {
             max_age_ms,
@@ -171,7 +175,8 @@ impl Stream {
         self.bytes - self.history_bytes()
     }
 
-    /// The number of former versions of each key that stay beyond the limits. Limits that a user has set must hold.
+    /// The number of former versions of each key that stay beyond the limits. Limits that a user
+    /// has set must hold.
     pub(super) fn versions(&self) -> u32 {
         self.versions.unwrap_or(
             if self.is_upgraded && self.config == StreamConfig::table() {
@@ -195,7 +200,8 @@ impl Stream {
         record.load(end)
     }
 
-    /// Like [`Stream::load`], but a queued event has its original time. Limits and searches need the stored times, which never go back.
+    /// Like [`Stream::load`], but a queued event has its original time. Limits and searches need
+    /// the stored times, which never go back.
     pub(super) fn load_for_reader(&self, stored: StoredRecord) -> Result<Arc<Record>, FileError> {
         let queued_at = stored.attributes.flags;
         let mut record = self.load(stored)?;
@@ -224,7 +230,8 @@ impl Stream {
             .filter_map(Result::transpose)
     }
 
-    /// The records that were written after a time, the newest first, as far as they can be read. Their bodies may be missing.
+    /// The records that were written after a time, the newest first, as far as they can be read.
+    /// Their bodies may be missing.
     pub(super) fn written_after(&self, time: Timestamp) -> impl Iterator<Item = Arc<Record>> {
         self.records
             .down_from(self.last)
@@ -233,7 +240,8 @@ impl Stream {
             .take_while(move |record| record.time > time)
     }
 
-    /// The revision of the newest record of each subject, and the records. Only for a stream that has never used files.
+    /// The revision of the newest record of each subject, and the records. Only for a stream that
+    /// has never used files.
     pub(super) fn in_memory(&self) -> (&OrdMap<Subject, Newest>, &OrdMap<Revision, StoredRecord>) {
         (self.newest.in_memory(), self.records.map.in_memory())
     }
@@ -291,7 +299,8 @@ impl Stream {
         Ok(Entry { record, attributes })
     }
 
-    /// The subjects that start with `prefix` and follow `after`, in order, with the revisions of their newest records.
+    /// The subjects that start with `prefix` and follow `after`, in order, with the revisions of
+    /// their newest records.
     pub(super) fn newest_after(
         &self,
         prefix: &str,
@@ -305,8 +314,8 @@ impl Stream {
         })
     }
 
-    /// Like [`Stream::newest_after`], with the last record of each key up to a revision. That may be a deletion. For a key that was created
-    /// later, it is a later record.
+    /// Like [`Stream::newest_after`], with the last record of each key up to a revision. That may
+    /// be a deletion. For a key that was created later, it is a later record.
     pub(super) fn newest_at(
         &self,
         prefix: &str,
@@ -345,7 +354,8 @@ impl Stream {
         Ok(std::iter::from_fn(move || next().transpose()))
     }
 
-    /// Writes all records or none. `last` is the last revision of the region. Returns the number of new records.
+    /// Writes all records or none. `last` is the last revision of the region. Returns the number of
+    /// new records.
     pub(super) fn write(
         &mut self,
         records: impl IntoIterator<Item = NewRecord> + AsRef<[NewRecord]>,
@@ -492,7 +502,8 @@ impl Stream {
         last: &mut Revision,
         now: Timestamp,
     ) -> Result<(), ReadError> {
-        // Earlier versions let a mark have a lifetime or a session. It loses these instead, so its path stays protected.
+        // Earlier versions let a mark have a lifetime or a session. It loses these instead, so its
+        // path stays protected.
         let is_deletion = !(self.is_paced && subject.as_str().starts_with(PROTECTED));
         *last = last.next();
         let record = Record {
@@ -507,7 +518,8 @@ impl Stream {
         self.append(record, Some(Attributes::default()))
     }
 
-    /// Enters a record in the index of subjects and in the history. Returns the former entry of its subject.
+    /// Enters a record in the index of subjects and in the history. Returns the former entry of its
+    /// subject.
     fn index(
         &mut self,
         subject: &Subject,
@@ -639,7 +651,8 @@ impl Stream {
 
     /// The history shows the last end that a replaced record had.
     fn set_last_end(&mut self, revision: Revision, end: Timestamp) -> Result<(), ReadError> {
-        // Without a history, the next sweep removes the record. Deleting a parcel would bring all its pieces into memory for nothing.
+        // Without a history, the next sweep removes the record. Deleting a parcel would bring all
+        // its pieces into memory for nothing.
         if self.config.max_records == Some(0) && self.versions() == 0 {
             return Ok(());
         }
@@ -659,7 +672,8 @@ impl Stream {
         Ok(())
     }
 
-    /// Adds a record to a copy of a table, unless that has a newer one of the key. Returns whether it was added.
+    /// Adds a record to a copy of a table, unless that has a newer one of the key. Returns whether
+    /// it was added.
     pub(super) fn add_to_copy(&mut self, record: &Arc<Record>) -> bool {
         if self
             .newest
@@ -713,7 +727,8 @@ impl Stream {
             .min())
     }
 
-    /// Moves the ends of all lifetimes and timeouts, because the region had no leader for this time, or its clock has jumped.
+    /// Moves the ends of all lifetimes and timeouts, because the region had no leader for this
+    /// time, or its clock has jumped.
     pub(super) fn postpone(&mut self, pause_ms: u64) {
         self.lifetimes.paused_ms = self.lifetimes.paused_ms.saturating_add(pause_ms);
         self.postpone_delays(pause_ms);

@@ -1,6 +1,8 @@
-//! The records of a consumer that are not settled, with indexes. No operation on a few of them looks at the others.
+//! The records of a consumer that are not settled, with indexes. No operation on a few of them
+//! looks at the others.
 //!
-//! Records of one subject are delivered in order: none while a reader has one of them, and none after one that is delayed.
+//! Records of one subject are delivered in order: none while a reader has one of them, and none
+//! after one that is delayed.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -174,7 +176,8 @@ impl PendingRecords {
         self.set(revision, Some(pending));
     }
 
-    /// Whether a new record of the subject has to wait for an earlier one that a reader has, or that is delayed.
+    /// Whether a new record of the subject has to wait for an earlier one that a reader has, or
+    /// that is delayed.
     pub(crate) fn is_blocked(&self, subject: &Subject) -> bool {
         [Stage::Delivered, Stage::Delayed]
             .into_iter()

@@ -5,7 +5,8 @@ use std::sync::{Arc, OnceLock};
 
 use crate::model::Record;
 
-/// The maximum number of records in a chunk. The places of refused records stay empty, and no limit of the region counts them.
+/// The maximum number of records in a chunk. The places of refused records stay empty, and no limit
+/// of the region counts them.
 const MAX_RECORDS: usize = 1_024;
 
 /// A record that clones of a stream share.

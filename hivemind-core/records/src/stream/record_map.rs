@@ -12,7 +12,8 @@ const SAVED_IN_FILE: u64 = 80;
 /// The records that this node has lost with a damaged file.
 #[derive(Clone, Default)]
 pub(crate) struct Missing {
-    /// Each has one of these revisions. The others of them belong to other streams, or to removed records.
+    /// Each has one of these revisions. The others of them belong to other streams, or to removed
+    /// records.
     pub(crate) revisions: RevisionSet,
     pub(crate) count: u64,
     /// The damaged files. They stay until the records are back, because their fault may pass.
@@ -49,9 +50,11 @@ pub(crate) struct Records {
     /// The records that this node has.
     pub(crate) map: Map<Revision, StoredRecord>,
     pub(crate) missing: Missing,
-    /// The revisions that the leader has found on no voter. This is replicated, and also hides a record that has returned.
+    /// The revisions that the leader has found on no voter. This is replicated, and also hides a
+    /// record that has returned.
     pub(crate) lost: RevisionSet,
-    /// The revisions in which this copy differs from the majority. Their records stay, but reads treat them as missing.
+    /// The revisions in which this copy differs from the majority. Their records stay, but reads
+    /// treat them as missing.
     pub(crate) distrusted: RevisionSet,
 }
 

@@ -24,7 +24,8 @@ pub(crate) struct RecordPage {
 }
 
 impl Stream {
-    /// About `max_bytes` of the wanted records, also of those that count as lost. The region has the revision `last`.
+    /// About `max_bytes` of the wanted records, also of those that count as lost. The region has
+    /// the revision `last`.
     pub(crate) fn record_page(
         &self,
         wanted: &RevisionSet,
@@ -84,7 +85,8 @@ impl Stream {
         self.is_indexed(record)
     }
 
-    /// Whether the indexes of a table name a record. One that does suffices, even if the other one is damaged.
+    /// Whether the indexes of a table name a record. One that does suffices, even if the other one
+    /// is damaged.
     pub(super) fn is_indexed(&self, record: &Record) -> Result<bool, FileError> {
         let is_newest = self
             .newest_revision(&record.subject)
@@ -98,7 +100,8 @@ impl Stream {
             || is_newest?)
     }
 
-    /// Takes those of these records that are missing. The stream must have kept all. Returns their number.
+    /// Takes those of these records that are missing. The stream must have kept all. Returns their
+    /// number.
     pub(crate) fn refill(
         &mut self,
         records: impl IntoIterator<Item = (Arc<Record>, Attributes)>,
@@ -113,7 +116,8 @@ impl Stream {
             {
                 continue;
             }
-            // Another damaged file may have the record. It stays missing until that one is examined.
+            // Another damaged file may have the record. It stays missing until that one is
+            // examined.
             let Ok(present) = self.records.map.get(&revision) else {
                 continue;
             };

@@ -1,7 +1,8 @@
 //! Removes the records that exceed the limits of a stream, or whose lifetime has ended.
 //!
-//! A *sweep* removes many records in the order of each index, so it reads each block once. With the feature `records-3`, sweeps are paced: the
-//! leader proposes one step per tick, and a write does at most a small multiple of its own work.
+//! A *sweep* removes many records in the order of each index, so it reads each block once. With the
+//! feature `records-3`, sweeps are paced: the leader proposes one step per tick, and a write does
+//! at most a small multiple of its own work.
 
 use std::collections::BTreeMap;
 use std::ops::Bound::Unbounded;
@@ -21,20 +22,25 @@ use crate::storage::ReadError;
 const UNPACED_STEP: usize = 10_000;
 /// The maximum number of records in a paced step.
 const STEP: usize = 8_192;
-/// A deleted key loses all its versions at once. So a table that keeps more than this many has smaller steps.
+/// A deleted key loses all its versions at once. So a table that keeps more than this many has
+/// smaller steps.
 const VERSIONS_OF_FULL_STEP: u32 = 10;
 /// The maximum number of lifetimes that end in a paced step. Each costs as much as a write.
 const ENDED_PER_STEP: usize = 2_048;
 /// Up to this number of records, each write keeps a stream exactly within its limits.
 const SMALL: u64 = 1_024;
-/// A larger history is swept at the latest when it exceeds its limits by this fraction, or after [`SWEEP_INTERVAL_MS`].
+/// A larger history is swept at the latest when it exceeds its limits by this fraction, or after
+/// [`SWEEP_INTERVAL_MS`].
 const SLACK: u64 = 12;
 const SWEEP_INTERVAL_MS: u64 = 1_000;
-/// All voters apply a step at the same time, and all requests wait for it. So the leader already proposes one for this many records.
+/// All voters apply a step at the same time, and all requests wait for it. So the leader already
+/// proposes one for this many records.
 const SHORT_STEP: u64 = 64;
-/// Short steps read the same blocks again and again. Above this many records per millisecond, they would take too much from the writes.
+/// Short steps read the same blocks again and again. Above this many records per millisecond, they
+/// would take too much from the writes.
 const MAX_RATE_OF_SHORT_STEPS: u64 = 10;
-/// If a history exceeds its limits by this fraction, the steps of the leader do not keep up. Then writes help.
+/// If a history exceeds its limits by this fraction, the steps of the leader do not keep up. Then
+/// writes help.
 const MAX_SLACK: u64 = 2;
 
 impl StreamConfig {
@@ -113,7 +119,8 @@ impl Stream {
         limit.is_some_and(|limit| since <= limit)
     }
 
-    /// Whether the limit of age would remove further records if the clock had made only these jumps.
+    /// Whether the limit of age would remove further records if the clock had made only these
+    /// jumps.
     pub(crate) fn would_shrink_with(&self, jumps: &ClockJumps, now: Timestamp) -> bool {
         let Some(age) = self.config.max_age_ms else {
             return false;
@@ -121,7 +128,8 @@ impl Stream {
         if jumps.time_with_age(age, now) <= self.clock_jumps.time_with_age(age, now) {
             return false;
         }
-        // A table keeps some versions beyond its limits, so only a sweep shows whether it would remove any.
+        // A table keeps some versions beyond its limits, so only a sweep shows whether it would
+        // remove any.
         let max = if self.config.is_table {
             SMALL as usize
         } else {
@@ -136,7 +144,8 @@ impl Stream {
             .is_ok_and(|passed| passed == max || trial.records.len() < self.records.len())
     }
 
-    /// Whether the limits may be exceeded. It reads nothing. They rest while the stream waits for its salvage.
+    /// Whether the limits may be exceeded. It reads nothing. They rest while the stream waits for
+    /// its salvage.
     fn may_exceed_limits(&self, now: Timestamp) -> bool {
         let amount = self.limited();
         amount.records > 0
@@ -159,7 +168,8 @@ impl Stream {
         Ok(oldest.is_some_and(|record| self.is_too_old(record.head.time, now)))
     }
 
-    /// Whether the leader should propose a step now. While it cannot read the oldest record, it waits for the repair.
+    /// Whether the leader should propose a step now. While it cannot read the oldest record, it
+    /// waits for the repair.
     pub(crate) fn wants_sweep(&self, now: Timestamp) -> bool {
         let amount = self.limited();
         let can_wait = self.is_paced
@@ -262,7 +272,8 @@ impl Stream {
         let mut passed = Vec::new();
         for version in self.history.recent_entries().take(max) {
             let version = version?;
-            // The time of the replacement takes a read, and does not matter if there is too much anyway.
+            // The time of the replacement takes a read, and does not matter if there is too much
+            // anyway.
             if !self.config.is_exceeded(amount) {
                 if !self.is_too_old(self.oldest_time, now) {
                     break;
@@ -325,7 +336,8 @@ impl Stream {
         self.remove_versions(&removed)
     }
 
-    /// Deletes a key, and removes its oldest values. Returns their number. The last deletion stays for watchers.
+    /// Deletes a key, and removes its oldest values. Returns their number. The last deletion stays
+    /// for watchers.
     pub(crate) fn purge(
         &mut self,
         key: &Subject,
@@ -337,7 +349,8 @@ impl Stream {
         if self.newest_revision(key)?.is_some() {
             self.delete(key.clone(), author, last, now)?;
         }
-        // The damaged files must stay, and they may have the values. The sender tries again, and the leader refuses that.
+        // The damaged files must stay, and they may have the values. The sender tries again, and
+        // the leader refuses that.
         if !self.records.lost.is_empty() {
             return Ok(1);
         }
@@ -356,8 +369,9 @@ impl Stream {
             .count() as u32)
     }
 
-    /// Deletes subjects whose lifetime has ended, and removes old records. `swept` counts the records of this step in all streams. Returns
-    /// the names of the consumers with overdue records.
+    /// Deletes subjects whose lifetime has ended, and removes old records. `swept` counts the
+    /// records of this step in all streams. Returns the names of the consumers with overdue
+    /// records.
     pub(crate) fn expire(
         &mut self,
         last: &mut Revision,

@@ -1,4 +1,5 @@
-//! Ends the loss of records that no voter can read: they come from a backup, or the stream gives them up.
+//! Ends the loss of records that no voter can read: they come from a backup, or the stream gives
+//! them up.
 
 use std::collections::BTreeMap;
 use std::ops::Bound::{Excluded, Unbounded};
@@ -53,8 +54,8 @@ impl Stream {
         Ok(count)
     }
 
-    /// Continues without the lost records. It reads the indexes of a table, or all records of a log. With a `placeholder`, each key whose value
-    /// is lost stays, and gets that one.
+    /// Continues without the lost records. It reads the indexes of a table, or all records of a
+    /// log. With a `placeholder`, each key whose value is lost stays, and gets that one.
     pub(crate) fn give_up_lost(
         &mut self,
         placeholder: Option<Bytes>,
@@ -72,7 +73,8 @@ impl Stream {
         if !self.config.is_table {
             return self.give_up_in_log(&lost, keys.into_values());
         }
-        // The last version of each key that must go. The versions of a key have no hole, so no reader falls back to an older one.
+        // The last version of each key that must go. The versions of a key have no hole, so no
+        // reader falls back to an older one.
         let mut cuts = BTreeMap::new();
         for (revision, key) in keys {
             let entry = self
@@ -81,7 +83,8 @@ impl Stream {
                 .expect("the index has listed the key");
             let is_lock =
                 entry.attributes.holder.is_some() || self.lifetimes.end_of(revision)?.is_some();
-            // Without the key, another program could take a lock that is in use, or read protected keys.
+            // Without the key, another program could take a lock that is in use, or read protected
+            // keys.
             if is_lock || key.as_str().starts_with(PROTECTED) || placeholder.is_some() {
                 self.keep_without_value(
                     key.clone(),

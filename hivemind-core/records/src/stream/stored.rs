@@ -122,7 +122,8 @@ impl Value for StoredRecord {
     }
 }
 
-/// Attributes end a value. Most records have the default ones, which take no room, as in the formats before 6.
+/// Attributes end a value. Most records have the default ones, which take no room, as in the
+/// formats before 6.
 fn write_attributes(attributes: Attributes, bytes: &mut Vec<u8>) {
     if attributes != Attributes::default() {
         codec::encode_into(&attributes, bytes);
@@ -141,7 +142,8 @@ fn read_attributes(bytes: &[u8]) -> Option<Attributes> {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Newest {
     pub(crate) revision: Revision,
-    /// See [`Record::size`]. With it, a write need not read the record that it replaces. Entries of format 3 do not have it.
+    /// See [`Record::size`]. With it, a write need not read the record that it replaces. Entries of
+    /// format 3 do not have it.
     pub(crate) size: Option<u32>,
     /// Those of the record, for the same reason.
     pub(crate) attributes: Attributes,

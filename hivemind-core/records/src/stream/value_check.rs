@@ -1,6 +1,7 @@
 //! Compares the values of a table with the checksums in its index.
 //!
-//! Version 0.1.2 could copy a misplaced block into a new file. That file matches its name, so only the index shows the wrong value.
+//! Version 0.1.2 could copy a misplaced block into a new file. That file matches its name, so only
+//! the index shows the wrong value.
 
 use super::Stream;
 use super::stored::{Newest, StoredRecord};
@@ -38,7 +39,8 @@ impl Expected {
 }
 
 impl Stream {
-    /// Whether a record with its body is the one that the index describes. `None` if the index has no checksum for it, or is damaged.
+    /// Whether a record with its body is the one that the index describes. `None` if the index has
+    /// no checksum for it, or is damaged.
     pub(super) fn matches_index(&self, record: &StoredRecord) -> Option<bool> {
         if !self.has_checksum(record.head.revision) {
             return None;
@@ -52,7 +54,8 @@ impl Stream {
         Some(checksum? == crc32fast::hash(&record.head.body))
     }
 
-    /// The keys whose value is absent or differs from its checksum, in their order. It reads one file after the other.
+    /// The keys whose value is absent or differs from its checksum, in their order. It reads one
+    /// file after the other.
     pub(crate) fn keys_with_wrong_values(&self) -> Result<Vec<Subject>, FileError> {
         if !self.config.is_table {
             return Ok(Vec::new());

@@ -407,7 +407,8 @@ proptest! {
     }
 }
 
-/// Writes a map to one file, with or without filters, and opens it as a map with another type of values.
+/// Writes a map to one file, with or without filters, and opens it as a map with another type of
+/// values.
 fn reopened(
     mut map: Map<Subject, Revision>,
     has_filters: bool,

@@ -3,7 +3,8 @@
 use super::*;
 use crate::later::{LaterAnswer, LaterQuery, Step, Transaction, Value};
 
-/// Keys of 4 KiB: with one part, with 2,048 parts, and with the longest stored forms of spaces and of slashes.
+/// Keys of 4 KiB: with one part, with 2,048 parts, and with the longest stored forms of spaces and
+/// of slashes.
 fn longest_keys() -> [String; 4] {
     [
         "k".repeat(4_096),

@@ -13,7 +13,8 @@ const RECORDS: usize = 40;
 const BODY_BYTES: usize = 40;
 const RECORDS_PER_LEAF: u64 = 3;
 
-/// One stream, with one file of records and one of subjects. Two samples with different letters have all their pieces at the same places.
+/// One stream, with one file of records and one of subjects. Two samples with different letters
+/// have all their pieces at the same places.
 struct Sample {
     test: TestRegion,
     stream: &'static str,

@@ -129,7 +129,8 @@ impl TestRegion {
         .expect("results decode")
     }
 
-    /// The keys of the table `kv` at a revision, read in pages of two. `None`: the history does not reach back that far.
+    /// The keys of the table `kv` at a revision, read in pages of two. `None`: the history does not
+    /// reach back that far.
     fn keys_at(&self, revision: Revision) -> Option<Vec<Arc<Record>>> {
         let mut found: Vec<Arc<Record>> = Vec::new();
         loop {

@@ -1,5 +1,6 @@
-//! Any sequence of commands, on a region that uses files and is reloaded from a snapshot now and then, and on a plain region. Both must give the same
-//! answers, and keep what the design promises about limits, tables and consumers.
+//! Any sequence of commands, on a region that uses files and is reloaded from a snapshot now and
+//! then, and on a plain region. Both must give the same answers, and keep what the design promises
+//! about limits, tables and consumers.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -264,7 +265,8 @@ impl Comparison {
         {
             match self.plain.region.decoded_answer(&mut query, true).unwrap() {
                 None => {}
-                // Records that nobody wants wake nobody. A reader of a consumer that is not caught up passes them after its timeout.
+                // Records that nobody wants wake nobody. A reader of a consumer that is not caught
+                // up passes them after its timeout.
                 Some(RegionAnswer::Records {
                     records,
                     has_gap: true,
@@ -434,7 +436,8 @@ impl Comparison {
         }
     }
 
-    /// The time without a leader does not count for lifetimes, and for the timeouts of the consumer.
+    /// The time without a leader does not count for lifetimes, and for the timeouts of the
+    /// consumer.
     fn lose_leader(&mut self, ms: u64) {
         let newest = |region: &TestRegion| region.newest(TABLE, ">");
         let before = newest(&self.plain);
@@ -657,7 +660,8 @@ impl Comparison {
         }
     }
 
-    /// A consumer does not pass a record that is neither processed nor failed, unless the limits of the stream removed it, and it reports a gap.
+    /// A consumer does not pass a record that is neither processed nor failed, unless the limits of
+    /// the stream removed it, and it reports a gap.
     fn check_consumer(&mut self) {
         let Some(RegionAnswer::Consumers(consumers)) = self
             .plain

@@ -49,7 +49,8 @@ impl TestRegion {
             .collect()
     }
 
-    /// Runs the repair for three seconds. The own log is at the position 1, that of each other voter at the given one.
+    /// Runs the repair for three seconds. The own log is at the position 1, that of each other
+    /// voter at the given one.
     pub(super) fn repair_from(&mut self, others: &mut [(&mut TestRegion, u64)]) -> Repair {
         let ids: BTreeSet<NodeId> = (1..=others.len() as u64).map(NodeId::from_u64).collect();
         let mut repair = Repair::default();
@@ -146,7 +147,8 @@ pub(super) fn voters<const N: usize>() -> [TestRegion; N] {
     })
 }
 
-/// Applies the same commands on all voters. Their jobs run at different times, so their files differ.
+/// Applies the same commands on all voters. Their jobs run at different times, so their files
+/// differ.
 pub(super) fn work(voters: &mut [&mut TestRegion], commands: u32, rng: &mut Rng) {
     let start = voters.iter().map(|voter| voter.now).max().unwrap();
     for now in (start..).step_by(10).take(commands as usize) {

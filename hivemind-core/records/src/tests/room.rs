@@ -4,7 +4,8 @@ use super::*;
 
 const LIMIT: u64 = 1 << 20;
 
-/// Writes a record of about 1 KiB, as the leader of a region with [`LIMIT`]. Returns whether there was room.
+/// Writes a record of about 1 KiB, as the leader of a region with [`LIMIT`]. Returns whether there
+/// was room.
 fn try_put(test: &mut TestRegion, stream: &str, about: &str) -> bool {
     let records = vec![record(about, &"x".repeat(890))];
     let command = RegionCommand::Write {

@@ -14,7 +14,8 @@ use crate::repair::Situation;
 const DOOMED: &str = "doomed value, which has more than 32 bytes";
 
 impl TestRegion {
-    /// Damages all copies of [`DOOMED`], and lets the sole voter mark them as lost. Returns the region as a backup has it.
+    /// Damages all copies of [`DOOMED`], and lets the sole voter mark them as lost. Returns the
+    /// region as a backup has it.
     fn lose_doomed(&mut self, stream: &str) -> RegionState {
         self.append(stream, 100..130);
         let mut backup = TestRegion {
@@ -287,7 +288,8 @@ fn a_salvage_waits_for_every_voter() {
     }
 }
 
-/// A restart applies the end of the log again. By then, a record that these commands have read may be lost.
+/// A restart applies the end of the log again. By then, a record that these commands have read may
+/// be lost.
 #[test]
 fn acknowledged_commands_write_the_same_without_a_lost_value() {
     let mut test = TestRegion::with_files();

@@ -77,7 +77,8 @@ fn each_released_reply_keeps_its_bytes() {
     }
 }
 
-/// Checks that a refusal travels as an invalid subject with these texts. Returns it as its receiver sees it.
+/// Checks that a refusal travels as an invalid subject with these texts. Returns it as its receiver
+/// sees it.
 fn send_disguised(refusal: Refusal, text: &str, reason: &str) -> Refusal {
     let bytes = wire::encode_result(Err(refusal));
     assert_eq!(

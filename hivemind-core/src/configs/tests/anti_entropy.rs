@@ -343,7 +343,8 @@ fn order(tree: &HashTree, counter: u64) -> Option<(NodeId, Seq, u64)> {
     tree.version(id(counter)).map(CompactConfigVersion::order)
 }
 
-/// Compares two stores until they are equal. Returns how many versions were copied, and the size of all lists in bytes.
+/// Compares two stores until they are equal. Returns how many versions were copied, and the size of
+/// all lists in bytes.
 fn synchronize(one: &Held, other: &Held) -> (usize, usize) {
     let (mut one, mut other) = (one.clone(), other.clone());
     let (mut copied, mut bytes) = (0, 0);
@@ -412,7 +413,8 @@ proptest! {
         }
         let (copied, bytes) = synchronize(&one, &other);
         prop_assert_eq!(copied, changed.len());
-        // A small config has about 250 bytes, so the lists cost less than twice the configs themselves.
+        // A small config has about 250 bytes, so the lists cost less than twice the configs
+        // themselves.
         prop_assert!(bytes < 500 * changed.len(), "{} bytes for {} of {}", bytes, changed.len(), held);
     }
 

@@ -1,4 +1,5 @@
-//! A subscriber whose cluster state is replaced, or ahead of an event, keeps the configs of hosts that joined again.
+//! A subscriber whose cluster state is replaced, or ahead of an event, keeps the configs of hosts
+//! that joined again.
 
 use super::network::Network;
 use super::*;
@@ -61,7 +62,8 @@ fn a_host_that_joined_again_keeps_its_config_if_the_cluster_state_is_replaced() 
     assert_eq!(net.seqs(21).len(), 19);
 }
 
-/// If several events arrive together, the cluster state has all of them before the first one is handled.
+/// If several events arrive together, the cluster state has all of them before the first one is
+/// handled.
 #[test]
 fn a_host_that_joined_again_keeps_its_config_if_the_cluster_state_is_ahead_of_a_split() {
     let mut net = Network::settled(20, 22);

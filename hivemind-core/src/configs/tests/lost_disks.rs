@@ -1,4 +1,5 @@
-//! A host whose disk was lost, rolled back or copied never publishes below a version that others hold.
+//! A host whose disk was lost, rolled back or copied never publishes below a version that others
+//! hold.
 
 use std::time::Duration;
 

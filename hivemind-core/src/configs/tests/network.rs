@@ -120,7 +120,8 @@ impl Network {
         net
     }
 
-    /// The same members after a start. Each host has published its first config, and all subscribers hold it.
+    /// The same members after a start. Each host has published its first config, and all
+    /// subscribers hold it.
     pub(super) fn settled(hosts: u64, all: u64) -> Self {
         let mut net = Network::new(hosts, all);
         (1..=all).for_each(|counter| net.start(counter));

@@ -33,8 +33,8 @@ fn every_config_reaches_every_subscriber_soon_and_in_few_copies() {
     }
 }
 
-/// Runs a partition in which `changed` hosts publish, and half of the subscribers miss it. Returns the subscribers that
-/// have all configs, then the others.
+/// Runs a partition in which `changed` hosts publish, and half of the subscribers miss it. Returns
+/// the subscribers that have all configs, then the others.
 fn after_partition(hosts: u64, changed: u64) -> (Network, Vec<u64>, Vec<u64>) {
     let mut net = Network::settled(hosts, hosts + 10);
     let (connected, cut_off): (Vec<u64>, Vec<u64>) =

@@ -1,4 +1,5 @@
-//! Which nodes may join: join tokens, enrolled keys and revoked keys. Only voters and learners know them.
+//! Which nodes may join: join tokens, enrolled keys and revoked keys. Only voters and learners know
+//! them.
 
 use std::time::Duration;
 
@@ -45,8 +46,8 @@ pub(crate) struct AdmissionState {
     /// The keys of evicted members, which may never join again.
     #[serde(with = "imbl_serde::set")]
     pub(crate) revoked_keys: OrdSet<PublicKey>,
-    /// The hosts whose services an operator took out of all answers, by key, so that this persists if a failed member joins again.
-    /// Each with the reason, if the operator gave one.
+    /// The hosts whose services an operator took out of all answers, by key, so that this persists
+    /// if a failed member joins again. Each with the reason, if the operator gave one.
     #[serde(with = "imbl_serde::map")]
     pub(crate) drained_keys: OrdMap<PublicKey, Option<Label>>,
     /// A snapshot has this at its end, because the released layout has no room for it.
@@ -58,8 +59,8 @@ pub(crate) struct AdmissionState {
     /// A snapshot has this after `fixed_sites`.
     #[serde(skip)]
     pub(crate) gone_hosts: GoneHosts,
-    /// The labels of expired and revoked tokens, which tell their hosts from strangers. Empty without the feature `v0-1-3`. A snapshot
-    /// has this after `gone_hosts`.
+    /// The labels of expired and revoked tokens, which tell their hosts from strangers. Empty
+    /// without the feature `v0-1-3`. A snapshot has this after `gone_hosts`.
     #[serde(skip)]
     pub(crate) ended_tokens: BoundedMap<PublicKey, Label, MAX_ENDED_TOKENS>,
 }
@@ -106,7 +107,8 @@ impl AdmissionState {
         self.policy
     }
 
-    /// Whether a key may join, or is revoked. A restore may have lost the enrollment of any other key.
+    /// Whether a key may join, or is revoked. A restore may have lost the enrollment of any other
+    /// key.
     pub(crate) fn has_decided_on(&self, key: &PublicKey) -> bool {
         self.policy == AdmissionPolicy::Open
             || self.enrolled_keys.get(key).is_some()
@@ -258,8 +260,8 @@ impl AdmissionState {
         )))
     }
 
-    /// Enrolls a key. The order of the checks is part of the protocol: a revoked key is always refused, and a key that
-    /// is already enrolled with this token needs no valid token.
+    /// Enrolls a key. The order of the checks is part of the protocol: a revoked key is always
+    /// refused, and a key that is already enrolled with this token needs no valid token.
     pub(super) fn enroll(
         &mut self,
         signed: &SignedEnrollment,
@@ -299,7 +301,8 @@ impl AdmissionState {
         }))
     }
 
-    /// Counts a use of the request's token. The host is ephemeral from now on if, and only if, this token is. The same holds for a fixed site.
+    /// Counts a use of the request's token. The host is ephemeral from now on if, and only if, this
+    /// token is. The same holds for a fixed site.
     fn use_token(&mut self, request: &Enrollment, cluster_state: &ClusterState) {
         self.return_use(&request.key);
         self.tokens
@@ -393,8 +396,8 @@ impl AdmissionState {
         Ok(Some(token))
     }
 
-    /// Whether an enrollment counts as a use of the token. A key that already enrolled with this token may change its
-    /// enrollment for free.
+    /// Whether an enrollment counts as a use of the token. A key that already enrolled with this
+    /// token may change its enrollment for free.
     fn uses_up_token(&self, request: &Enrollment) -> bool {
         self.enrolled_keys
             .get(&request.key)
@@ -449,7 +452,8 @@ impl AdmissionState {
         self.fixed_sites.hosts.remove(key);
     }
 
-    /// Replaces what an enrolled host may do. If it is a member, the new permissions must include all that it does now.
+    /// Replaces what an enrolled host may do. If it is a member, the new permissions must include
+    /// all that it does now.
     pub(super) fn set_permissions(
         &mut self,
         key: PublicKey,
@@ -480,7 +484,9 @@ impl AdmissionState {
         }) {
             Ok(()) => {}
             Err(ControlRefusal::VoterNotAdmitted) => {
-                return invalid("the host may vote now; first remove `voter = true` from its settings, and restart it".into());
+                return invalid(
+                    "the host may vote now; first remove `voter = true` from its settings, and restart it".into(),
+                );
             }
             Err(
                 ControlRefusal::RoleNotAdmitted { role }
@@ -566,7 +572,8 @@ impl AdmissionState {
             .or(change.map(Event::AdmissionChanged)))
     }
 
-    /// Refuses keys that are not enrolled, if the cluster requires it, and anything beyond their permissions.
+    /// Refuses keys that are not enrolled, if the cluster requires it, and anything beyond their
+    /// permissions.
     pub(in crate::control) fn require_enrollment(
         &self,
         key: &PublicKey,
@@ -594,7 +601,8 @@ impl AdmissionState {
     }
 }
 
-/// Validates an enrollment without regard to the state. The leader does this before it appends the command to the log.
+/// Validates an enrollment without regard to the state. The leader does this before it appends the
+/// command to the log.
 ///
 /// # Errors
 /// [`ControlRefusal::Invalid`] or [`ControlRefusal::BadProof`]. The joining node is at fault.

@@ -137,7 +137,8 @@ pub(super) fn rotate(
         overlap.end = overlap.end.min(lifetime.end);
         *lifetime = Period::new(now, lifetime.length());
     }
-    // Earlier secrets keep their overlaps. An operator who has lost the answer rotates again, and the clients still have the first secret.
+    // Earlier secrets keep their overlaps. An operator who has lost the answer rotates again, and
+    // the clients still have the first secret.
     terms
         .former_secrets
         .push(FormerSecret::new(known.credential.hash, overlap));
@@ -200,7 +201,8 @@ pub(super) fn expire(
     )
 }
 
-/// The event that gives a credential this secret and these terms. An expired one becomes active again.
+/// The event that gives a credential this secret and these terms. An expired one becomes active
+/// again.
 fn replace_terms(
     cluster_state: &ClusterState,
     known: KnownCredential<'_>,

@@ -1,7 +1,8 @@
 //! Decides when the enrollment of an ephemeral host ends.
 //!
-//! Such a host is *gone* when it leaves, is forgotten, or loses its name to a new host. That ends its enrollment, so its key and certificate
-//! admit it no longer. The key does not enter the list of revoked keys, which a fleet would fill.
+//! Such a host is *gone* when it leaves, is forgotten, or loses its name to a new host. That ends
+//! its enrollment, so its key and certificate admit it no longer. The key does not enter the list
+//! of revoked keys, which a fleet would fill.
 
 use std::time::Duration;
 
@@ -14,11 +15,13 @@ use crate::wire::credential_terms::Period;
 use crate::wire::event::Event;
 use crate::wire::feature::{HOSTS_2, V0_1_3};
 
-/// A host that has never joined keeps its name for this time after its enrollment, because its daemon may be starting.
+/// A host that has never joined keeps its name for this time after its enrollment, because its
+/// daemon may be starting.
 const FIRST_JOIN_TIME: Duration = Duration::from_secs(15);
 
 impl AdmissionState {
-    /// Whether a new host may take the name of `owner`: both have the same ephemeral token, and the sessions of the owner have ended.
+    /// Whether a new host may take the name of `owner`: both have the same ephemeral token, and the
+    /// sessions of the owner have ended.
     pub(super) fn may_take_over(
         &self,
         owner: &PublicKey,
@@ -30,7 +33,8 @@ impl AdmissionState {
             .is_some_and(|enrolled| enrolled.token == Some(request.token))
     }
 
-    /// The enrollment of an ephemeral host that is neither a member nor about to join, and has no sessions or bound entries any more.
+    /// The enrollment of an ephemeral host that is neither a member nor about to join, and has no
+    /// sessions or bound entries any more.
     pub(in crate::control) fn released_host(
         &self,
         key: &PublicKey,
@@ -62,13 +66,15 @@ impl AdmissionState {
         Some(Event::AbsentHostEvicted { key, name })
     }
 
-    /// Call this before the enrollment of a gone host ends. Its runs then end too, or the next host with its name would take them.
+    /// Call this before the enrollment of a gone host ends. Its runs then end too, or the next host
+    /// with its name would take them.
     pub(super) fn record_departure(&mut self, key: &PublicKey, cluster_state: &ClusterState) {
         let Some(enrolled) = self.enrolled_keys.get(key) else {
             return;
         };
         let is_ephemeral = self.ephemeral.has_host(key);
-        // Older voters mark only the names of ephemeral hosts. The operation that removes a mark needs `hosts-2`.
+        // Older voters mark only the names of ephemeral hosts. The operation that removes a mark
+        // needs `hosts-2`.
         if is_ephemeral || (cluster_state.has_feature(V0_1_3) && cluster_state.has_feature(HOSTS_2))
         {
             self.ephemeral.vacate(enrolled.name.clone());
@@ -93,7 +99,8 @@ impl AdmissionState {
         self.return_use(key);
     }
 
-    /// The name of a gone host that can still be evicted. The event of its eviction must not end the sessions of a successor.
+    /// The name of a gone host that can still be evicted. The event of its eviction must not end
+    /// the sessions of a successor.
     pub(super) fn name_of_gone_host(&self, key: &PublicKey) -> Option<&NodeName> {
         let name = self.gone_hosts.name_of(key)?;
         (self.enrolled_keys.owner(name).is_none() && !self.revoked_keys.contains(key))

@@ -17,17 +17,19 @@ const MAX_FORMER_KEYS: usize = 16_384;
 /// What voters and learners know about ephemeral hosts. Empty without the feature `hosts-2`.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub(crate) struct EphemeralHosts {
-    /// The ephemeral ones among the join tokens, each with the time after which its hosts are forgotten.
+    /// The ephemeral ones among the join tokens, each with the time after which its hosts are
+    /// forgotten.
     #[serde(with = "imbl_serde::map")]
     pub(crate) tokens: OrdMap<PublicKey, Duration>,
-    /// The ephemeral ones among the enrolled keys, each with that time. A host can outlive its token.
+    /// The ephemeral ones among the enrolled keys, each with that time. A host can outlive its
+    /// token.
     #[serde(with = "imbl_serde::map")]
     pub(crate) hosts: OrdMap<PublicKey, Duration>,
     /// Those of `hosts` that are not members, each with the number of its absence.
     #[serde(with = "imbl_serde::map")]
     pub(crate) absences: OrdMap<PublicKey, u64>,
-    /// The names of gone hosts that may still have open runs, each with the number of the departure. With the feature `v0-1-3`,
-    /// this includes hosts that were not ephemeral.
+    /// The names of gone hosts that may still have open runs, each with the number of the
+    /// departure. With the feature `v0-1-3`, this includes hosts that were not ephemeral.
     #[serde(with = "imbl_serde::map")]
     pub(crate) vacated_names: OrdMap<NodeName, u64>,
     /// Only with open admission, which would otherwise let a gone host join with its certificate.

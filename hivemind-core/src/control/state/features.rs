@@ -9,8 +9,8 @@ use crate::ids::NodeName;
 use crate::wire::event::Event;
 use crate::wire::feature::{FeatureName, MAX_FEATURES, MAX_LACKING};
 
-/// Enables a feature that all members support. It cannot be disabled, since the log and other data may already
-/// depend on it.
+/// Enables a feature that all members support. It cannot be disabled, since the log and other data
+/// may already depend on it.
 pub(super) fn enable(cluster_state: &ClusterState, feature: &FeatureName) -> Decision {
     if cluster_state.features().contains(feature) {
         return Ok(None);

@@ -31,7 +31,8 @@ impl FixedSites {
         };
     }
 
-    /// The features with which a host joins. They declare its fixed site, whichever it has asked for.
+    /// The features with which a host joins. They declare its fixed site, whichever it has asked
+    /// for.
     pub(super) fn at_join(
         &self,
         key: &PublicKey,
@@ -59,7 +60,8 @@ impl FixedSites {
         };
         let location = Location::declared_in(features);
         let wanted = location.as_ref().map(|location| location.site.as_str());
-        // After an operator has fixed another site, the member stays where it is until its settings change.
+        // After an operator has fixed another site, the member stays where it is until its settings
+        // change.
         if wanted == Some(fixed.as_str()) || wanted == member.site() {
             Ok(())
         } else {

@@ -1,4 +1,5 @@
-//! The ephemeral hosts that are gone. Their disks still have a join token, so an operator must be able to evict a stolen one.
+//! The ephemeral hosts that are gone. Their disks still have a join token, so an operator must be
+//! able to evict a stolen one.
 
 use imbl::OrdMap;
 use serde::{Deserialize, Serialize};
@@ -6,7 +7,8 @@ use serde::{Deserialize, Serialize};
 use crate::ids::{Index, NodeName, PublicKey};
 use crate::wire::imbl_serde;
 
-/// Beyond this number, the host that has been gone for the longest time is forgotten. Its eviction is then refused with the advice to revoke the token.
+/// Beyond this number, the host that has been gone for the longest time is forgotten. Its eviction
+/// is then refused with the advice to revoke the token.
 const MAX_HOSTS: usize = 16_384;
 
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
@@ -16,7 +18,8 @@ struct GoneHost {
     since: Index,
 }
 
-/// The last host of each name and join token, while that token exists. Empty without the feature `v0-1-3`.
+/// The last host of each name and join token, while that token exists. Empty without the feature
+/// `v0-1-3`.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub(crate) struct GoneHosts(
     #[serde(with = "imbl_serde::map")] OrdMap<(NodeName, PublicKey), GoneHost>,

@@ -57,8 +57,8 @@ impl JoinGrants {
     }
 }
 
-/// Validates the signature and size of a join request without regard to the state. The leader does this before it
-/// appends the command to the log.
+/// Validates the signature and size of a join request without regard to the state. The leader does
+/// this before it appends the command to the log.
 ///
 /// # Errors
 /// [`ControlRefusal::Invalid`]. The joining node is at fault.
@@ -119,8 +119,8 @@ fn invalid(reason: String) -> Result<(), ControlRefusal> {
 }
 
 impl ReplicatedState {
-    /// Adds a member. The order of the checks is part of the protocol: a revoked key is always refused, and a repeated
-    /// request succeeds even if its name would be refused now.
+    /// Adds a member. The order of the checks is part of the protocol: a revoked key is always
+    /// refused, and a repeated request succeeds even if its name would be refused now.
     pub(super) fn join(&mut self, join: &SignedJoin, keys: &dyn Keys) -> Decision {
         validate_join(join, keys)?;
         let request = &join.request;
@@ -218,7 +218,8 @@ impl ReplicatedState {
         {
             return Err(ControlRefusal::StillMember { node });
         }
-        // A host whose settings have more than it may do joins without that, and shows it as a problem.
+        // A host whose settings have more than it may do joins without that, and shows it as a
+        // problem.
         self.admission
             .require_enrollment(&request.key, &request.name, &[], false)
     }

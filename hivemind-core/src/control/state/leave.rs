@@ -14,11 +14,12 @@ use crate::wire::member_info::MemberInfo;
 /// The maximum number of reporters in the reason of a leave.
 pub(in crate::control) const MAX_REPORTERS: usize = 64;
 
-/// The maximum number of dormant members. Each node has their marks, and their neighbors probe them.
+/// The maximum number of dormant members. Each node has their marks, and their neighbors probe
+/// them.
 const MAX_DORMANT: usize = 1_024;
 
-/// How many of the latest events are searched for the last restart of a failed member. They are part of the replicated state, so all voters
-/// find the same.
+/// How many of the latest events are searched for the last restart of a failed member. They are
+/// part of the replicated state, so all voters find the same.
 const MAX_SEARCHED_EVENTS: usize = 100;
 /// A member whose restart is overdue is removed within this time if it has not returned.
 const MAX_REMOVAL_MS: u64 = 60_000;
@@ -38,8 +39,9 @@ pub(in crate::control) fn validate_reason(reason: &LeaveReason) -> Result<(), Co
     }
 }
 
-/// Whether a failure leaves a member [dormant](ClusterState::is_dormant). Only the voters can assign a new id, and its site may be cut off
-/// when it returns. Ephemeral hosts, and voters that a recovery has given up, are not expected back.
+/// Whether a failure leaves a member [dormant](ClusterState::is_dormant). Only the voters can
+/// assign a new id, and its site may be cut off when it returns. Ephemeral hosts, and voters that a
+/// recovery has given up, are not expected back.
 pub(super) fn keeps_id(node: NodeId, state: &ClusterState, admission: &AdmissionState) -> bool {
     let Some(member) = state.member(node) else {
         return false;
@@ -157,7 +159,8 @@ impl ReplicatedState {
         }))
     }
 
-    /// Forgets a host that was removed as failed, and is not enrolled. It may join again, as if it had left.
+    /// Forgets a host that was removed as failed, and is not enrolled. It may join again, as if it
+    /// had left.
     fn forget_absent_host(&mut self, node: NodeId) -> Option<Event> {
         let host = self.cluster_state.host(node)?;
         if self.cluster_state.is_member(node)
@@ -173,8 +176,8 @@ impl ReplicatedState {
         })
     }
 
-    /// When a failed member stopped: now, or when it announced a restart from which it did not return, or before the last recovery if it did
-    /// not follow.
+    /// When a failed member stopped: now, or when it announced a restart from which it did not
+    /// return, or before the last recovery if it did not follow.
     fn stopped_at(&self, node: NodeId, key: &PublicKey) -> Timestamp {
         let has_failed = self.cluster_state.has_failed(node);
         let mut failed_at = None;

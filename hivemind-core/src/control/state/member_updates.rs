@@ -16,13 +16,15 @@ use crate::wire::event::{Event, EventDetail};
 use crate::wire::feature::FeatureName;
 use crate::wire::member_info::{MAX_ADDRESSES, MemberInfo, RoleSpec};
 
-/// Whether a voter or learner that has failed must still be marked. It may have failed while its site was cut off.
+/// Whether a voter or learner that has failed must still be marked. It may have failed while its
+/// site was cut off.
 pub(in crate::control) fn lacks_failure_mark(cluster_state: &ClusterState, node: NodeId) -> bool {
     cluster_state.stays_when_down(node)
         && (!cluster_state.has_failed(node) || cluster_state.is_cut_off(node))
 }
 
-/// Announces a restart. Without a grace period, a voter or learner counts as failed at once, although it stays a member.
+/// Announces a restart. Without a grace period, a voter or learner counts as failed at once,
+/// although it stays a member.
 pub(super) fn announce_restart(
     cluster_state: &ClusterState,
     node: NodeId,
@@ -81,8 +83,8 @@ pub(super) fn finish_restart(cluster_state: &ClusterState, node: NodeId) -> Deta
         }))
 }
 
-/// Ends an overdue restart. Uses the log clock, so all voters agree. Has no effect if the member is back or
-/// announced another restart.
+/// Ends an overdue restart. Uses the log clock, so all voters agree. Has no effect if the member is
+/// back or announced another restart.
 pub(super) fn expire_restart(
     cluster_state: &ClusterState,
     node: NodeId,
@@ -139,7 +141,8 @@ impl ReplicatedState {
         Ok(Some(Event::MemberUpdated { member, listed }))
     }
 
-    /// Refuses roles, votes and sites for which a member was not admitted, and to lose the last voter.
+    /// Refuses roles, votes and sites for which a member was not admitted, and to lose the last
+    /// voter.
     pub(in crate::control) fn check_update_allowed(
         &self,
         node: NodeId,

@@ -1,11 +1,11 @@
 //! The state that the Raft group replicates, and the commands that change it.
 //!
-//! [`ReplicatedState::decide`] passes each command to the module of its subject, which checks it and determines the event. Most
-//! commands only depend on the cluster state. The other parts of the state are not published as events, so only voters and
-//! learners know them.
+//! [`ReplicatedState::decide`] passes each command to the module of its subject, which checks it
+//! and determines the event. Most commands only depend on the cluster state. The other parts of the
+//! state are not published as events, so only voters and learners know them.
 //!
-//! Applying a command uses no local clock, randomness or settings. All voters therefore have the same state after the
-//! same Raft entries.
+//! Applying a command uses no local clock, randomness or settings. All voters therefore have the
+//! same state after the same Raft entries.
 
 pub(super) mod admission;
 mod certificate_authority;
@@ -59,8 +59,8 @@ use voters::VoterState;
 /// The number of outcomes to remember, to recognize duplicate proposals.
 const MAX_OUTCOMES: usize = 2048;
 
-/// The event of a command, or why it is refused. `Ok(None)` means that it has no effect, or only changes a part of the state
-/// that is not published. A refused command changes nothing.
+/// The event of a command, or why it is refused. `Ok(None)` means that it has no effect, or only
+/// changes a part of the state that is not published. A refused command changes nothing.
 type Decision = Result<Option<Event>, ControlRefusal>;
 
 /// A [`Decision`] whose event can have a detail.

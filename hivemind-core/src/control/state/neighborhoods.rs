@@ -1,7 +1,8 @@
 //! Assigns new members to neighborhoods, and splits and merges neighborhoods one at a time.
 //!
-//! This resembles linear hashing (Litwin, 1980): growth moves the members of one bucket only. The voters decide, and
-//! the events contain the result for all other nodes. A neighborhood lies within one site, however small that is.
+//! This resembles linear hashing (Litwin, 1980): growth moves the members of one bucket only. The
+//! voters decide, and the events contain the result for all other nodes. A neighborhood lies within
+//! one site, however small that is.
 
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
@@ -13,12 +14,14 @@ use crate::wire::event::Event;
 use crate::wire::feature::SITES;
 use crate::wire::member_info::MemberInfo;
 
-/// The site that counts for the placement of a member. Older voters know no sites, and all voters must decide alike.
+/// The site that counts for the placement of a member. Older voters know no sites, and all voters
+/// must decide alike.
 pub(super) fn site_of<'a>(member: &'a MemberInfo, state: &ClusterState) -> Option<&'a str> {
     member.site().filter(|_| state.has_feature(SITES))
 }
 
-/// The sizes and ids of the neighborhoods of each site, the smallest first. An empty neighborhood has no site.
+/// The sizes and ids of the neighborhoods of each site, the smallest first. An empty neighborhood
+/// has no site.
 fn by_site(state: &ClusterState) -> BTreeMap<Option<&str>, Vec<(usize, NeighborhoodId)>> {
     let has_sites = state.has_feature(SITES);
     let mut sites: BTreeMap<_, Vec<_>> = BTreeMap::new();
@@ -92,7 +95,8 @@ pub(super) fn separate(node: NodeId, state: &ClusterState) -> Option<Event> {
     })
 }
 
-/// Merges the smallest neighborhood of a site with the next one, if it is too small and the result is not too large.
+/// Merges the smallest neighborhood of a site with the next one, if it is too small and the result
+/// is not too large.
 pub(super) fn merge_if_small(state: &ClusterState) -> Option<Event> {
     let limits = state.limits();
     by_site(state).values().find_map(|sizes| {

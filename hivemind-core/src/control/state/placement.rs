@@ -6,11 +6,13 @@ use crate::wire::event::{Event, LogEvent};
 use crate::wire::feature::SITES;
 use crate::wire::member_info::MemberInfo;
 
-/// A member that changes its site learns of at most this many subscribers there, so that the event stays small enough.
+/// A member that changes its site learns of at most this many subscribers there, so that the event
+/// stays small enough.
 const MAX_INTRODUCED: usize = 256;
 
 impl ReplicatedState {
-    /// Returns a neighborhood with room for a member. Adds the event that creates it to `logged`, if there is none.
+    /// Returns a neighborhood with room for a member. Adds the event that creates it to `logged`,
+    /// if there is none.
     pub(super) fn make_room_for(
         &mut self,
         member: &MemberInfo,
@@ -28,8 +30,8 @@ impl ReplicatedState {
             && self.cluster_state.site_of(updated.node) != updated.site()
     }
 
-    /// Updates a member that changes its site. It keeps its id, and so its votes and sessions. It is alone in between, so that no
-    /// neighborhood ever has two sites.
+    /// Updates a member that changes its site. It keeps its id, and so its votes and sessions. It
+    /// is alone in between, so that no neighborhood ever has two sites.
     pub(super) fn move_to_site(
         &mut self,
         member: MemberInfo,

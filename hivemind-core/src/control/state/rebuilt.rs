@@ -1,4 +1,5 @@
-//! Rebuilds the state of the control plane from a cluster state, if no voter can read its log any more.
+//! Rebuilds the state of the control plane from a cluster state, if no voter can read its log any
+//! more.
 
 use super::ReplicatedState;
 use super::admission::AdmissionState;
@@ -8,7 +9,8 @@ use crate::time::Timestamp;
 use crate::wire::access::{AdmissionPolicy, EnrollmentInfo, NodePermissions, RolePermissions};
 
 impl ReplicatedState {
-    /// The revoked keys are unknown, so it admits only the members, each with the permissions that it uses. `None` for a slice.
+    /// The revoked keys are unknown, so it admits only the members, each with the permissions that
+    /// it uses. `None` for a slice.
     pub(crate) fn rebuilt(cluster_state: ClusterState, log_time: Timestamp) -> Option<Self> {
         if !cluster_state.is_full() {
             return None;

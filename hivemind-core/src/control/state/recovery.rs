@@ -1,4 +1,5 @@
-//! Continues the cluster with a single voter: one that is left after the majority was lost, or a new one with the state of a backup.
+//! Continues the cluster with a single voter: one that is left after the majority was lost, or a
+//! new one with the state of a backup.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -18,9 +19,10 @@ use crate::wire::recovery::SignedRecovery;
 const FOLLOW_TIME: Duration = Duration::from_secs(120);
 
 impl ReplicatedState {
-    /// The state of a backup with which `voter` begins a new generation at `now` as the only voter, and its node id. It is a new node with a
-    /// new key. If a member or an admitted host has its name, it replaces that one, whose key is revoked. `new_ca` is the lost CA and the one
-    /// that replaces it. `copied` are the regions of which the node has the data in the backup.
+    /// The state of a backup with which `voter` begins a new generation at `now` as the only voter,
+    /// and its node id. It is a new node with a new key. If a member or an admitted host has its
+    /// name, it replaces that one, whose key is revoked. `new_ca` is the lost CA and the one that
+    /// replaces it. `copied` are the regions of which the node has the data in the backup.
     ///
     /// # Errors
     /// [`ControlRefusal::MissingFeatures`]: the program of the new voter is too old. [`ControlRefusal::StillMember`]: its key is not new.
@@ -86,7 +88,8 @@ impl ReplicatedState {
         Ok((node, state))
     }
 
-    /// Replaces the CA, as a rotation does in several steps. The only voter, `node`, has the key of the next one.
+    /// Replaces the CA, as a rotation does in several steps. The only voter, `node`, has the key of
+    /// the next one.
     fn replace_ca(&mut self, node: NodeId, former: CertificateBytes, next: NextCa) {
         let cas = self.cluster_state.trusted_cas();
         let (is_rotating, present) = (
@@ -103,8 +106,9 @@ impl ReplicatedState {
         }
     }
 
-    /// The state with which `node`, a member, begins a new generation at `now` as the only voter. The members in `absent` count as failed soon.
-    /// The others have some time to follow. `seen` is when the lost voters and the other members were last seen.
+    /// The state with which `node`, a member, begins a new generation at `now` as the only voter.
+    /// The members in `absent` count as failed soon. The others have some time to follow. `seen` is
+    /// when the lost voters and the other members were last seen.
     pub(in crate::control) fn continue_alone(
         mut self,
         node: NodeId,

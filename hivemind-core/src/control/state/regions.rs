@@ -1,7 +1,8 @@
 //! The regions that operators create, and their voters.
 //!
-//! The control plane chooses the voters. The leader of a region's Raft group makes them its voters, and confirms that. Until then, the former voters may
-//! still be needed, so their memberships do not end.
+//! The control plane chooses the voters. The leader of a region's Raft group makes them its voters,
+//! and confirms that. Until then, the former voters may still be needed, so their memberships do
+//! not end.
 
 use std::collections::BTreeSet;
 
@@ -70,7 +71,8 @@ pub(super) fn create_with(
     )
 }
 
-/// Version 0.1.2 counts the regions of a host among its roles. Until the feature is on, all voters must refuse what it refuses.
+/// Version 0.1.2 counts the regions of a host among its roles. Until the feature is on, all voters
+/// must refuse what it refuses.
 pub(super) fn check_released_role_limit(
     cluster_state: &ClusterState,
     operation: &ControlOperation,
@@ -249,7 +251,8 @@ pub(super) fn confirm_voters(
     )
 }
 
-/// Continues a region with the copy of `node`, as a new Raft group. The voters of the former group stop when they learn of it.
+/// Continues a region with the copy of `node`, as a new Raft group. The voters of the former group
+/// stop when they learn of it.
 pub(super) fn recover(cluster_state: &ClusterState, node: NodeId, group: GroupId) -> Decision {
     cluster_state.require_member(node)?;
     let region = cluster_state
@@ -295,7 +298,8 @@ fn continue_on(
     )
 }
 
-/// Like [`recover`], but with the copy of any host of the region. The cluster may not know the region.
+/// Like [`recover`], but with the copy of any host of the region. The cluster may not know the
+/// region.
 pub(super) fn continue_with_copy(
     cluster_state: &ClusterState,
     node: NodeId,
@@ -324,7 +328,8 @@ pub(super) fn continue_with_copy(
     continue_on(cluster_state, node, region, former)
 }
 
-/// Takes over a running Raft group whose events a recovery of the cluster has discarded. It replaces an earlier group of the region.
+/// Takes over a running Raft group whose events a recovery of the cluster has discarded. It
+/// replaces an earlier group of the region.
 pub(super) fn adopt(
     cluster_state: &ClusterState,
     node: NodeId,
@@ -376,7 +381,8 @@ pub(super) fn adopt(
 }
 
 impl ReplicatedState {
-    /// `node` has an old copy of a region's data, but is not a voter. If the voters run, they confirm that they do not need it.
+    /// `node` has an old copy of a region's data, but is not a voter. If the voters run, they
+    /// confirm that they do not need it.
     pub(super) fn append_copy_of_region(&mut self, group: GroupId, node: NodeId) {
         let Some(region) = self
             .cluster_state

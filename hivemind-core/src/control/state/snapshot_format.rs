@@ -9,10 +9,11 @@ use crate::wire::{codec, feature};
 
 /// The version of the format without the features `credentials-2`, `timing`, `hosts-2` and `sites`.
 pub(crate) const VERSION: u8 = 6;
-/// The version with one of them: their data follows the cluster state. Ephemeral hosts and fixed sites, if there were any, are at the end.
+/// The version with one of them: their data follows the cluster state. Ephemeral hosts and fixed
+/// sites, if there were any, are at the end.
 const EXTENDED_VERSION: u8 = 7;
-/// The version with the feature `v0-1-3`: the cluster state ends with the hosts of state machines. Gone hosts and ended tokens
-/// follow the fixed sites.
+/// The version with the feature `v0-1-3`: the cluster state ends with the hosts of state machines.
+/// Gone hosts and ended tokens follow the fixed sites.
 pub(crate) const NEWEST_VERSION: u8 = 8;
 /// The maximum size of a snapshot in bytes: 64 MiB.
 pub(super) const MAX_BYTES: usize = 64 << 20;

@@ -190,7 +190,8 @@ fn put<T: Serialize + ?Sized>(value: &T, into: &mut Vec<u8>) {
     into.extend(codec::encode(value));
 }
 
-/// Encodes the keys after `after` until about `budget` bytes are written. Returns the last one if there are more.
+/// Encodes the keys after `after` until about `budget` bytes are written. Returns the last one if
+/// there are more.
 fn put_keys(
     keys: &OrdSet<PublicKey>,
     after: Option<PublicKey>,
@@ -208,8 +209,8 @@ fn put_keys(
     None
 }
 
-/// Encodes items from a position on until about `budget` bytes are written. Returns the next position
-/// if there are more.
+/// Encodes items from a position on until about `budget` bytes are written. Returns the next
+/// position if there are more.
 fn put_items_from<T: Serialize>(
     from: usize,
     budget: usize,

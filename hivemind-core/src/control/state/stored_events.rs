@@ -60,7 +60,8 @@ impl StoredEvents {
         self.events.iter().cloned().collect()
     }
 
-    /// Whether the events are consecutive, end at `last`, and have the stated size. Used to validate decoded data.
+    /// Whether the events are consecutive, end at `last`, and have the stated size. Used to
+    /// validate decoded data.
     pub(super) fn is_valid(&self, last: Index) -> bool {
         let consecutive = self
             .events

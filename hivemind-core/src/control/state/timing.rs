@@ -1,4 +1,5 @@
-//! Decides the commands of the feature `timing`: the times of the cluster, and the end of what is tied to a host.
+//! Decides the commands of the feature `timing`: the times of the cluster, and the end of what is
+//! tied to a host.
 
 use std::time::Duration;
 

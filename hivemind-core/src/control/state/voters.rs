@@ -1,13 +1,15 @@
 //! The voters: operators' decisions about them, and the joint configuration of Raft.
 //!
-//! The leader normally chooses the configured number of voters itself. An operator's decision about a member overrides
-//! this, and persists when the leader changes. A member that an operator added is a voter in addition to the configured
-//! number. A member that an operator removed is replaced by another one, or demoted if the other voters have a quorum without
-//! it. It cannot become a voter again until it is added.
+//! The leader normally chooses the configured number of voters itself. An operator's decision about
+//! a member overrides this, and persists when the leader changes. A member that an operator added
+//! is a voter in addition to the configured number. A member that an operator removed is replaced
+//! by another one, or demoted if the other voters have a quorum without it. It cannot become a
+//! voter again until it is added.
 //!
-//! A single configuration change of Raft takes effect immediately. Several changes in one entry start a joint configuration. New
-//! voters vote from then on. Removed voters stay in the cluster state until the joint configuration ends, which is a separate
-//! entry that raft-rs appends. So their membership cannot end before.
+//! A single configuration change of Raft takes effect immediately. Several changes in one entry
+//! start a joint configuration. New voters vote from then on. Removed voters stay in the cluster
+//! state until the joint configuration ends, which is a separate entry that raft-rs appends. So
+//! their membership cannot end before.
 
 use std::collections::BTreeSet;
 
@@ -32,7 +34,8 @@ pub(super) const MAX_OVERRIDES: usize = 1024;
 pub(crate) struct VoterState {
     /// The members that the current joint configuration adds and removes.
     pub(crate) joint_change: Option<JointChange>,
-    /// Operators' decisions, by key, so that they persist if a failed member joins again. At most [`MAX_OVERRIDES`].
+    /// Operators' decisions, by key, so that they persist if a failed member joins again. At most
+    /// [`MAX_OVERRIDES`].
     #[serde(with = "imbl_serde::map")]
     pub(super) overrides: OrdMap<PublicKey, VoterOverride>,
 }
@@ -42,7 +45,8 @@ pub(crate) struct VoterState {
 pub(crate) struct JointChange {
     /// The voters of only the new set, in the order of the change.
     pub(crate) entered: Vec<NodeId>,
-    /// The voters of only the old set, in the order of the change. They are removed when the joint configuration ends.
+    /// The voters of only the old set, in the order of the change. They are removed when the joint
+    /// configuration ends.
     pub(crate) leaving: Vec<NodeId>,
 }
 
@@ -117,7 +121,8 @@ impl VoterState {
             .copied()
     }
 
-    /// The voters and learners that must not vote: an operator removed them, or their settings do not allow it any more.
+    /// The voters and learners that must not vote: an operator removed them, or their settings do
+    /// not allow it any more.
     pub(in crate::control) fn excluded(
         &self,
         cluster_state: &ClusterState,
@@ -135,7 +140,8 @@ impl VoterState {
             .filter(is_excluded)
     }
 
-    /// The Raft configuration. The cluster state lists the voters of both sets of a joint configuration.
+    /// The Raft configuration. The cluster state lists the voters of both sets of a joint
+    /// configuration.
     pub(super) fn configuration(&self, cluster_state: &ClusterState) -> Configuration {
         let voters_except = |left_out: &[NodeId]| -> BTreeSet<NodeId> {
             cluster_state
@@ -158,9 +164,9 @@ impl VoterState {
         }
     }
 
-    /// Applies the changes of one entry, and returns their events. Returns `None` if the changes are no longer
-    /// possible; then raft-rs must not apply them either. Reasons are another joint change, a member that left, or a
-    /// change that would remove the last voter.
+    /// Applies the changes of one entry, and returns their events. Returns `None` if the changes
+    /// are no longer possible; then raft-rs must not apply them either. Reasons are another joint
+    /// change, a member that left, or a change that would remove the last voter.
     pub(in crate::control) fn apply_changes(
         &mut self,
         changes: &[VotingChange],

@@ -155,7 +155,8 @@ fn acknowledged_commands_survive_faults() {
     reason = "only the thread differs between the runs"
 )]
 fn a_seed_determines_the_whole_run() {
-    // raft-rs draws numbers from a generator that is different in each thread. They must not affect the run.
+    // raft-rs draws numbers from a generator that is different in each thread. They must not affect
+    // the run.
     let trace = |seed| hash(&[chaos(seed, 3).0.lines().join("\n").as_bytes()]);
     let traces: Vec<_> = (0..3)
         .map(|_| std::thread::spawn(move || trace(77)))

@@ -65,7 +65,8 @@ fn join(state: &mut StateHarness, machine: &str) -> NodeId {
         .node
 }
 
-/// A cluster with the tokens `t` and `u` of one use each, in which the machine `a` is enrolled with `t`.
+/// A cluster with the tokens `t` and `u` of one use each, in which the machine `a` is enrolled with
+/// `t`.
 fn cluster(policy: AdmissionPolicy) -> StateHarness {
     let mut state = StateHarness::with(policy);
     let create = |token| create(token, permissions(&["host"], false), HOUR);

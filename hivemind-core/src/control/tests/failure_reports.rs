@@ -149,8 +149,8 @@ fn an_overloaded_leader_removes_no_members() {
     assert!(!is_member(&net, H6));
 }
 
-/// Three members report 20 of 24 members as failed. The leader still receives frames from `speaking` of these. Returns
-/// the number of remaining members.
+/// Three members report 20 of 24 members as failed. The leader still receives frames from
+/// `speaking` of these. Returns the number of remaining members.
 fn members_after_mass_alarm(speaking: usize) -> usize {
     let mut settings = settings(3);
     settings.control.max_leaves = 100;

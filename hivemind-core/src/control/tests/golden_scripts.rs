@@ -1,7 +1,8 @@
-//! Runs the scripts in `testdata/control` and compares their complete output, as etcd's interaction tests do.
+//! Runs the scripts in `testdata/control` and compares their complete output, as etcd's interaction
+//! tests do.
 //!
-//! A script consists of lines `> command`, each followed by all messages and outputs that result. Run the tests with
-//! `REWRITE=1` to update the files, and review the difference.
+//! A script consists of lines `> command`, each followed by all messages and outputs that result.
+//! Run the tests with `REWRITE=1` to update the files, and review the difference.
 
 use std::path::PathBuf;
 use std::time::Duration;

@@ -288,8 +288,8 @@ fn a_joint_configuration_survives_in_a_snapshot() {
     net.run(Duration::from_secs(2));
 }
 
-/// Replaces v3, and crashes a node after some steps. The first `done` of its pending writes are completed. The node
-/// restarts after a pause.
+/// Replaces v3, and crashes a node after some steps. The first `done` of its pending writes are
+/// completed. The node restarts after a pause.
 fn crash_at(step: usize, victim: NodeId, done: usize, pause: Duration) -> Option<(Network, bool)> {
     let mut net = of(1, 4);
     net.crash(V3);

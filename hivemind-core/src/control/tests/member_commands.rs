@@ -212,7 +212,8 @@ fn replacing(previous: NodeId, request: JoinRequest) -> JoinRequest {
     }
 }
 
-/// A malicious member could keep a join request that it forwarded, and send it again after its grant was forgotten.
+/// A malicious member could keep a join request that it forwarded, and send it again after its
+/// grant was forgotten.
 #[test]
 fn a_replayed_join_request_does_not_end_a_later_membership() {
     let mut state = StateHarness::new();

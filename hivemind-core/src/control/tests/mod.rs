@@ -31,7 +31,8 @@ fn with_voters(count: usize) -> crate::settings::Settings {
     settings
 }
 
-/// Like [`with_voters`], but a failure report stands for more than 30 s of silence. So the leader replaces a reported voter at once.
+/// Like [`with_voters`], but a failure report stands for more than 30 s of silence. So the leader
+/// replaces a reported voter at once.
 fn with_late_reports(voters: usize) -> crate::settings::Settings {
     let mut settings = with_voters(voters);
     settings.membership.confirm_pings = 200;

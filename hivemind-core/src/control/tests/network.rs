@@ -1,5 +1,5 @@
-//! Nodes that run a [`ControlPlane`] in a [`TestNetwork`], with a disk each. Only writes that were confirmed survive a
-//! crash.
+//! Nodes that run a [`ControlPlane`] in a [`TestNetwork`], with a disk each. Only writes that were
+//! confirmed survive a crash.
 
 mod actions;
 mod disk;
@@ -59,7 +59,8 @@ pub(super) struct Node {
     /// The node's view of the cluster when it became a learner.
     view: Option<ClusterState>,
     pub(super) probes: Vec<NodeId>,
-    /// The received failure reports, by reporter and member: the time, and whether it is failed or only suspected.
+    /// The received failure reports, by reporter and member: the time, and whether it is failed or
+    /// only suspected.
     reported: BTreeMap<NodeId, BTreeMap<NodeId, (Time, bool)>>,
     pub(super) removed: bool,
     pub(super) unknown_data: Option<UnknownData>,
@@ -200,7 +201,8 @@ impl Subsystem for Node {
 }
 
 impl Network {
-    /// Creates the control planes of new learners, as the machine does when the node's view says that it is one.
+    /// Creates the control planes of new learners, as the machine does when the node's view says
+    /// that it is one.
     fn create_learners(&mut self) {
         let Some(leader) = self.leader() else { return };
         let is_new =
@@ -222,8 +224,8 @@ impl Network {
         }
     }
 
-    /// Checks the invariants: all nodes agree about every event, there is one leader per term, and raft-rs has the same
-    /// configuration as the state.
+    /// Checks the invariants: all nodes agree about every event, there is one leader per term, and
+    /// raft-rs has the same configuration as the state.
     fn check(&self) {
         if self.nodes().any(|(_, node)| node.is_malicious) {
             return;
@@ -337,7 +339,8 @@ impl Network {
         }
     }
 
-    /// Runs until a condition holds, and returns the elapsed time. Panics if that takes longer than `limit`.
+    /// Runs until a condition holds, and returns the elapsed time. Panics if that takes longer than
+    /// `limit`.
     pub(super) fn until(
         &mut self,
         limit: Duration,

@@ -54,7 +54,8 @@ fn recipients_of_read(net: &mut Network, reader: NodeId) -> Vec<NodeId> {
         .collect()
 }
 
-/// Gives the leader a read of a follower, after `alter` has changed it. Returns whether the leader confirms it without further messages.
+/// Gives the leader a read of a follower, after `alter` has changed it. Returns whether the leader
+/// confirms it without further messages.
 pub(super) fn is_confirmed_at_once(
     net: &mut Network,
     id: ProposalId,

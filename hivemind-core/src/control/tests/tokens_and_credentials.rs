@@ -26,7 +26,8 @@ use crate::wire::grants::Grants;
 use crate::wire::member_info::{JoinRequest, RoleSpec};
 use crate::wire::recovery::{Recovery, SignedRecovery};
 
-/// The lifetime of tokens in these tests. They are created soon after timestamp 1,000 and have expired at [`LATER`].
+/// The lifetime of tokens in these tests. They are created soon after timestamp 1,000 and have
+/// expired at [`LATER`].
 const TTL: Duration = Duration::from_millis(900_000);
 const LATER: Timestamp = Timestamp(1_000_000);
 

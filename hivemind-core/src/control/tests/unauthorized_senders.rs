@@ -1,4 +1,5 @@
-//! Tests that nodes outside the Raft group, and voters with one-way connections, cannot disturb the group.
+//! Tests that nodes outside the Raft group, and voters with one-way connections, cannot disturb the
+//! group.
 
 use std::time::Duration;
 
@@ -141,7 +142,8 @@ fn a_removed_voter_cannot_disturb_the_group_with_elections() {
 
 #[test]
 fn a_voter_that_receives_nothing_does_not_disturb_the_group() {
-    // As at Cloudflare on 2 November 2020: a switch dropped one direction, and a member started elections forever.
+    // As at Cloudflare on 2 November 2020: a switch dropped one direction, and a member started
+    // elections forever.
     let mut net = of(3);
     for from in [V1, V2] {
         net.cut.insert((from, V3));

@@ -207,8 +207,8 @@ fn a_demoted_voter_can_be_added_again_without_knowing_of_its_demotion() {
     });
 }
 
-/// The commit index is only written together with the next entry. If a node crashes before that, it still has the old
-/// configuration.
+/// The commit index is only written together with the next entry. If a node crashes before that, it
+/// still has the old configuration.
 #[test]
 fn a_demoted_voter_votes_for_a_node_that_forgot_the_demotion() {
     let mut net = Network::of(1, 2, settings(1));

@@ -1,4 +1,5 @@
-//! Many event logs in a [`TestNetwork`]. Nodes also ping their neighbors regularly, as failure detection does.
+//! Many event logs in a [`TestNetwork`]. Nodes also ping their neighbors regularly, as failure
+//! detection does.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -219,8 +220,8 @@ impl Network {
         100 * received / (self.honest().count() * self.node(id(1)).applied_at.len())
     }
 
-    /// The time within which the given share of honest nodes, in millionths, has applied an event. `None` if they
-    /// have not yet.
+    /// The time within which the given share of honest nodes, in millionths, has applied an event.
+    /// `None` if they have not yet.
     pub(super) fn applied_within(&self, ppm: usize) -> Option<Duration> {
         let mut delays: Vec<Option<Duration>> = Vec::new();
         for (index, committed_at) in &self.node(id(1)).applied_at {

@@ -9,7 +9,8 @@
 //! | sent | inquiries get no response | the voter is silent: ask another one |
 //! | any | the voter refuses | it is unsent again |
 //!
-//! Large frames keep their order. So an inquiry behind them cannot overtake the body, and a working connection carries each body once.
+//! Large frames keep their order. So an inquiry behind them cannot overtake the body, and a working
+//! connection carries each body once.
 
 use std::time::Duration;
 
@@ -24,8 +25,8 @@ use crate::time::Time;
 pub(crate) const MAX_REQUEST_TIME: Duration = Duration::from_mins(10);
 /// From this round trip on, the bytes on a link cost more than their compression.
 pub(super) const FAR_AWAY: Duration = Duration::from_millis(200);
-/// The other hosts of a ship can fill its link for this time, before the round trip of this one shows that. A request that took it for
-/// silence would add a handshake with each other voter.
+/// The other hosts of a ship can fill its link for this time, before the round trip of this one
+/// shows that. A request that took it for silence would add a handshake with each other voter.
 const SHARED_LINK_DELAY: Duration = Duration::from_secs(3);
 /// Inquiries about an old request become rarer, by up to this time.
 const MAX_INQUIRY_PAUSE: Duration = Duration::from_millis(750);
@@ -72,7 +73,8 @@ pub(super) enum Step {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Finding {
     Nothing,
-    /// The request or its answer is on its way, or lost. An inquiry behind the large frames will tell.
+    /// The request or its answer is on its way, or lost. An inquiry behind the large frames will
+    /// tell.
     Unclear,
     Lost,
 }
@@ -101,7 +103,8 @@ impl Delivery {
             .min(self.started_at + MAX_REQUEST_TIME)
     }
 
-    /// Whether the deadline has passed. A pause of this node says nothing about the voters, so the request gets one more chance.
+    /// Whether the deadline has passed. A pause of this node says nothing about the voters, so the
+    /// request gets one more chance.
     pub(super) fn is_over(&mut self, ctx: &Context<'_>) -> bool {
         if ctx.is_late() && ctx.now.time.since(self.due_at) >= MIN_PAUSE && !self.was_paused {
             self.was_paused = true;
@@ -195,7 +198,8 @@ impl Delivery {
         self.is_behind_bulk = lane == Lane::Fast;
         match (lane, was_behind_bulk) {
             (Lane::Fast, false) => Finding::Unclear,
-            // The connection works, and still carries large frames. The transport closes it if these make no progress.
+            // The connection works, and still carries large frames. The transport closes it if
+            // these make no progress.
             (Lane::Fast, true) => {
                 self.on_progress(ctx.now.time);
                 Finding::Unclear

@@ -1,9 +1,11 @@
 //! Recognizes a batch that is in the log twice. This is a part of the replicated state.
 //!
-//! Each batch names the earlier ones that its sender may still repeat. So the filter has a few outcomes for each sender, at any rate.
+//! Each batch names the earlier ones that its sender may still repeat. So the filter has a few
+//! outcomes for each sender, at any rate.
 //!
-//! A batch goes from [`Seen::Never`] to [`Seen::Applied`] to [`Seen::Closed`], and may skip the middle. It is applied only in the first state.
-//! It returns there only if its sender is forgotten, which takes tens of thousands of newer senders.
+//! A batch goes from [`Seen::Never`] to [`Seen::Applied`] to [`Seen::Closed`], and may skip the
+//! middle. It is applied only in the first state. It returns there only if its sender is forgotten,
+//! which takes tens of thousands of newer senders.
 
 use imbl::OrdMap;
 use serde::{Deserialize, Serialize};
@@ -12,9 +14,11 @@ use crate::ids::Index;
 use crate::node_message::batch::{Head, Outcomes, SenderId};
 use crate::wire::imbl_serde;
 
-/// The maximum number of senders. Each start of a node that writes adds one. The longest idle senders are forgotten.
+/// The maximum number of senders. Each start of a node that writes adds one. The longest idle
+/// senders are forgotten.
 const MAX_SENDERS: usize = 65_536;
-/// The maximum size of all outcomes in bytes. A batch whose outcomes are forgotten is still not applied again.
+/// The maximum size of all outcomes in bytes. A batch whose outcomes are forgotten is still not
+/// applied again.
 const MAX_BYTES: usize = 16 << 20;
 
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
@@ -57,7 +61,8 @@ impl DuplicateFilter {
         self.senders.is_empty()
     }
 
-    /// Whether the counters match the batches. A filter from a snapshot must pass this before its use.
+    /// Whether the counters match the batches. A filter from a snapshot must pass this before its
+    /// use.
     pub(crate) fn is_consistent(&self) -> bool {
         let bytes: usize = self.senders.values().map(Sender::bytes).sum();
         let has_valid_numbers =

@@ -1,15 +1,18 @@
 //! Decides how long calls wait for further ones, to share a batch with them.
 //!
-//! Calls leave at once, because the leader joins the batches of all nodes. Only a burst waits, for the next answer.
+//! Calls leave at once, because the leader joins the batches of all nodes. Only a burst waits, for
+//! the next answer.
 //!
-//! The exception is a crowd of callers *in step*: each calls again as soon as it has its answer. They are fastest in one batch, so they wait
-//! for each other. A node tries that when it has many calls, and stops as soon as its callers turn out to be independent.
+//! The exception is a crowd of callers *in step*: each calls again as soon as it has its answer.
+//! They are fastest in one batch, so they wait for each other. A node tries that when it has many
+//! calls, and stops as soon as its callers turn out to be independent.
 
 use std::time::Duration;
 
 use crate::time::Time;
 
-/// This many batches may leave between two answers. Each further one would cost more than it saves, and use up the window of a slow link.
+/// This many batches may leave between two answers. Each further one would cost more than it saves,
+/// and use up the window of a slow link.
 const EARLY_BATCHES: u32 = 3;
 /// A batch on a fast network is usually answered within this time, also under load.
 const ANSWER_TIME: Duration = Duration::from_millis(4);
@@ -17,9 +20,11 @@ const ANSWER_TIME: Duration = Duration::from_millis(4);
 const CROWD: u32 = 8;
 /// Callers in step call again within this time.
 const RETURN_TIME: Duration = Duration::from_millis(1);
-/// Many callers need this time each, because they take turns. That is about what an HTTP request costs.
+/// Many callers need this time each, because they take turns. That is about what an HTTP request
+/// costs.
 const RETURN_TIME_PER_CALLER: Duration = Duration::from_micros(60);
-/// The waiting ends after this many batches in a row that were out of step. A crowd needs two to come together.
+/// The waiting ends after this many batches in a row that were out of step. A crowd needs two to
+/// come together.
 const ATTEMPTS: u32 = 3;
 /// The time until the next trial.
 const TRIAL_PAUSE: Duration = Duration::from_secs(1);

@@ -1,7 +1,9 @@
-//! On a voter: repeats the waits of ships until there is news. Each repetition is an ordinary query, with the rights of that moment.
+//! On a voter: repeats the waits of ships until there is news. Each repetition is an ordinary
+//! query, with the rights of that moment.
 //!
-//! A watch is *held* until its answer leaves, and then *unconfirmed* until the ship ends it. Reminders tell the ship of a lost answer.
-//! Both states have a time limit, so a ship that is gone leaves nothing behind.
+//! A watch is *held* until its answer leaves, and then *unconfirmed* until the ship ends it.
+//! Reminders tell the ship of a lost answer. Both states have a time limit, so a ship that is gone
+//! leaves nothing behind.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -22,13 +24,15 @@ use crate::time::Time;
 pub(super) const WATCH_TIME: Duration = Duration::from_mins(10);
 /// Further watches end like ordinary queries.
 const MAX_WATCHES: usize = 65_536;
-/// A ship would take a lost answer for a lack of news. So it gets reminders until it confirms the end, or must have noticed the outage.
+/// A ship would take a lost answer for a lack of news. So it gets reminders until it confirms the
+/// end, or must have noticed the outage.
 const REMINDERS: u32 = 8;
 const REMINDER_INTERVAL: Duration = Duration::from_secs(5);
 /// The maximum size of a query that waits, and of an idle answer, in bytes.
 const MAX_BYTES: usize = 8 << 10;
 
-/// The query with which a reader goes on waiting after this answer. `None` if the query does not wait, or the answer has news.
+/// The query with which a reader goes on waiting after this answer. `None` if the query does not
+/// wait, or the answer has news.
 pub(super) fn next_wait(query: &GroupRequest, answer: &[u8]) -> Option<GroupRequest> {
     if query.body.len() > MAX_BYTES || answer.len() > MAX_BYTES {
         return None;

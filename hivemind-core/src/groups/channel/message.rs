@@ -54,7 +54,8 @@ pub(crate) trait ChannelMessage: Serialize + Sized {
 }
 
 impl Request {
-    /// `None` if that saves little. Several commands are never compressed together: the size would tell one caller about the data of another.
+    /// `None` if that saves little. Several commands are never compressed together: the size would
+    /// tell one caller about the data of another.
     pub(super) fn compressed(number: u64, batch: &Batch) -> Option<Request> {
         let bytes = batch.commands.len();
         if !matches!(batch.form, Form::Many(_)) || batch.items().nth(1).is_some() {
@@ -157,7 +158,8 @@ pub(super) fn take_frame<T>(
     (frame, bytes)
 }
 
-/// Whether a query should go to the leader. Each voter has its own lines, so waiters at several voters would wake together.
+/// Whether a query should go to the leader. Each voter has its own lines, so waiters at several
+/// voters would wake together.
 pub(crate) fn is_about_line(group: GroupId, query: &Query) -> bool {
     !query.is_linearizable && wire::is_about_line(&query.request.body) && group.has_records()
 }
@@ -171,7 +173,8 @@ pub(super) fn own_id(counter: u64, ctx: &Context<'_>) -> ProposalId {
     }
 }
 
-/// Addresses a message of a replica. Those about a single command need no feature, and take the usual channel.
+/// Addresses a message of a replica. Those about a single command need no feature, and take the
+/// usual channel.
 pub(crate) fn wrap(
     group: GroupId,
     channel: Channel,
@@ -251,7 +254,8 @@ impl Incoming {
         }
     }
 
-    /// Checks the limits, and reverses [`wrap`]: batches and their outcomes become messages of the replica.
+    /// Checks the limits, and reverses [`wrap`]: batches and their outcomes become messages of the
+    /// replica.
     ///
     /// # Errors
     /// The rule that the sender violated.

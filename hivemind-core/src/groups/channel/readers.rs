@@ -1,7 +1,8 @@
 //! On a voter: the open queries of other nodes, and the answers that are on their way to them.
 //!
-//! A reader confirms what has arrived. If too much is unconfirmed, the voter keeps the query instead of its answer, and answers it again when
-//! there is room. So it drops no answer, and its memory is bounded.
+//! A reader confirms what has arrived. If too much is unconfirmed, the voter keeps the query
+//! instead of its answer, and answers it again when there is room. So it drops no answer, and its
+//! memory is bounded.
 //!
 //! | a query | its answer counts as |
 //! |---|---|
@@ -10,7 +11,8 @@
 //! | has its turn, and waits for the replica again | `reserved` |
 //! | is answered | `unsent`, then `unbilled`, then `unconfirmed` until the receipt |
 //!
-//! The second answer is newer than the first, so a linearizable query stays so. A false receipt frees only the room of its own reader.
+//! The second answer is newer than the first, so a linearizable query stays so. A false receipt
+//! frees only the room of its own reader.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::time::Duration;
@@ -26,7 +28,8 @@ use crate::node_message::channel::{Lane, Query, Response, Status};
 use crate::time::Time;
 use crate::wire::codec;
 
-/// An answer above this size in bytes is large. Small answers have twice the room, so they do not wait for large ones.
+/// An answer above this size in bytes is large. Small answers have twice the room, so they do not
+/// wait for large ones.
 const LARGE_BYTES: usize = 4 << 10;
 /// Large answers wait while this many bytes are on their way to their reader, or to all readers.
 const READER_ROOM: usize = 2 << 20;
@@ -125,7 +128,8 @@ fn reader_of(query: ProposalId) -> ReaderId {
 }
 
 impl Readers {
-    /// Opens new queries, and leaves only these in the list. Those above the limit hear that they must wait, and come again.
+    /// Opens new queries, and leaves only these in the list. Those above the limit hear that they
+    /// must wait, and come again.
     pub(crate) fn open(
         &mut self,
         group: GroupId,

@@ -2,8 +2,9 @@
 //!
 //! Queries travel together, but each has its own number, because some wait for a change.
 //!
-//! A query is *new* while it waits for others to share a frame. Then its [`Delivery`] tracks it until it is answered or expires. It changes
-//! nothing, so any voter may get it again. No number is used twice, so a late answer cannot reach a later query.
+//! A query is *new* while it waits for others to share a frame. Then its [`Delivery`] tracks it
+//! until it is answered or expires. It changes nothing, so any voter may get it again. No number is
+//! used twice, so a late answer cannot reach a later query.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;
@@ -130,7 +131,8 @@ impl Reads {
         }
     }
 
-    /// A voter may have restarted, or its answers may be lost. Returns whether readers must ask again.
+    /// A voter may have restarted, or its answers may be lost. Returns whether readers must ask
+    /// again.
     pub(crate) fn on_disconnected(&mut self, node: NodeId) -> bool {
         self.watches.abandon(|voter| voter == node);
         !self.watches.outputs.is_empty()

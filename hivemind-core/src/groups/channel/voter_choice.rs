@@ -76,8 +76,9 @@ impl Voters<'_> {
             .or_else(|| candidates().min())
     }
 
-    /// Whether requests wait until the ship has a home voter again. Otherwise, a link that returns would first carry a handshake with
-    /// each voter, and all repetitions. The voters of other regions may answer without those of the cluster.
+    /// Whether requests wait until the ship has a home voter again. Otherwise, a link that returns
+    /// would first carry a handshake with each voter, and all repetitions. The voters of other
+    /// regions may answer without those of the cluster.
     pub(super) fn await_uplink(&self, ctx: &Context<'_>) -> bool {
         self.group == GLOBAL && ctx.timers.links.is_uplink_down
     }
@@ -125,7 +126,8 @@ impl Voters<'_> {
         ctx: &mut Context<'_>,
     ) -> Option<NodeId> {
         if self.can_decide {
-            // During an election, the own replica refuses at once. Then the batch is certainly not in a log.
+            // During an election, the own replica refuses at once. Then the batch is certainly not
+            // in a log.
             return self.leader.or(Some(ctx.node));
         }
         if let Some(home_voter) = self.home_voter(ctx).filter(|_| failed.is_none()) {
@@ -139,7 +141,8 @@ impl Voters<'_> {
         other.or(self.has_replica.then_some(ctx.node))
     }
 
-    /// The leader, in whose lines the waiters of all nodes meet. `None` if it is unknown or silent: then any voter will do.
+    /// The leader, in whose lines the waiters of all nodes meet. `None` if it is unknown or silent:
+    /// then any voter will do.
     pub(super) fn for_lines(&self, ctx: &Context<'_>) -> Option<NodeId> {
         let leader = if self.can_decide {
             self.leader
@@ -149,7 +152,8 @@ impl Voters<'_> {
         leader.filter(|leader| Some(*leader) != self.avoided(ctx.now.time))
     }
 
-    /// The first voter for a query. Other queries do not stay with a follower, which would not tell them that it is cut off.
+    /// The first voter for a query. Other queries do not stay with a follower, which would not tell
+    /// them that it is cut off.
     pub(super) fn for_query(&self, is_linearizable: bool, ctx: &mut Context<'_>) -> Option<NodeId> {
         if self.can_decide {
             return Some(ctx.node);

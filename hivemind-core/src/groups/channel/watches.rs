@@ -1,10 +1,12 @@
 //! On a ship: answers repeated waits for a change without using the link ashore.
 //!
-//! A voter ends each wait after two seconds with an *idle answer*, and the reader asks again. A ship asks the voter to do that in its place,
-//! which is a *watch*. Until the voter has news, the ship gives its readers the last idle answer, at the usual pace.
+//! A voter ends each wait after two seconds with an *idle answer*, and the reader asks again. A
+//! ship asks the voter to do that in its place, which is a *watch*. Until the voter has news, the
+//! ship gives its readers the last idle answer, at the usual pace.
 //!
-//! A watch is *prepared* by an idle answer, and *started* when a reader repeats its wait. It ends with news, or at any doubt about the voter.
-//! Its readers then ask as usual. A repeated idle answer does not advance a reader, so a lost watch delays records, but skips none.
+//! A watch is *prepared* by an idle answer, and *started* when a reader repeats its wait. It ends
+//! with news, or at any doubt about the voter. Its readers then ask as usual. A repeated idle
+//! answer does not advance a reader, so a lost watch delays records, but skips none.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;
@@ -27,7 +29,8 @@ use crate::wire::codec;
 const MAX_WATCHES: usize = MAX_INQUIRED;
 /// A watch ends if no reader has asked for this time.
 const MAX_UNUSED_TIME: Duration = Duration::from_secs(30);
-/// Only the home voter gets keepalives. Inquiries at this interval keep the way through the NAT open for another voter.
+/// Only the home voter gets keepalives. Inquiries at this interval keep the way through the NAT
+/// open for another voter.
 const INQUIRY_INTERVAL: Duration = Duration::from_secs(25);
 /// The least time between two looks at all watches.
 const CHECK_INTERVAL: Duration = Duration::from_millis(100);
@@ -36,7 +39,8 @@ struct Watch {
     query: GroupRequest,
     idle_answer: Bytes,
     voter: NodeId,
-    /// The id of this node and its home voter at the start. If one of them changes, the news may be lost.
+    /// The id of this node and its home voter at the start. If one of them changes, the news may be
+    /// lost.
     node: NodeId,
     home_voter: NodeId,
     /// `None` until a reader repeats its wait.
@@ -165,7 +169,8 @@ impl Watches {
         true
     }
 
-    /// Starts and ends watches, and gives the idle answers that are due. `last_number` belongs to the last query.
+    /// Starts and ends watches, and gives the idle answers that are due. `last_number` belongs to
+    /// the last query.
     pub(super) fn poll(
         &mut self,
         last_number: &mut u64,

@@ -6,8 +6,9 @@
 //! | is in an open batch whose attempts were all refused | it is refused |
 //! | is in an open batch that may be in a log | its outcome is unknown |
 //!
-//! Each call is in one of these places until it gets its one outcome. A batch that may be in a log keeps its number, so the voters recognize
-//! a repetition. They keep its outcomes while later batches name it as open.
+//! Each call is in one of these places until it gets its one outcome. A batch that may be in a log
+//! keeps its number, so the voters recognize a repetition. They keep its outcomes while later
+//! batches name it as open.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;
@@ -70,7 +71,8 @@ struct Queue {
 
 struct OpenBatch {
     batch: Batch,
-    /// The id of this node when the batch was formed. Released versions recognize a repetition by it.
+    /// The id of this node when the batch was formed. Released versions recognize a repetition by
+    /// it.
     node: NodeId,
     /// The index of its queue.
     class: usize,
@@ -516,7 +518,8 @@ impl Writes {
                     voters.choice.on_refusal(from);
                 }
                 self.next_check.set(open.delivery.due_at, ctx);
-                // A refusal may arrive twice, on two ways. The late copy must not count as the answer to the next attempt.
+                // A refusal may arrive twice, on two ways. The late copy must not count as the
+                // answer to the next attempt.
                 if !open.may_be_appended {
                     let open = self.open.remove(&number).expect("the batch is open");
                     self.insert(open);
@@ -620,7 +623,8 @@ fn final_outcome(outcome: GroupOutcome, may_be_appended: bool) -> GroupOutcome {
     }
 }
 
-/// Other members could predict the random generator, but not a signature. That never leaves this function.
+/// Other members could predict the random generator, but not a signature. That never leaves this
+/// function.
 fn new_sender(ctx: &mut Context<'_>) -> SenderId {
     let signature = ctx
         .keys

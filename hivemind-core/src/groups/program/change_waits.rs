@@ -1,7 +1,7 @@
 //! Queries that wait until the state of a program changes. They run none of its code.
 //!
-//! A reader gets the [`StateMark`] first, then reads the state, and then waits for a later mark. So it notices each command that its read
-//! has not seen.
+//! A reader gets the [`StateMark`] first, then reads the state, and then waits for a later mark. So
+//! it notices each command that its read has not seen.
 
 use std::collections::VecDeque;
 
@@ -20,9 +20,11 @@ use crate::time::{Time, Timestamp};
 use crate::wire::access::Right;
 use crate::wire::codec;
 
-/// The stream that a grant for a state machine must cover. Its region is the name of the state machine.
+/// The stream that a grant for a state machine must cover. Its region is the name of the state
+/// machine.
 pub const GRANTED_STREAM: &str = "state";
-/// The first bytes of a wait and of its answer. They are not JSON, so a voter of version 0.1.2 answers with an error.
+/// The first bytes of a wait and of its answer. They are not JSON, so a voter of version 0.1.2
+/// answers with an error.
 const PREFIX: &[u8] = b"\0mark";
 /// The maximum size of a wait, in bytes.
 const MAX_BYTES: usize = 64;
@@ -38,7 +40,8 @@ pub struct StateMark {
 }
 
 impl StateMark {
-    /// A query for the mark of a voter. The answer comes when that is later than `seen`, or after [`QUERY_WAIT`].
+    /// A query for the mark of a voter. The answer comes when that is later than `seen`, or after
+    /// [`QUERY_WAIT`].
     pub fn query(seen: Option<StateMark>) -> Vec<u8> {
         codec::encode(&with_prefix(&seen))
     }

@@ -1,13 +1,16 @@
-//! Runs the code of a program beside its Raft group, so that a slow query, clone or restore causes no election.
+//! Runs the code of a program beside its Raft group, so that a slow query, clone or restore causes
+//! no election.
 //!
 //! The state of a program serves one thread at a time. So these take turns, in this order:
 //!
-//! 1. A job does the [preparation](ReplicatedData::preparation): it restores a snapshot, or separates the state from its clones.
+//! 1. A job does the [preparation](ReplicatedData::preparation): it restores a snapshot, or
+//!    separates the state from its clones.
 //! 2. The worker of the group applies some commands.
 //! 3. A job answers queries, until the next tick.
 //!
-//! During a job, the replica stores entries, commits and votes as usual. Only the commands wait. That is safe, because Raft lets a state
-//! lag behind its log, and a read waits for the entries before it.
+//! During a job, the replica stores entries, commits and votes as usual. Only the commands wait.
+//! That is safe, because Raft lets a state lag behind its log, and a read waits for the entries
+//! before it.
 
 mod change_waits;
 mod query_batch;
@@ -31,7 +34,8 @@ use crate::raft::job::JobResult;
 use crate::raft::{RaftGroup, StateMachine as _};
 use crate::time::Time;
 
-/// A job that takes longer may never end. The replica then counts as stalled, and leaves its work to the other voters.
+/// A job that takes longer may never end. The replica then counts as stalled, and leaves its work
+/// to the other voters.
 pub(super) const MAX_JOB_TIME: Duration = Duration::from_secs(30);
 /// The size of the commands in one turn, in bytes. Raft sends no heartbeat while they are applied.
 const TURN_BYTES: usize = 256 << 10;
@@ -39,7 +43,8 @@ const TURN_BYTES: usize = 256 << 10;
 type Group<D> = RaftGroup<ReplicatedState<D>>;
 type Outputs = VecDeque<ReplicaOutput>;
 
-/// The turns of one replica. It has no use unless the data [runs a program](ReplicatedData::RUNS_PROGRAM).
+/// The turns of one replica. It has no use unless the data
+/// [runs a program](ReplicatedData::RUNS_PROGRAM).
 #[derive(Default)]
 pub(super) struct ProgramRunner {
     job: Option<JobResult<()>>,
@@ -71,7 +76,8 @@ impl ProgramRunner {
         }
     }
 
-    /// Takes the results of the job, and decides whether the group may apply commands. Call this each time before it is processed.
+    /// Takes the results of the job, and decides whether the group may apply commands. Call this
+    /// each time before it is processed.
     pub(super) fn begin_turn<D: ReplicatedData>(
         &mut self,
         group: &mut Group<D>,
@@ -106,7 +112,8 @@ impl ProgramRunner {
         }
     }
 
-    /// Starts the next job. Call this each time after the group was processed. Returns false if it is the turn of the commands.
+    /// Starts the next job. Call this each time after the group was processed. Returns false if it
+    /// is the turn of the commands.
     pub(super) fn end_turn<D: ReplicatedData>(
         &mut self,
         group: &mut Group<D>,
@@ -235,7 +242,8 @@ impl ProgramRunner {
         self.pass_queries_on(outputs);
     }
 
-    /// Whether a job has had the state since before the last tick. Encoding the state would wait for it, perhaps for ever.
+    /// Whether a job has had the state since before the last tick. Encoding the state would wait
+    /// for it, perhaps for ever.
     pub(super) fn is_in_long_job(&self) -> bool {
         self.ticked_at
             .is_some_and(|tick| !self.job_time(tick).is_zero())

@@ -1,4 +1,5 @@
-//! The queries of one job. Quick ones share a job, but none waits in it behind a slow one, and none runs twice.
+//! The queries of one job. Quick ones share a job, but none waits in it behind a slow one, and none
+//! runs twice.
 
 use std::collections::VecDeque;
 use std::sync::atomic::{AtomicUsize, Ordering};
@@ -29,14 +30,16 @@ struct Item {
 
 pub(super) struct QueryBatch {
     items: Arc<[Item]>,
-    /// The first item that is not taken. The job takes one at a time, and [`QueryBatch::close`] takes all the rest.
+    /// The first item that is not taken. The job takes one at a time, and [`QueryBatch::close`]
+    /// takes all the rest.
     untaken: Arc<AtomicUsize>,
     /// The items whose answers are still to come from the job.
     open: std::ops::Range<usize>,
 }
 
 impl QueryBatch {
-    /// Takes the first queries. Returns them with the work that answers them from `data`, on the node `own`.
+    /// Takes the first queries. Returns them with the work that answers them from `data`, on the
+    /// node `own`.
     pub(super) fn take<D: ReplicatedData>(
         queries: &mut VecDeque<(Asker, GroupRequest)>,
         data: D,
@@ -77,7 +80,8 @@ impl QueryBatch {
         (batch, Box::new(work))
     }
 
-    /// Lets the job end after its current query, and returns the later ones to the queue. Passes on the answers so far.
+    /// Lets the job end after its current query, and returns the later ones to the queue. Passes on
+    /// the answers so far.
     pub(super) fn close(
         &mut self,
         queries: &mut VecDeque<(Asker, GroupRequest)>,
@@ -103,7 +107,8 @@ impl QueryBatch {
         }
     }
 
-    /// The origins of the queries that have no answer yet. They get none from this batch, which must be closed.
+    /// The origins of the queries that have no answer yet. They get none from this batch, which
+    /// must be closed.
     pub(super) fn give_up(&mut self) -> impl Iterator<Item = Asker> {
         let open = std::mem::take(&mut self.open);
         self.items[open].iter().map(|item| item.asker)

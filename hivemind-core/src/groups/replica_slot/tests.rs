@@ -12,7 +12,8 @@ use crate::regions::Region;
 
 pub(super) type Voter<D = Region> = (ReplicaSlot<D>, TestContext);
 
-/// Lets a tick pass. Then stores all writes, and delivers all messages between `voters`. Returns the other outputs.
+/// Lets a tick pass. Then stores all writes, and delivers all messages between `voters`. Returns
+/// the other outputs.
 pub(super) fn tick<D: ReplicatedData>(voters: &mut [Voter<D>]) -> Vec<ReplicaOutput> {
     let mut others = Vec::new();
     for (replica, test) in voters.iter_mut() {

@@ -1,7 +1,7 @@
 //! Keeps requests of new members until this node has applied their join event.
 //!
-//! A request may arrive before that event. If it were dropped, the new member would repeat it only after a timeout, and
-//! it sends many requests in its first second.
+//! A request may arrive before that event. If it were dropped, the new member would repeat it only
+//! after a timeout, and it sends many requests in its first second.
 
 use std::collections::VecDeque;
 use std::net::SocketAddr;
@@ -71,7 +71,8 @@ impl EarlyFrames {
         self.0.push_back(frame);
     }
 
-    /// Removes the frames of a member whose join event was applied, and returns those that are not too old.
+    /// Removes the frames of a member whose join event was applied, and returns those that are not
+    /// too old.
     pub(crate) fn take(&mut self, key: &PublicKey, now: Time) -> Vec<EarlyFrame> {
         let (taken, others): (VecDeque<_>, _) = std::mem::take(&mut self.0)
             .into_iter()

@@ -1,13 +1,15 @@
 //! Tells apart the processes that use the id of one member.
 //!
-//! Each start of a node has its own nonce. After a restart, the frames of the later start count, and late frames of the earlier one are
-//! dropped. If the earlier process still sends frames after `duplicate_after`, the later one runs on a copy of its data folder. The
-//! process that was there first keeps the id, and the copy must stop.
+//! Each start of a node has its own nonce. After a restart, the frames of the later start count,
+//! and late frames of the earlier one are dropped. If the earlier process still sends frames after
+//! `duplicate_after`, the later one runs on a copy of its data folder. The process that was there
+//! first keeps the id, and the copy must stop.
 //!
-//! A voter that continues from an older copy of its data has forgotten what it acknowledged, so its frames never count. The leader replaces
-//! it and ends its membership, and it joins again.
+//! A voter that continues from an older copy of its data has forgotten what it acknowledged, so its
+//! frames never count. The leader replaces it and ends its membership, and it joins again.
 //!
-//! Such a join ends the membership, so it waits until no other process uses the id. If one keeps using it, the joiner is the copy.
+//! Such a join ends the membership, so it waits until no other process uses the id. If one keeps
+//! using it, the joiner is the copy.
 
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
@@ -16,7 +18,8 @@ use std::time::Duration;
 use crate::ids::{BootNonce, NodeId};
 use crate::time::Time;
 
-/// If this node does not know which process was first, or does not hear one of them any more, it waits this many times longer.
+/// If this node does not know which process was first, or does not hear one of them any more, it
+/// waits this many times longer.
 const UNCERTAINTY_FACTOR: u32 = 5;
 
 /// What to do with a frame of a member.
@@ -86,7 +89,8 @@ impl MemberProcesses {
         known.check(process, is_voter, duplicate_after)
     }
 
-    /// Handles a request to join in the place of a member. If the joiner is a copy, returns the address of the original.
+    /// Handles a request to join in the place of a member. If the joiner is a copy, returns the
+    /// address of the original.
     pub(super) fn check_joiner(
         &mut self,
         node: NodeId,
@@ -186,7 +190,8 @@ impl Processes {
                     };
                 }
             }
-            // A frame from before the last restart. Long after it, the frame comes from an older copy of the data folder.
+            // A frame from before the last restart. Long after it, the frame comes from an older
+            // copy of the data folder.
             Some(second)
                 if process.boot < current.boot && now.since(second.first_frame_at) <= long =>
             {

@@ -1,4 +1,5 @@
-//! Checks frames of members of other neighborhoods, whose keys this node does not know from the cluster state.
+//! Checks frames of members of other neighborhoods, whose keys this node does not know from the
+//! cluster state.
 
 use std::collections::{BTreeMap, VecDeque};
 
@@ -22,8 +23,8 @@ impl OutOfScopePeers {
         self.keys.get(&node).copied()
     }
 
-    /// Checks a frame of `node`, whose connection proves the key `peer`. `has_other_id`: the cluster state lists this key
-    /// for another node.
+    /// Checks a frame of `node`, whose connection proves the key `peer`. `has_other_id`: the
+    /// cluster state lists this key for another node.
     ///
     /// # Errors
     /// The reason why the frame must be dropped.
@@ -43,8 +44,8 @@ impl OutOfScopePeers {
         Ok(())
     }
 
-    /// Remembers that `node` has this key. Returns false if the key already belongs to another id, since rate limits
-    /// apply per id.
+    /// Remembers that `node` has this key. Returns false if the key already belongs to another id,
+    /// since rate limits apply per id.
     fn add(&mut self, node: NodeId, key: PublicKey) -> bool {
         if self
             .keys
@@ -71,7 +72,8 @@ impl OutOfScopePeers {
     }
 }
 
-/// Whether a message is harmless if its sender lies: events, which voters sign, and requests and hints.
+/// Whether a message is harmless if its sender lies: events, which voters sign, and requests and
+/// hints.
 fn needs_no_trust(message: &NodeMessage) -> bool {
     match message {
         NodeMessage::Admission(AdmissionMessage::Resume { .. } | AdmissionMessage::ResumeResponse { .. }) | NodeMessage::Events(_) => true,
@@ -82,7 +84,8 @@ fn needs_no_trust(message: &NodeMessage) -> bool {
             // The sender was a neighbor until now, and does not know about the change yet.
             | MembershipMessage::Swim { .. },
         ) => true,
-        // A subscriber asks members of all neighborhoods for their verdicts. Other messages count only from a known member.
+        // A subscriber asks members of all neighborhoods for their verdicts. Other messages count
+        // only from a known member.
         NodeMessage::Site(_) => true,
         NodeMessage::Admission(_)
         | NodeMessage::Membership(_)

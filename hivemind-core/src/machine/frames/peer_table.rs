@@ -1,4 +1,5 @@
-//! What this node knows about its peers from their frames: who they are, and where they can be reached.
+//! What this node knows about its peers from their frames: who they are, and where they can be
+//! reached.
 
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
@@ -17,7 +18,8 @@ use crate::node_message::NodeMessage;
 use crate::time::Time;
 use crate::wire::member_info::JoinRequest;
 
-/// A refused copy of a data folder stays a problem for this time. It has stopped, but may be started again.
+/// A refused copy of a data folder stays a problem for this time. It has stopped, but may be
+/// started again.
 const COPY_LIFETIME: Duration = Duration::from_secs(180);
 
 /// The sender of a frame, as far as this node can tell.
@@ -25,7 +27,8 @@ const COPY_LIFETIME: Duration = Duration::from_secs(180);
 pub(crate) enum Sender {
     /// A member with the key of the connection.
     Member,
-    /// A member of another neighborhood. Its key cannot be verified, but the message needs no trust.
+    /// A member of another neighborhood. Its key cannot be verified, but the message needs no
+    /// trust.
     OutOfScope,
     /// Not a member as far as this node knows. It may have joined since.
     Unknown,
@@ -83,7 +86,8 @@ impl PeerTable {
             return Ok(Sender::OutOfScope);
         };
         if member.key != peer {
-            // While this node follows a new generation, its cluster state is that of the former one, in which another node may have this id.
+            // While this node follows a new generation, its cluster state is that of the former
+            // one, in which another node may have this id.
             let is_same_history = header.epoch.history() == cluster_state.epoch().history();
             return if is_same_history {
                 Err(DropReason::KeyMismatch)
@@ -139,7 +143,8 @@ impl PeerTable {
         Err(DropReason::StaleBoot)
     }
 
-    /// Refuses a process that asks to join with the key of a member, if another process of that member keeps running.
+    /// Refuses a process that asks to join with the key of a member, if another process of that
+    /// member keeps running.
     ///
     /// # Errors
     /// [`DropReason::StaleBoot`] in that case.
@@ -215,7 +220,8 @@ impl PeerTable {
         self.out_of_scope.remove(node);
     }
 
-    /// The refused copies with the keys of their members, for some time after the last frame of the copy.
+    /// The refused copies with the keys of their members, for some time after the last frame of the
+    /// copy.
     pub(crate) fn copies(&self, now: Time) -> impl Iterator<Item = (&PublicKey, &RefusedCopy)> {
         self.copies
             .iter()
@@ -227,7 +233,8 @@ impl PeerTable {
         self.sources.get(&node).copied()
     }
 
-    /// The key and the addresses of a member. `None` if the node is not a member, or its key is not known.
+    /// The key and the addresses of a member. `None` if the node is not a member, or its key is not
+    /// known.
     pub(crate) fn destination(
         &self,
         own: NodeId,
@@ -236,8 +243,9 @@ impl PeerTable {
         membership: &Membership,
     ) -> Option<Destination> {
         if let Some(member) = cluster_state.member(node) {
-            // Only the side that opened a QUIC connection can change its address, so a member behind NAT opens all of its connections.
-            // Outside its site, other machines may have its private addresses.
+            // Only the side that opened a QUIC connection can change its address, so a member
+            // behind NAT opens all of its connections. Outside its site, other machines may have
+            // its private addresses.
             if member.is_behind_nat() && !cluster_state.can_connect(own, node) {
                 return Some(Destination {
                     key: Some(member.key),

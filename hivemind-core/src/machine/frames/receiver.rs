@@ -1,5 +1,5 @@
-//! Handles received frames: drops those of other clusters, wrong senders and outdated senders, and passes the messages
-//! of the others on.
+//! Handles received frames: drops those of other clusters, wrong senders and outdated senders, and
+//! passes the messages of the others on.
 
 use std::net::SocketAddr;
 
@@ -121,8 +121,8 @@ impl Machine {
         };
         let cluster_state = log.cluster_state();
         if header.from.is_none() {
-            // If the sender answers a ping, its join was committed, but it has not received the grant yet. Its key
-            // identifies the member.
+            // If the sender answers a ping, its join was committed, but it has not received the
+            // grant yet. Its key identifies the member.
             let member = cluster_state.member_by_key(&peer).map(|member| member.node);
             let member = member.filter(|_| {
                 matches!(
@@ -160,7 +160,8 @@ impl Machine {
                     NodeFrame { header, message },
                 );
             }
-            // If another process uses the id and key of this node, other members decide which one keeps them.
+            // If another process uses the id and key of this node, other members decide which one
+            // keeps them.
             Sender::ThisNode => return Ok(()),
             Sender::Member if cluster_state.is_voter(header.from) => {
                 self.admission.on_voter_frame()
@@ -173,7 +174,8 @@ impl Machine {
         handled
     }
 
-    /// Whether a join must wait, because it would end the membership of a process that may still run.
+    /// Whether a join must wait, because it would end the membership of a process that may still
+    /// run.
     pub(crate) fn would_oust(&mut self, request: &JoinRequest) -> bool {
         let Some(log) = &self.event_log else {
             return false;
@@ -182,8 +184,8 @@ impl Machine {
             .would_oust(request, log.cluster_state(), &context!(self))
     }
 
-    /// Handles a frame while this node knows no members, because its cache was lost. It accepts only pings and what
-    /// it asked for.
+    /// Handles a frame while this node knows no members, because its cache was lost. It accepts
+    /// only pings and what it asked for.
     fn handle_frame_without_cluster_state(
         &mut self,
         peer: PublicKey,
@@ -207,9 +209,9 @@ impl Machine {
 
     /// Handles a frame of a sender that is not a member as far as this node knows.
     ///
-    /// If the sender has newer events, it may have joined since. Otherwise its membership has ended, and it is
-    /// notified. Snapshots and responses are accepted from any sender: all members that this node knew may have joined again
-    /// under new ids.
+    /// If the sender has newer events, it may have joined since. Otherwise its membership has
+    /// ended, and it is notified. Snapshots and responses are accepted from any sender: all members
+    /// that this node knew may have joined again under new ids.
     fn handle_frame_of_unknown_sender(
         &mut self,
         peer: PublicKey,
@@ -245,7 +247,8 @@ impl Machine {
             }
             return Err(DropReason::NotAMember);
         }
-        // This node cannot verify the response to its pull, because the voters that it knows are outdated.
+        // This node cannot verify the response to its pull, because the voters that it knows are
+        // outdated.
         if matches!(
             message,
             NodeMessage::Events(EventsMessage::PullResponse(_) | EventsMessage::Compacted { .. })
@@ -303,8 +306,8 @@ impl Machine {
             self.sites
                 .handle_pong(header.from, token, log.cluster_state(), &context!(self));
         }
-        // The events that the sender lacks were compacted, so it must resync. Its other messages may follow from an
-        // outdated cluster state.
+        // The events that the sender lacks were compacted, so it must resync. Its other messages
+        // may follow from an outdated cluster state.
         let must_resync = !self.settings.has_bug(InjectedBug::AcceptedStaleEpoch)
             && header.epoch.number < log.cluster_state().epoch().number
             && header.index.next() < log.cluster_state().floor();
@@ -385,8 +388,8 @@ fn check_cluster(own: Option<&Identity>, frame: &NodeFrame) -> Result<(), DropRe
     }
 }
 
-/// Answers a ping over the connection that it came from, because the sender may be a new member. Without an answer,
-/// it would report this node as failed.
+/// Answers a ping over the connection that it came from, because the sender may be a new member.
+/// Without an answer, it would report this node as failed.
 fn answer_ping(peer: PublicKey, token: u64, ctx: &mut Context<'_>) {
     ctx.transmit_to(
         Recipient::Key(peer),

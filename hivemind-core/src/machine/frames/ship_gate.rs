@@ -1,4 +1,5 @@
-//! Stops the frames between a refused ship and the shore, on both sides. Also stops the search of a ship that has found the shore.
+//! Stops the frames between a refused ship and the shore, on both sides. Also stops the search of a
+//! ship that has found the shore.
 
 use crate::context::Recipient;
 use crate::events::EventLog;
@@ -8,7 +9,8 @@ use crate::message::AdmissionMessage;
 use crate::node_message::{NodeFrame, NodeMessage};
 
 impl Machine {
-    /// Handles a frame of a refused ship, or the notice that this node is on one. Returns false for any other frame.
+    /// Handles a frame of a refused ship, or the notice that this node is on one. Returns false for
+    /// any other frame.
     pub(super) fn intercept_refused(&mut self, peer: PublicKey, frame: &NodeFrame) -> bool {
         let Some(state) = self.event_log.as_ref().map(EventLog::cluster_state) else {
             return false;
@@ -28,7 +30,8 @@ impl Machine {
                 .refuses(peer, frame, is_decided, state, &mut context!(self))
     }
 
-    /// Whether a frame would only open a further connection ashore, just before this ship has a home voter again.
+    /// Whether a frame would only open a further connection ashore, just before this ship has a
+    /// home voter again.
     pub(super) fn is_needless_search(&self, to: &Recipient) -> bool {
         let Some(voter) = self.sites.returning_voter() else {
             return false;

@@ -1,4 +1,5 @@
-//! Compares the wall clock of this node with those of other members. Every frame has the time of its sender.
+//! Compares the wall clock of this node with those of other members. Every frame has the time of
+//! its sender.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -44,7 +45,8 @@ pub(crate) struct ClockMonitor {
     median: Option<Reading>,
 }
 
-/// The time of most members, even if the clock of this node is wrong. `None` while the node hears too few of them.
+/// The time of most members, even if the clock of this node is wrong. `None` while the node hears
+/// too few of them.
 pub fn common_time(machine: &Machine, now: Now) -> Option<Timestamp> {
     let members = machine.view()?.cluster_state.member_ids().len();
     let agrees = |clock: Timestamp| clock.0.abs_diff(now.wall.0) <= READING_ERROR_MS;
@@ -93,8 +95,9 @@ impl ClockMonitor {
             .map(move |reading| reading.advanced_to(now))
     }
 
-    /// The time for the logs of Raft groups: this node's time, unless most other members are far behind it. A log clock follows a wall clock
-    /// that is ahead, so one wrong leader would otherwise end join tokens, and put its time into all later events and records.
+    /// The time for the logs of Raft groups: this node's time, unless most other members are far
+    /// behind it. A log clock follows a wall clock that is ahead, so one wrong leader would
+    /// otherwise end join tokens, and put its time into all later events and records.
     pub(crate) fn limit(&self, now: Now) -> Now {
         let others = self.median.map(|median| median.advanced_to(now.time));
         Now {
@@ -121,7 +124,8 @@ impl ClockMonitor {
         self.readings.len() - self.agreeing(now).count()
     }
 
-    /// Whether the clock of this node is set, and is part of a majority that agrees. `is_alone`: the cluster has no other member.
+    /// Whether the clock of this node is set, and is part of a majority that agrees. `is_alone`:
+    /// the cluster has no other member.
     pub(crate) fn is_confirmed(&self, now: Now, is_alone: bool) -> bool {
         let peers = self.readings.len();
         now.wall >= UNSET_BEFORE && (is_alone || (peers > 0 && self.disagreeing(now) * 2 <= peers))

@@ -1,6 +1,8 @@
-//! Decides when a subscriber may answer from its view. This is the only rule behind [`Condition::incomplete`](crate::view::Condition).
+//! Decides when a subscriber may answer from its view. This is the only rule behind
+//! [`Condition::incomplete`](crate::view::Condition).
 //!
-//! The view has several sources. After a start, and after each new snapshot, the node waits for the one in the worst state:
+//! The view has several sources. After a start, and after each new snapshot, the node waits for the
+//! one in the worst state:
 //!
 //! | worst state | the view is complete |
 //! |---|---|
@@ -19,7 +21,8 @@ use crate::time::Time;
 
 /// The time after which a node uses its stored copies if it hears no leader.
 const OFFLINE_PATIENCE: Duration = Duration::from_secs(1);
-/// The same if it hears one. The daemon reports its start to systemd after 3 s at the latest, and must answer by then.
+/// The same if it hears one. The daemon reports its start to systemd after 3 s at the latest, and
+/// must answer by then.
 const STORED_PATIENCE: Duration = Duration::from_millis(2_500);
 /// The time without progress after which a node answers without a missing source.
 const MISSING_PATIENCE: Duration = Duration::from_secs(10);
@@ -44,9 +47,11 @@ pub(crate) struct Completeness {
     most_configs: usize,
     /// The time of the last timer.
     wakes_at: Option<Time>,
-    /// The last event of the old state with which the node has resumed. Its first synchronization covers only the hosts in that state.
+    /// The last event of the old state with which the node has resumed. Its first synchronization
+    /// covers only the hosts in that state.
     pub(crate) synced_from: Option<Index>,
-    /// The cache says that nothing was registered. A table that does not exist has no stored copy that could say so.
+    /// The cache says that nothing was registered. A table that does not exist has no stored copy
+    /// that could say so.
     pub(crate) was_registry_empty: bool,
 }
 
@@ -103,7 +108,8 @@ impl Completeness {
         }
     }
 
-    /// Ends the wait if that is due, and the node `has_answers`. Returns the time of a timer that the caller must set.
+    /// Ends the wait if that is due, and the node `has_answers`. Returns the time of a timer that
+    /// the caller must set.
     pub(crate) fn update(&mut self, is_online: bool, has_answers: bool, now: Time) -> Option<Time> {
         let wait = self.wait?;
         let awaited = self

@@ -1,4 +1,5 @@
-//! Decides how far the view can be trusted: whether the control plane works, and whether the view is current.
+//! Decides how far the view can be trusted: whether the control plane works, and whether the view
+//! is current.
 
 use std::time::Duration;
 
@@ -15,7 +16,8 @@ use crate::view::Condition;
 pub(crate) struct ConditionMonitor {
     condition: Condition,
     leader_heartbeat: LeaderHeartbeatTracker,
-    /// This voter, or this member of a site, continued from its disk. Until it hears a leader, members may have failed without its knowledge.
+    /// This voter, or this member of a site, continued from its disk. Until it hears a leader,
+    /// members may have failed without its knowledge.
     pub(crate) is_from_disk: bool,
     /// This node is on a ship, and reaches no voter.
     pub(crate) is_offline: bool,
@@ -52,7 +54,8 @@ impl ConditionMonitor {
         self.leader_heartbeat.current()
     }
 
-    /// When the last new heartbeat arrived. `None` if there was none since the start of the process.
+    /// When the last new heartbeat arrived. `None` if there was none since the start of the
+    /// process.
     pub(crate) fn last_heartbeat_at(&self) -> Option<Time> {
         self.leader_heartbeat.last_arrival()
     }
@@ -62,7 +65,8 @@ impl ConditionMonitor {
         self.leader_heartbeat.last_contact()
     }
 
-    /// The node becomes a member. Silence is measured from now on. Returns the number for the timers of this membership.
+    /// The node becomes a member. Silence is measured from now on. Returns the number for the
+    /// timers of this membership.
     pub(crate) fn start_membership(&mut self, now: Time) -> u64 {
         self.leader_heartbeat.start(now);
         self.round += 1;
@@ -110,13 +114,15 @@ impl ConditionMonitor {
         std::mem::replace(&mut self.condition, condition) != condition
     }
 
-    /// Whether heartbeats of a leader still arrive through another voter. The link between this voter and the leader may be cut.
+    /// Whether heartbeats of a leader still arrive through another voter. The link between this
+    /// voter and the leader may be cut.
     pub(crate) fn hears_other_voter(&self, settings: &ControlSettings, now: Time) -> bool {
         self.last_heartbeat_at()
             .is_some_and(|last| now.since(last) < settings.voter_degraded_after)
     }
 
-    /// Handles a received heartbeat. Returns whether the condition must be updated. `interval` is the leader's.
+    /// Handles a received heartbeat. Returns whether the condition must be updated. `interval` is
+    /// the leader's.
     pub(crate) fn on_heartbeat(
         &mut self,
         heartbeat: LeaderHeartbeat,

@@ -10,11 +10,12 @@ const REQUIRED_INCREASES: u32 = 4;
 
 /// The newest leader heartbeat that this node has received.
 ///
-/// The leader increases the heartbeat at a fixed interval, and every frame carries the highest value that its sender
-/// knows. A malicious member can therefore spread a forged high value, which hides the real one. To limit this, a value
-/// *expires* if no higher one follows: the node no longer forwards it, and accepts lower values once they increase at
-/// the interval of the leader. Values from voters always count, because voters accept heartbeats only from each other.
-/// A forged value thus has an effect only while it is repeated, and shortly after.
+/// The leader increases the heartbeat at a fixed interval, and every frame carries the highest
+/// value that its sender knows. A malicious member can therefore spread a forged high value, which
+/// hides the real one. To limit this, a value *expires* if no higher one follows: the node no
+/// longer forwards it, and accepts lower values once they increase at the interval of the leader.
+/// Values from voters always count, because voters accept heartbeats only from each other. A forged
+/// value thus has an effect only while it is repeated, and shortly after.
 #[derive(Debug, Default)]
 pub(crate) struct LeaderHeartbeatTracker {
     /// The value that this node forwards.
@@ -50,12 +51,14 @@ impl LeaderHeartbeatTracker {
         self.current
     }
 
-    /// When the last new heartbeat arrived. `None` if there was none since the start of the process.
+    /// When the last new heartbeat arrived. `None` if there was none since the start of the
+    /// process.
     pub(crate) fn last_arrival(&self) -> Option<Time> {
         self.has_arrived.then_some(self.updated_at)
     }
 
-    /// Like [`last_arrival`](Self::last_arrival), but only if a leader has certainly worked since the start of the process.
+    /// Like [`last_arrival`](Self::last_arrival), but only if a leader has certainly worked since
+    /// the start of the process.
     pub(crate) fn last_contact(&self) -> Option<Time> {
         self.has_increased.then_some(self.updated_at)
     }
@@ -65,7 +68,8 @@ impl LeaderHeartbeatTracker {
         self.updated_at = now;
     }
 
-    /// Handles a received heartbeat. Returns whether it shows that the leader is alive. `interval` is the leader's.
+    /// Handles a received heartbeat. Returns whether it shows that the leader is alive. `interval`
+    /// is the leader's.
     pub(crate) fn update(
         &mut self,
         received: LeaderHeartbeat,

@@ -1,6 +1,7 @@
 //! Finds the hosts that are down, and the sites that are cut off.
 //!
-//! They follow from the replicated state. So each voter lists the same ones, also while the leader changes.
+//! They follow from the replicated state. So each voter lists the same ones, also while the leader
+//! changes.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -20,7 +21,8 @@ use crate::view::View;
 use crate::wire::member_info::MemberInfo;
 use crate::wire::region::RegionName;
 
-/// More hosts than this are one problem. The leader's own status also names at most this many sites.
+/// More hosts than this are one problem. The leader's own status also names at most this many
+/// sites.
 const MAX_SEPARATE: usize = 8;
 /// The maximum number of hosts that a larger outage lists as its effects.
 const MAX_PARTS: usize = 100;
@@ -52,7 +54,8 @@ pub(super) struct SilentHostList<'a> {
 }
 
 impl<'a> SilentHostList<'a> {
-    /// `missed_aboard`: the hosts that their own ship cannot reach. The voters mark these as cut off too, but the link is not the cause.
+    /// `missed_aboard`: the hosts that their own ship cannot reach. The voters mark these as cut
+    /// off too, but the link is not the cause.
     pub(super) fn new(
         state: &'a ClusterState,
         control: &'a ControlPlane,
@@ -112,7 +115,8 @@ impl<'a> SilentHostList<'a> {
         }
     }
 
-    /// Adds the sites ashore that a view hides. Their services are lost before the mark, and would each be a problem until then.
+    /// Adds the sites ashore that a view hides. Their services are lost before the mark, and would
+    /// each be a problem until then.
     pub(super) fn add_hidden_sites(&mut self, view: &View) {
         // Without a quorum, the fault may be on this side.
         if view.unreachable.is_empty() || view.condition.degraded {

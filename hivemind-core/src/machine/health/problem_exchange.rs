@@ -99,8 +99,8 @@ impl Machine {
     }
 
     fn reply_with_problems(&mut self, requests: &[RequestId], mut list: ProblemList) {
-        // No member reports this kind to others, so it is from this node, or from the voter that has answered.
-        // If that voter has no quorum either, the link of a ship is not the cause.
+        // No member reports this kind to others, so it is from this node, or from the voter that
+        // has answered. If that voter has no quorum either, the link of a ship is not the cause.
         let without_quorum = list
             .reports
             .iter()
@@ -191,7 +191,8 @@ impl Machine {
             .filter(|state| state.is_voter(self.node()))
     }
 
-    /// Stores the problems of a member, if this node is a voter and has room. Returns whether it did.
+    /// Stores the problems of a member, if this node is a voter and has room. Returns whether it
+    /// did.
     fn store_report(&mut self, member: NodeId, symptoms: Vec<LastingSymptom>) -> bool {
         if self.state_as_voter().is_none() {
             return false;
@@ -234,7 +235,8 @@ impl Machine {
                 }
             }
             SymptomsMessage::Forwarded { member, symptoms } => {
-                // Another sender is not at fault: it may be a voter by an event that this node does not have yet.
+                // Another sender is not at fault: it may be a voter by an event that this node does
+                // not have yet.
                 if self
                     .state_as_voter()
                     .is_some_and(|state| state.is_voter(from))

@@ -19,7 +19,8 @@ use crate::time::{Now, Time, Timestamp};
 
 /// A node repeats its problems to the voters this often, while it has any.
 const REPORT_INTERVAL: Duration = Duration::from_secs(30);
-/// After a change, a node repeats its report this often, and for this long: a report is lost if there is no connection.
+/// After a change, a node repeats its report this often, and for this long: a report is lost if
+/// there is no connection.
 const CHANGE_REPORT_INTERVAL: Duration = Duration::from_secs(5);
 const CHANGE_REPORT_TIME: Duration = Duration::from_secs(20);
 /// A voter forgets the problems of a member that has not repeated them for this long.
@@ -30,25 +31,31 @@ const MAX_MEMBERS: usize = 1_000;
 pub(crate) const MAX_LISTED: usize = 1_000;
 /// A statement about a recovery counts for this long. The nodes of the new generation repeat it.
 const UNCONFIRMED_LIFETIME: Duration = Duration::from_secs(60);
-/// A member that does not answer this node is only a problem after this time. A failed member is removed sooner.
+/// A member that does not answer this node is only a problem after this time. A failed member is
+/// removed sooner.
 const MIN_SILENCE: Duration = Duration::from_secs(8);
-/// A member that has not answered is pinged again this often. SWIM alone would ask it once a minute in a large neighborhood.
+/// A member that has not answered is pinged again this often. SWIM alone would ask it once a minute
+/// in a large neighborhood.
 const PING_INTERVAL: Duration = Duration::from_secs(3);
-/// The maximum number of members that are observed like this. If there are more, the fault is probably on this host.
+/// The maximum number of members that are observed like this. If there are more, the fault is
+/// probably on this host.
 const MAX_UNANSWERED: usize = 16;
 /// A voter must answer a question within this time.
 const ANSWER_TIMEOUT: Duration = Duration::from_secs(2);
 /// The same on a slow link.
 const MAX_ANSWER_TIMEOUT: Duration = Duration::from_secs(8);
-/// A lost link of a ship is noticed within this time, and its effects end within this time after its return.
+/// A lost link of a ship is noticed within this time, and its effects end within this time after
+/// its return.
 const LINK_CHANGE_TIME: Duration = Duration::from_secs(150);
 
-/// Whether the voters need a report of this kind. They notice the others themselves, and all nodes report those at once.
+/// Whether the voters need a report of this kind. They notice the others themselves, and all nodes
+/// report those at once.
 fn is_reported(kind: ProblemKind) -> bool {
     !matches!(kind, ProblemKind::NoQuorum | ProblemKind::NotAMember)
 }
 
-/// Sorts items so that their groups take turns: the first item of each group, then the second ones, and so on.
+/// Sorts items so that their groups take turns: the first item of each group, then the second ones,
+/// and so on.
 fn in_turns<T, G: Ord + Clone>(
     items: impl Iterator<Item = T>,
     group_of: impl Fn(&T) -> G,
@@ -74,7 +81,8 @@ fn rank(symptom: &Symptom) -> (bool, bool) {
     (symptom.is_notice(), !symptom.explanations.is_empty())
 }
 
-/// Counts the problems for which a list has no room, without the notices. `place` says where they are listed.
+/// Counts the problems for which a list has no room, without the notices. `place` says where they
+/// are listed.
 fn count_of<'a>(
     omitted: impl Iterator<Item = &'a LastingSymptom>,
     place: &str,
@@ -148,7 +156,8 @@ impl Onset {
     fn follow_link(&mut self, link: ShipLink, now: Time) {
         let last_explained = if link.is_down { now } else { self.found_at };
         self.excused_until = self.excused_until.max(last_explained + LINK_CHANGE_TIME);
-        // The effects can begin before the voters mark the ship, and must not be overdue before it is.
+        // The effects can begin before the voters mark the ship, and must not be overdue before it
+        // is.
         self.excused_until = self
             .excused_until
             .min(self.found_at + link.time_away + LINK_CHANGE_TIME);
@@ -163,7 +172,8 @@ pub(crate) struct ProblemMonitor {
     pub(super) last_list: ProblemList,
     /// Whether its last check has found damage in a Raft log or snapshot.
     pub(crate) has_damaged_logs: bool,
-    /// The last time when a node said that the cluster was recovered, without the required signature, and the host that would be the only voter.
+    /// The last time when a node said that the cluster was recovered, without the required
+    /// signature, and the host that would be the only voter.
     unconfirmed_recovery: Option<(Time, String)>,
     /// Members that did not answer a ping or an attempt to connect, and sent nothing since then.
     unanswered: BTreeMap<NodeId, Time>,
@@ -171,7 +181,8 @@ pub(crate) struct ProblemMonitor {
     pinged_at: Time,
     /// Everything that is wrong now, by [`local_id`].
     present: BTreeMap<String, Onset>,
-    /// All problems of this node. The kinds take turns, so that many problems of one kind do not push others out of a short list.
+    /// All problems of this node. The kinds take turns, so that many problems of one kind do not
+    /// push others out of a short list.
     lasting: Vec<LastingSymptom>,
     /// The same, limited to [`MAX_PROBLEMS`].
     own: Vec<LastingSymptom>,
@@ -179,7 +190,8 @@ pub(crate) struct ProblemMonitor {
     sent: Vec<LastingSymptom>,
     /// When that changed, and when it was sent.
     sent_at: Option<(Time, Time)>,
-    /// On a voter that continued from its disk: when it started. It has lost what the members reported before.
+    /// On a voter that continued from its disk: when it started. It has lost what the members
+    /// reported before.
     pub(crate) restarted_at: Option<Time>,
     /// On a voter: the problems of the other members, and when they arrived.
     reported: BTreeMap<NodeId, (Vec<LastingSymptom>, Time)>,
@@ -202,7 +214,8 @@ impl ProblemMonitor {
         }
     }
 
-    /// Forgets the nodes that are not members any more. Returns the others if it is time to ping them again.
+    /// Forgets the nodes that are not members any more. Returns the others if it is time to ping
+    /// them again.
     pub(crate) fn due_pings(
         &mut self,
         is_member: impl Fn(NodeId) -> bool,
@@ -225,7 +238,8 @@ impl ProblemMonitor {
         unanswered.map(|(&node, _)| node)
     }
 
-    /// Another node says that the cluster was recovered on this host, without the required signature.
+    /// Another node says that the cluster was recovered on this host, without the required
+    /// signature.
     pub(crate) fn on_unconfirmed_recovery(&mut self, host: String, now: Time) {
         self.unconfirmed_recovery = Some((now, host));
     }
@@ -255,7 +269,8 @@ impl ProblemMonitor {
         as_problems(&self.own)
     }
 
-    /// The current problems of this node, at most `limit`. If there are more, the last one counts the others.
+    /// The current problems of this node, at most `limit`. If there are more, the last one counts
+    /// the others.
     pub(crate) fn own_up_to(&self, limit: usize) -> Vec<LastingSymptom> {
         let needs_count = self
             .lasting
@@ -272,8 +287,9 @@ impl ProblemMonitor {
         listed
     }
 
-    /// Updates the problems of this node with everything that is wrong now, the most important symptoms of each kind first. Returns a report
-    /// for each problem that began, ended or got a new text.
+    /// Updates the problems of this node with everything that is wrong now, the most important
+    /// symptoms of each kind first. Returns a report for each problem that began, ended or got a
+    /// new text.
     pub(super) fn update(
         &mut self,
         found: Vec<Symptom>,
@@ -343,7 +359,8 @@ impl ProblemMonitor {
             .collect()
     }
 
-    /// The problems to send to the voters, if a report is due. In a large cluster, an empty one is not repeated: old ones expire anyway.
+    /// The problems to send to the voters, if a report is due. In a large cluster, an empty one is
+    /// not repeated: old ones expire anyway.
     pub(crate) fn report(&mut self, is_large: bool, now: Time) -> Option<Vec<LastingSymptom>> {
         let current: Vec<LastingSymptom> = self
             .own
@@ -414,7 +431,8 @@ impl ProblemMonitor {
         true
     }
 
-    /// The current reports of other members. Of a member that has failed since, only those about itself can still be trusted.
+    /// The current reports of other members. Of a member that has failed since, only those about
+    /// itself can still be trusted.
     fn current_reports<'a>(
         &'a self,
         state: &'a ClusterState,
@@ -449,7 +467,8 @@ impl ProblemMonitor {
         missed
     }
 
-    /// The problems of the whole cluster, as this voter knows them, the oldest first. `own_limit` limits those of the voter itself.
+    /// The problems of the whole cluster, as this voter knows them, the oldest first. `own_limit`
+    /// limits those of the voter itself.
     pub(crate) fn of_cluster(
         &self,
         own: NodeId,

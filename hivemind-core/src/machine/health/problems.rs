@@ -101,15 +101,17 @@ impl Machine {
             found.extend(self.admission.refusal_finding());
         }
         if self.phase != Phase::Member {
-            let message = match self.identity.as_ref().filter(|identity| identity.epoch.generation > 1 && self.phase == Phase::Resyncing) {
+            let message = match self
+                .identity
+                .as_ref()
+                .filter(|identity| identity.epoch.generation > 1 && self.phase == Phase::Resyncing)
+            {
                 Some(identity) => format!(
                     "this host follows generation {} of the cluster, but no voter of that generation accepts it. If these run, it joined after the \
                      backup from which the cluster was restored, or was restored itself: stop the daemon, and join with a new token. If the other voters are lost for good, see `hivemind recover --help`",
                     identity.epoch.generation
                 ),
-                None => {
-                    "this host has no contact with a member that confirms its membership; run `hivemind doctor`, and see its log".to_owned()
-                }
+                None => "this host has no contact with a member that confirms its membership; run `hivemind doctor`, and see its log".to_owned(),
             };
             found.push(Symptom::new(ProblemKind::NotAMember, "membership", message));
         }
@@ -182,7 +184,8 @@ impl Machine {
             );
         }
         let mut left_out = self.copies.unlisted_groups(&self.host_view());
-        // Without a majority of the voters, no region has a leader either. But a stopped copy decides where the operator can recover.
+        // Without a majority of the voters, no region has a leader either. But a stopped copy
+        // decides where the operator can recover.
         if is_degraded {
             left_out.extend(
                 self.groups
@@ -272,7 +275,8 @@ impl Machine {
         message.to_owned()
     }
 
-    /// The other host on which the cluster was recovered, and the generation, if that host is still the only voter.
+    /// The other host on which the cluster was recovered, and the generation, if that host is still
+    /// the only voter.
     fn sole_recovered_voter(&self) -> Option<(&NodeName, u16)> {
         let state = self.event_log.as_ref()?.cluster_state();
         let recovery = &state.recovery()?.recovery;
@@ -334,10 +338,12 @@ impl Machine {
                 .iter()
                 .find(|(_, decision)| *decision == VoterOverride::Never);
             let advice = match excluded {
-                Some((node, _)) => format!("Run `hivemind voters add {}`, which an operator removed", name_of(state, *node)),
+                Some((node, _)) => format!(
+                    "Run `hivemind voters add {}`, which an operator removed",
+                    name_of(state, *node)
+                ),
                 None => "Join another host with `--voter`. Or run `hivemind member set NAME --voter`, set `voter = true` in the settings of that host, \
-                         and restart it"
-                    .to_owned(),
+                         and restart it".to_owned(),
             };
             let message =
                 format!("only {voters} of {wanted} voters are there. {consequence}. {advice}");
@@ -352,7 +358,8 @@ impl Machine {
         problems
     }
 
-    /// Whether it is a problem if this node cannot connect to a member. Behind NAT, it needs only voters and subscribers.
+    /// Whether it is a problem if this node cannot connect to a member. Behind NAT, it needs only
+    /// voters and subscribers.
     pub(crate) fn must_reach(&self, node: NodeId) -> bool {
         let Some(state) = self.event_log.as_ref().map(EventLog::cluster_state) else {
             return false;
@@ -363,7 +370,8 @@ impl Machine {
                 .is_some_and(|member| member.is_subscriber())
         };
         if state.is_aboard(self.node()) {
-            // The home voter is enough, unless it takes no configs. Without one, the link is the problem.
+            // The home voter is enough, unless it takes no configs. Without one, the link is the
+            // problem.
             let is_needed_ashore = self
                 .sites
                 .home_voter()
@@ -432,23 +440,30 @@ impl Machine {
                 .explained_by([host_subject(state, node)])
         };
         let mut problems: Vec<_> = unreachable.take(MAX_UNREACHABLE).map(describe).collect();
-        problems.extend(self.peers.copies(self.now.time).filter_map(|(key, RefusedCopy { original, copy, .. })| {
-            let name = &state.member_by_key(key)?.name;
-            let message = format!(
-                "two machines have the data folder of {name}: {}, which goes on, and {}, which was refused. On the one that is not {name}, delete \
+        problems.extend(self.peers.copies(self.now.time).filter_map(
+            |(key, RefusedCopy { original, copy, .. })| {
+                let name = &state.member_by_key(key)?.name;
+                let message = format!(
+                    "two machines have the data folder of {name}: {}, which goes on, and {}, which was refused. On the one that is not {name}, delete \
                  the folder and node.toml, and join under another name",
-                original.ip(),
-                copy.ip(),
-            );
-            Some(Symptom::new(ProblemKind::CopiedIdentity, "copied-identity", message).about(ProblemSubject::Host(name.to_string())))
-        }));
+                    original.ip(),
+                    copy.ip(),
+                );
+                Some(
+                    Symptom::new(ProblemKind::CopiedIdentity, "copied-identity", message)
+                        .about(ProblemSubject::Host(name.to_string())),
+                )
+            },
+        ));
         let Some(member) = state.member(self.node()) else {
             return problems;
         };
         problems.extend(state.missing_roles(member).map(|(missing, role)| {
             let message = format!("no member has the role {missing}, which the role {role} requires; add a host with it");
             let subject = ProblemSubject::Role(missing.to_string());
-            Symptom::new(ProblemKind::MissingRole, "missing", message).about(subject.clone()).explained_by([subject])
+            Symptom::new(ProblemKind::MissingRole, "missing", message)
+                .about(subject.clone())
+                .explained_by([subject])
         }));
         // Configs travel whole, so a subscriber of any kind of the role can pass them on.
         let has_no_source = |kind| state.listed_subscribers(kind).next().is_none();

@@ -13,14 +13,16 @@ use crate::wire::region::{RegionInfo, RegionName};
 /// The maximum number of hosts of a region that are reported as out of its reach.
 const MAX_OUT_OF_REACH: usize = 8;
 
-/// The most important problems come first. `lost` are the regions without a majority, with the voters that failed.
+/// The most important problems come first. `lost` are the regions without a majority, with the
+/// voters that failed.
 pub(super) fn region_problems(
     state: &ClusterState,
     lost: &[(RegionName, Vec<NodeId>)],
 ) -> Vec<Symptom> {
     let mut problems = Vec::new();
     for (name, failed) in lost {
-        // The remaining voters of the region report that they have no leader, which is the same problem.
+        // The remaining voters of the region report that they have no leader, which is the same
+        // problem.
         let symptom = of_region(name, "no-leader", lost_majority(state, name, failed))
             .with_severity(ProblemSeverity::Critical);
         problems.push(symptom.explained_by(failed.iter().map(|node| host_subject(state, *node))));
@@ -167,7 +169,8 @@ fn voters_that_are_down(state: &ClusterState, region: &RegionInfo) -> Vec<Sympto
         .collect()
 }
 
-/// The hosts that take part in a region, but have no connections in both directions with its voters.
+/// The hosts that take part in a region, but have no connections in both directions with its
+/// voters.
 fn hosts_out_of_reach(
     state: &ClusterState,
     region: &RegionInfo,

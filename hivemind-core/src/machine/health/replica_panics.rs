@@ -3,7 +3,8 @@
 use crate::ids::GroupId;
 use crate::machine::Machine;
 
-/// If an entry keeps a region from continuing on this node: which one, and what an operator can do. It waits for the region's worker.
+/// If an entry keeps a region from continuing on this node: which one, and what an operator can do.
+/// It waits for the region's worker.
 pub fn entry_panic(machine: &Machine, region: GroupId) -> Option<String> {
     machine
         .groups
@@ -11,7 +12,8 @@ pub fn entry_panic(machine: &Machine, region: GroupId) -> Option<String> {
         .entry_panic(region, &*machine.keys)
 }
 
-/// The name of a state machine that keeps this voter from recovering the cluster, because it has stopped here.
+/// The name of a state machine that keeps this voter from recovering the cluster, because it has
+/// stopped here.
 pub fn stopped_state_machine(machine: &Machine) -> Option<String> {
     machine
         .groups
@@ -20,8 +22,8 @@ pub fn stopped_state_machine(machine: &Machine) -> Option<String> {
         .map(str::to_owned)
 }
 
-/// Fails a test or a simulation if a replica has panicked. The machine catches such a panic and stops only that group, which would hide
-/// a broken assertion.
+/// Fails a test or a simulation if a replica has panicked. The machine catches such a panic and
+/// stops only that group, which would hide a broken assertion.
 ///
 /// # Panics
 /// In that case, unless a bug is injected: a checker must find that.

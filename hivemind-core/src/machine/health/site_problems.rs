@@ -42,7 +42,8 @@ pub(super) struct ShipLink {
 }
 
 impl ShipLink {
-    /// The link whose loss would explain a symptom of the member `own`. `None` if a voyage cannot explain all of it.
+    /// The link whose loss would explain a symptom of the member `own`. `None` if a voyage cannot
+    /// explain all of it.
     pub(super) fn explaining(
         symptom: &Symptom,
         own: NodeId,

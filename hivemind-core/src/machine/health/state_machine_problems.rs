@@ -54,12 +54,10 @@ fn missing_state_machine(own: NodeId, name: &RegionName, state: &ClusterState) -
     let create = format!("`hivemind region create {name} --state-machine`");
     if !state.has_feature(V0_1_3) {
         // Only a voter can tell.
-        return state.is_voter(own).then(|| {
-            format!(
-                "this voter has installed the state machine {name}, but gets no copy; start the other voters. If it is new, run \
-                 `hivemind features enable {V0_1_3}`, and then {create}"
-            )
-        });
+        return state
+            .is_voter(own)
+            .then(|| format!("this voter has installed the state machine {name}, but gets no copy; start the other voters. If it is new, run \
+                 `hivemind features enable {V0_1_3}`, and then {create}"));
     }
     Some(match state.region(name) {
         Some(_) => format!(
@@ -73,7 +71,8 @@ fn missing_state_machine(own: NodeId, name: &RegionName, state: &ClusterState) -
     })
 }
 
-/// Until a state machine is a region, it needs its program on each voter of the cluster. Its leader reports a voter without it.
+/// Until a state machine is a region, it needs its program on each voter of the cluster. Its leader
+/// reports a voter without it.
 fn voter_without_copy(
     own: NodeId,
     name: &RegionName,

@@ -1,7 +1,9 @@
-//! Knows since when the wall clock of this node has been *steady*: it has not jumped by more than a day, also not across a restart.
+//! Knows since when the wall clock of this node has been *steady*: it has not jumped by more than a
+//! day, also not across a restart.
 //!
-//! A steady clock has seen that time pass, so it can confirm the date for a region. Agreement proves less: after a blackout, all clocks of a
-//! ship can have the same error. But a clock that agrees with a steady one is as good as that one.
+//! A steady clock has seen that time pass, so it can confirm the date for a region. Agreement
+//! proves less: after a blackout, all clocks of a ship can have the same error. But a clock that
+//! agrees with a steady one is as good as that one.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -18,7 +20,8 @@ use crate::storage::{STEADY_CLOCK_KEY, Write};
 use crate::time::{Now, Time, Timestamp};
 use crate::wire::codec;
 
-/// The date in the cache is at most this old, in milliseconds. Without it, each restart of an idle region would look like a jump.
+/// The date in the cache is at most this old, in milliseconds. Without it, each restart of an idle
+/// region would look like a jump.
 const SAVE_INTERVAL_MS: u64 = MAX_CLOCK_STEP_MS / 4;
 const _: () = assert!(
     SAVE_INTERVAL_MS < MAX_CLOCK_STEP_MS,
@@ -126,7 +129,8 @@ impl SteadyClock {
             ),
             ClockMessage::Date(other) => {
                 let agrees = other.date.0.abs_diff(self.last.wall.0) <= TOLERANCE_MS;
-                // A confirmed date deletes records, so only the members that this node has chosen may confirm it.
+                // A confirmed date deletes records, so only the members that this node has chosen
+                // may confirm it.
                 if agrees && self.asked.contains_key(&from) {
                     self.since = self.since.min(other.steady_since);
                 }

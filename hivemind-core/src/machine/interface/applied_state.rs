@@ -14,7 +14,8 @@ pub struct AppliedState {
     pub voters: BTreeSet<NodeId>,
 }
 
-/// The state that belongs to [`Machine::group_data`]. It waits for the worker too, so it can be ahead of [`Machine::groups`].
+/// The state that belongs to [`Machine::group_data`]. It waits for the worker too, so it can be
+/// ahead of [`Machine::groups`].
 pub fn applied_state(machine: &Machine, group: GroupId) -> Option<AppliedState> {
     let (position, configuration) = machine
         .groups

@@ -23,15 +23,17 @@ use crate::wire::run_order::{Order, RunResponse};
 /// Something that the driver must do. Carry out effects in order.
 #[derive(Clone, Debug)]
 pub enum Effect {
-    /// Write these to disk, in order, and report [`Stored`](crate::machine::MachineInput::Stored) when they are durable.
-    /// A batch may pass earlier ones of another [`Lane`](crate::storage::Lane).
+    /// Write these to disk, in order, and report [`Stored`](crate::machine::MachineInput::Stored)
+    /// when they are durable. A batch may pass earlier ones of another
+    /// [`Lane`](crate::storage::Lane).
     Store {
         /// Identifies the batch in the report.
         write_id: WriteId,
         /// The writes of the batch.
         writes: Vec<Write>,
     },
-    /// Send a frame. Report failures as described for [`Unsent`](crate::machine::MachineInput::Unsent).
+    /// Send a frame. Report failures as described for
+    /// [`Unsent`](crate::machine::MachineInput::Unsent).
     Send {
         /// The recipient and its addresses.
         to: Destination,
@@ -70,9 +72,11 @@ pub enum Effect {
         /// The state to apply.
         desired: AnyDesiredState,
     },
-    /// Pass this to the host's [`Executor`](crate::runs::Executor). It may be dropped: a voter repeats it.
+    /// Pass this to the host's [`Executor`](crate::runs::Executor). It may be dropped: a voter
+    /// repeats it.
     Order(Order),
-    /// Read output of a command, and answer with [`Output`](crate::machine::MachineInput::Output). It may be dropped.
+    /// Read output of a command, and answer with [`Output`](crate::machine::MachineInput::Output).
+    /// It may be dropped.
     ReadOutput(OutputRequest),
     /// Log and count this report.
     Report(Report),
@@ -92,7 +96,8 @@ pub struct Destination {
 /// The answer to a request of the driver.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Reply {
-    /// Answers [`Publish`](crate::machine::MachineInput::Publish): the config is durable on this node.
+    /// Answers [`Publish`](crate::machine::MachineInput::Publish): the config is durable on this
+    /// node.
     Published {
         /// The seq of the config.
         seq: Seq,
@@ -101,28 +106,33 @@ pub enum Reply {
     NotPublished(PublishError),
     /// Answers [`Propose`](crate::machine::MachineInput::Propose).
     Proposed(Outcome),
-    /// Answers [`Read`](crate::machine::MachineInput::Read): reads of the view are now linearizable.
+    /// Answers [`Read`](crate::machine::MachineInput::Read): reads of the view are now
+    /// linearizable.
     Readable {
         /// The view has at least this position.
         position: Position,
     },
-    /// Answers [`Read`](crate::machine::MachineInput::Read): the control plane did not answer in time.
+    /// Answers [`Read`](crate::machine::MachineInput::Read): the control plane did not answer in
+    /// time.
     NotReadable,
     /// Answers [`ProposeToGroup`](crate::machine::MachineInput::ProposeToGroup).
     GroupOutcome(GroupOutcome),
     /// Answers [`ReadGroup`](crate::machine::MachineInput::ReadGroup).
     GroupRead {
-        /// Whether [`Machine::group_data`](crate::machine::Machine::group_data) is up to date for the read. If not, the group did not
-        /// answer in time, or this node has no copy of its data.
+        /// Whether [`Machine::group_data`](crate::machine::Machine::group_data) is up to date for
+        /// the read. If not, the group did not answer in time, or this node has no copy of its
+        /// data.
         is_confirmed: bool,
     },
-    /// Answers [`QueryGroup`](crate::machine::MachineInput::QueryGroup), in the encoding of the group's data. `None`: no voter could answer in time.
+    /// Answers [`QueryGroup`](crate::machine::MachineInput::QueryGroup), in the encoding of the
+    /// group's data. `None`: no voter could answer in time.
     GroupAnswer(Option<Bytes>),
     /// Answers [`ListProblems`](crate::machine::MachineInput::ListProblems).
     Problems {
         /// The problems of the cluster, the oldest first.
         problems: Vec<MemberProblem>,
-        /// Whether a voter has answered. Otherwise the list contains only the problems of this node.
+        /// Whether a voter has answered. Otherwise the list contains only the problems of this
+        /// node.
         is_complete: bool,
     },
     /// Answers [`ConfirmAtVoters`](crate::machine::MachineInput::ConfirmAtVoters).
@@ -224,7 +234,8 @@ pub enum HaltReason {
         "this version of hivemind does not know {0}; install the version that the other nodes run, and start the node again; no data is lost"
     )]
     UnknownData(UnknownData),
-    /// This process runs on a copy of the data folder of another running process, which keeps the id.
+    /// This process runs on a copy of the data folder of another running process, which keeps the
+    /// id.
     #[error(
         "another machine runs with a copy of this data folder, as the same member {node}. If that one is the copy, stop it, and start this daemon \
          again. Otherwise move this data folder and node.toml aside, and join this host under another name with a new token"

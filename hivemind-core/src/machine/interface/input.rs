@@ -27,7 +27,8 @@ use crate::wire::region::RegionName;
 use crate::wire::run::RunReport;
 use crate::wire::run_order::{OutputChunk, RunQuestion};
 
-/// Something that happened to a node. An [`Input`](crate::machine::Input) converts to it with `From`.
+/// Something that happened to a node. An [`Input`](crate::machine::Input) converts to it with
+/// `From`.
 #[derive(Clone, Debug)]
 #[non_exhaustive]
 pub enum MachineInput {
@@ -43,11 +44,12 @@ pub enum MachineInput {
         channel: Channel,
         /// The encoded frame.
         bytes: Bytes,
-        /// The time that the frame waited in this process. A node that reads its input late does not count the
-        /// silence of others.
+        /// The time that the frame waited in this process. A node that reads its input late does
+        /// not count the silence of others.
         queued_for: Duration,
     },
-    /// A connection was opened. Report this before its first frame. Otherwise, a ship that the cluster refuses may stop.
+    /// A connection was opened. Report this before its first frame. Otherwise, a ship that the
+    /// cluster refuses may stop.
     Connected {
         /// The proven key of the peer.
         peer: PublicKey,
@@ -64,14 +66,16 @@ pub enum MachineInput {
         /// The key of the peer.
         peer: PublicKey,
     },
-    /// The machine of a peer has answered that no program listens at its port. See `internal::overdue_leaders`.
+    /// The machine of a peer has answered that no program listens at its port. See
+    /// `internal::overdue_leaders`.
     #[doc(hidden)]
     PortClosed {
         /// The key of the peer.
         peer: PublicKey,
     },
-    /// A measurement of a connection. Report it when the round trip has changed much, and about every 200 ms while a frame takes that long
-    /// and makes progress. A fast, idle connection needs no report.
+    /// A measurement of a connection. Report it when the round trip has changed much, and about
+    /// every 200 ms while a frame takes that long and makes progress. A fast, idle connection needs
+    /// no report.
     Link {
         /// The key of the peer.
         peer: PublicKey,
@@ -80,17 +84,17 @@ pub enum MachineInput {
         /// Whether bytes of an incomplete frame have arrived at either end since the last report.
         has_progress: bool,
     },
-    /// A frame was not sent, but the peer may be alive: the connection is still being made, this node reached a limit,
-    /// or the peer is busy.
+    /// A frame was not sent, but the peer may be alive: the connection is still being made, this
+    /// node reached a limit, or the peer is busy.
     ///
-    /// Reported once for each such [`Effect::Send`](crate::machine::Effect::Send) on [`Channel::Datagram`], but not for frames
-    /// that a connection accepted.
+    /// Reported once for each such [`Effect::Send`](crate::machine::Effect::Send) on
+    /// [`Channel::Datagram`], but not for frames that a connection accepted.
     Unsent {
         /// The key of the peer.
         peer: PublicKey,
     },
-    /// None of a peer's addresses has answered for 1.2 s. This counts like several unanswered pings. Reported once per
-    /// attempt to connect, which may continue.
+    /// None of a peer's addresses has answered for 1.2 s. This counts like several unanswered
+    /// pings. Reported once per attempt to connect, which may continue.
     DialUnanswered {
         /// The key of the peer.
         peer: PublicKey,
@@ -107,23 +111,27 @@ pub enum MachineInput {
         /// The error of the disk.
         error: String,
     },
-    /// A write to the log of a Raft group other than the control plane's failed. Only this group stops, until
-    /// [`MachineInput::GroupLogsReopened`].
+    /// A write to the log of a Raft group other than the control plane's failed. Only this group
+    /// stops, until [`MachineInput::GroupLogsReopened`].
     GroupStoreFailed {
         /// The failed write.
         write_id: WriteId,
         /// Why the write failed, for the log.
         error: String,
     },
-    /// The driver has tried to open those logs again, because the machine [awaits them](crate::machine::Machine::awaits_group_logs). All writes to them
-    /// must fail from the first failure until the machine does not await them any more.
+    /// The driver has tried to open those logs again, because the machine
+    /// [awaits them](crate::machine::Machine::awaits_group_logs). All writes to them must fail from
+    /// the first failure until the machine does not await them any more.
     GroupLogsReopened {
-        /// The last write before the attempt. The results of all writes to these logs up to this one were reported.
+        /// The last write before the attempt. The results of all writes to these logs up to this
+        /// one were reported.
         after: WriteId,
-        /// The log of each group, or why they still cannot be used. All of it is durable: what followed the last good sync was written again.
+        /// The log of each group, or why they still cannot be used. All of it is durable: what
+        /// followed the last good sync was written again.
         logs: Result<BTreeMap<GroupId, RecoveredRaftLog>, String>,
     },
-    /// The driver has read the Raft logs and snapshots of the running node. It repeats that until it finds no damage.
+    /// The driver has read the Raft logs and snapshots of the running node. It repeats that until
+    /// it finds no damage.
     #[doc(hidden)]
     LogsChecked {
         /// The groups with a damaged file.
@@ -131,7 +139,8 @@ pub enum MachineInput {
         /// The number of requests by operators before the check began.
         requests: u64,
     },
-    /// The driver has got more of a source of the view. The machine waits only for the sources that the first inputs name.
+    /// The driver has got more of a source of the view. The machine waits only for the sources that
+    /// the first inputs name.
     #[doc(hidden)]
     SourceChanged {
         /// A source that the driver supplies.
@@ -144,14 +153,16 @@ pub enum MachineInput {
         /// All addresses of seeds. They replace the known ones.
         addresses: Vec<SocketAddr>,
     },
-    /// Programs have registered something else for these hosts. See [`View::registered`](crate::view::View::registered).
+    /// Programs have registered something else for these hosts. See
+    /// [`View::registered`](crate::view::View::registered).
     Registered {
         /// The new value for each host. `None`: nothing is registered any more.
         hosts: Vec<(NodeId, Option<Bytes>)>,
     },
     /// A role has other settings, so all roles compute their desired states again.
     RoleSettingsChanged,
-    /// The driver has tried the ports of silent hosts. Without this input, clients do not keep their instances.
+    /// The driver has tried the ports of silent hosts. Without this input, clients do not keep
+    /// their instances.
     #[doc(hidden)]
     PortsTried(std::sync::Arc<hivemind_types::internal::PortTrials>),
     /// Replaces the host's sections of these kinds. A section with an empty body is removed.
@@ -177,7 +188,8 @@ pub enum MachineInput {
         /// The command.
         command: GroupRequest,
     },
-    /// The same, but the node goes on for 15 s more before it says that the outcome is unknown. The command is still applied at most once.
+    /// The same, but the node goes on for 15 s more before it says that the outcome is unknown. The
+    /// command is still applied at most once.
     ProposePatiently {
         /// Identifies the [`Reply`](crate::machine::Reply).
         request: RequestId,
@@ -244,7 +256,8 @@ pub enum MachineInput {
         /// `None`: the question has the rights of the node.
         credential: Option<PresentedSecret>,
     },
-    /// The executor answers an [`Effect::Order`](crate::machine::Effect::Order), or its command has ended.
+    /// The executor answers an [`Effect::Order`](crate::machine::Effect::Order), or its command has
+    /// ended.
     RunProgress {
         /// The report for the voters.
         report: RunReport,
@@ -256,28 +269,30 @@ pub enum MachineInput {
         /// `None`: this host has no such output.
         chunk: Option<OutputChunk>,
     },
-    /// Starts a linearizable read. The reply comes when the view includes everything that was committed
-    /// before this request.
+    /// Starts a linearizable read. The reply comes when the view includes everything that was
+    /// committed before this request.
     Read {
         /// Identifies the [`Reply`](crate::machine::Reply).
         request: RequestId,
     },
     /// Workers have run [`Task`](crate::machine::Task)s. Additional reports are harmless.
     TasksFinished,
-    /// Asks the leader of a region to transfer leadership. It obeys the voters of the region and of the cluster, if the target has caught
-    /// up. A survey shows the result. This needs the feature `sites`.
+    /// Asks the leader of a region to transfer leadership. It obeys the voters of the region and of
+    /// the cluster, if the target has caught up. A survey shows the result. This needs the feature
+    /// `sites`.
     RequestRegionLeader {
         /// The Raft group of the region.
         group: GroupId,
         /// The voter that should lead.
         target: NodeId,
     },
-    /// The node is about to stop. The state machines of programs store their states, and do not continue afterwards. Regions flush
-    /// their deferred entries. The driver goes on until `internal::is_ready_to_stop`.
+    /// The node is about to stop. The state machines of programs store their states, and do not
+    /// continue afterwards. Regions flush their deferred entries. The driver goes on until
+    /// `internal::is_ready_to_stop`.
     #[doc(hidden)]
     PrepareStop,
-    /// Asks the leader of a region or of the control plane to compare the copies now. It obeys the voters of the group and of the cluster.
-    /// The request can be lost. A survey shows the result.
+    /// Asks the leader of a region or of the control plane to compare the copies now. It obeys the
+    /// voters of the group and of the cluster. The request can be lost. A survey shows the result.
     #[doc(hidden)]
     CompareCopies {
         /// The Raft group.
@@ -285,30 +300,35 @@ pub enum MachineInput {
         /// The copy that replaces the others if they differ and no majority agrees.
         trusted: Option<CopyChoice>,
     },
-    /// Begins to ask the voters of all groups whether they could take part in a decision. Returns [`InputAnswer::SurveyStarted`].
+    /// Begins to ask the voters of all groups whether they could take part in a decision. Returns
+    /// [`InputAnswer::SurveyStarted`].
     StartSurvey,
     /// Continues a survey. Repeat it every few milliseconds. Returns [`InputAnswer::Survey`].
     PollSurvey {
         /// The survey that was started.
         id: SurveyId,
     },
-    /// Asks what an operator must sign so that this node continues the cluster alone. Returns [`InputAnswer::RecoveryPlan`].
+    /// Asks what an operator must sign so that this node continues the cluster alone. Returns
+    /// [`InputAnswer::RecoveryPlan`].
     PlanRecovery {
         /// The latest generation that any member knows.
         last_generation: u16,
         /// Decides between two recovered voters: members follow the one with the higher number.
         number: u32,
     },
-    /// Chooses the copy of this node with which a region continues. Returns [`InputAnswer::RegionRecoveryPlan`].
+    /// Chooses the copy of this node with which a region continues. Returns
+    /// [`InputAnswer::RegionRecoveryPlan`].
     PlanRegionRecovery {
         /// The name of the region.
         name: RegionName,
-        /// The [id](crate::machine::CopyInfo::id) of the copy that the operator wants, even if another one is newer, or if it has another name.
+        /// The [id](crate::machine::CopyInfo::id) of the copy that the operator wants, even if
+        /// another one is newer, or if it has another name.
         selected: Option<String>,
         /// The copies of the other hosts that have answered.
         others: Vec<HostCopies>,
     },
-    /// Like [`MachineInput::PlanRegionRecovery`], with a backup as the copy. The node must have its files of records.
+    /// Like [`MachineInput::PlanRegionRecovery`], with a backup as the copy. The node must have its
+    /// files of records.
     #[doc(hidden)]
     PlanRegionRestore {
         /// The region and its data.
@@ -319,14 +339,16 @@ pub enum MachineInput {
     /// Sends a message about the backup of a region. It can be lost.
     #[doc(hidden)]
     SendBackup(BackupMessage),
-    /// Deletes a copy of a region, unless the cluster uses it. Returns [`InputAnswer::RegionCopyDeleted`].
+    /// Deletes a copy of a region, unless the cluster uses it. Returns
+    /// [`InputAnswer::RegionCopyDeleted`].
     DeleteRegionCopy {
         /// The [id](crate::machine::CopyInfo::id) of the copy.
         id: String,
     },
 }
 
-/// The answer to an input that the machine decides at once. An input with a [`RequestId`] gets a [`Reply`](crate::machine::Reply) instead.
+/// The answer to an input that the machine decides at once. An input with a [`RequestId`] gets a
+/// [`Reply`](crate::machine::Reply) instead.
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum InputAnswer {

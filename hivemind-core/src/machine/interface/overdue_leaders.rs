@@ -3,8 +3,8 @@
 use crate::machine::Machine;
 use crate::wire::member_info::MemberInfo;
 
-/// The leaders of regions whose heartbeat this node has missed. A driver may try their ports, and report
-/// [`PortClosed`](crate::machine::MachineInput::PortClosed).
+/// The leaders of regions whose heartbeat this node has missed. A driver may try their ports, and
+/// report [`PortClosed`](crate::machine::MachineInput::PortClosed).
 pub fn overdue_leaders(machine: &Machine) -> Vec<&MemberInfo> {
     let Some(log) = &machine.event_log else {
         return Vec::new();

@@ -44,17 +44,20 @@ impl Queries<'_> {
         Some(self.control?.enrolled_keys()?.collect())
     }
 
-    /// The ephemeral join tokens by id, each with the time after which its hosts are forgotten. `None` unless this node is a voter.
+    /// The ephemeral join tokens by id, each with the time after which its hosts are forgotten.
+    /// `None` unless this node is a voter.
     pub fn ephemeral_tokens(&self) -> Option<OrdMap<PublicKey, Duration>> {
         Some(self.control?.state()?.admission.ephemeral.tokens.clone())
     }
 
-    /// The ephemeral hosts by key, each with the time after which it is forgotten. `None` unless this node is a voter.
+    /// The ephemeral hosts by key, each with the time after which it is forgotten. `None` unless
+    /// this node is a voter.
     pub fn ephemeral_hosts(&self) -> Option<OrdMap<PublicKey, Duration>> {
         Some(self.control?.state()?.admission.ephemeral.hosts.clone())
     }
 
-    /// The keys of the gone ephemeral hosts with this name, by their join tokens. `None` unless this node is a voter.
+    /// The keys of the gone ephemeral hosts with this name, by their join tokens. `None` unless
+    /// this node is a voter.
     #[doc(hidden)]
     pub fn gone_hosts(&self, name: &NodeName) -> Option<OrdMap<PublicKey, PublicKey>> {
         Some(self.control?.state()?.admission.gone_hosts.named(name))
@@ -114,7 +117,8 @@ impl Queries<'_> {
             .collect()
     }
 
-    /// The address of the voter that began the generation which this node follows. The view may not contain that voter yet.
+    /// The address of the voter that began the generation which this node follows. The view may not
+    /// contain that voter yet.
     pub fn recovered_voter(&self) -> Option<SocketAddr> {
         self.identity?.recovered_by.as_ref()?.address
     }

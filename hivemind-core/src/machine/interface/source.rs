@@ -16,7 +16,8 @@ pub enum Source {
     OwnServices,
     /// The registry, with the nodes outside the cluster. The driver reports it.
     Registry,
-    /// The first results for the ports of silent hosts. The driver reports it for each incomplete view.
+    /// The first results for the ports of silent hosts. The driver reports it for each incomplete
+    /// view.
     Ports,
 }
 

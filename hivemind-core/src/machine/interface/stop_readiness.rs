@@ -2,7 +2,8 @@
 
 use crate::machine::Machine;
 
-/// Whether no replica has anything left to store or to flush. See [`PrepareStop`](crate::machine::MachineInput::PrepareStop).
+/// Whether no replica has anything left to store or to flush. See
+/// [`PrepareStop`](crate::machine::MachineInput::PrepareStop).
 pub fn is_ready_to_stop(machine: &Machine) -> bool {
     machine.groups.overview().is_ready_to_stop()
 }

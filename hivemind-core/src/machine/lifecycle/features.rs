@@ -1,4 +1,5 @@
-//! Enables the features that all hosts have supported for long enough, and names the hosts that delay the others.
+//! Enables the features that all hosts have supported for long enough, and names the hosts that
+//! delay the others.
 
 use std::time::Duration;
 
@@ -15,8 +16,9 @@ use crate::wire::feature::{self, FeatureName, FeatureProgress};
 const MAX_NAMED: usize = 5;
 
 impl Machine {
-    /// How far a feature is from being enabled automatically. `None` unless this node is a voter or learner, and supports the feature,
-    /// which is not enabled. It has no remaining time if only an operator may enable the feature.
+    /// How far a feature is from being enabled automatically. `None` unless this node is a voter or
+    /// learner, and supports the feature, which is not enabled. It has no remaining time if only an
+    /// operator may enable the feature.
     pub fn feature_progress(&self, feature: &FeatureName) -> Option<FeatureProgress> {
         let state = self.control.as_ref()?.state()?;
         let mut progress = self.feature_rollout.progress(feature, state)?;
@@ -26,7 +28,8 @@ impl Machine {
         Some(progress)
     }
 
-    /// Whether this node knows that a feature is enabled. Its next writes may then be unreadable for older versions.
+    /// Whether this node knows that a feature is enabled. Its next writes may then be unreadable
+    /// for older versions.
     pub fn has_enabled_feature(&self) -> bool {
         self.stored_format() > 1
     }
@@ -47,7 +50,8 @@ impl Machine {
             .unwrap_or(1)
     }
 
-    /// On a voter or learner, follows which hosts support the features. The leader enables each due feature, if it `may_propose`.
+    /// On a voter or learner, follows which hosts support the features. The leader enables each due
+    /// feature, if it `may_propose`.
     pub(crate) fn roll_out_features(&mut self, may_propose: bool) {
         let Some((control, state)) = self
             .control
@@ -67,8 +71,8 @@ impl Machine {
         }
     }
 
-    /// The features that wait for hosts or for the operator. One voter reports each: the leader, or the first voter that knows the
-    /// feature if the leader does not.
+    /// The features that wait for hosts or for the operator. One voter reports each: the leader, or
+    /// the first voter that knows the feature if the leader does not.
     pub(crate) fn delayed_features(&self, state: &ClusterState) -> Vec<String> {
         let Some(control) = &self.control else {
             return Vec::new();

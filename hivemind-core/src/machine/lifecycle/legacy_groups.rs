@@ -1,4 +1,5 @@
-//! Starts the installed Raft groups in a cluster of version 96024b3, which had none. See [`crate::control::legacy`].
+//! Starts the installed Raft groups in a cluster of version 96024b3, which had none. See
+//! [`crate::control::legacy`].
 
 use std::collections::BTreeSet;
 
@@ -10,8 +11,9 @@ use crate::machine::requests::control_plane::ProposalOrigin;
 use crate::wire::control_operation::ControlOperation;
 
 impl Machine {
-    /// Whether this node comes from the old version, and has never had a part in an installed group. Its replicas must not run before the
-    /// founders are known: a founder starts with a new log, and would forget its votes.
+    /// Whether this node comes from the old version, and has never had a part in an installed
+    /// group. Its replicas must not run before the founders are known: a founder starts with a new
+    /// log, and would forget its votes.
     pub(crate) fn comes_from_old_version(&self) -> bool {
         self.has_only_control_log()
             && self.control.as_ref().is_some_and(|control| {
@@ -42,7 +44,8 @@ impl Machine {
         else {
             return;
         };
-        // The founders may be lost before they have started. The voter that continues the cluster then is their only founder.
+        // The founders may be lost before they have started. The voter that continues the cluster
+        // then is their only founder.
         let is_alone = control
             .cluster_state()
             .is_some_and(|state| state.recovery().is_some() && state.voters().eq([node]));

@@ -1,4 +1,5 @@
-//! Changes of a node's own membership: it joins, becomes a learner or voter, leaves, or joins again.
+//! Changes of a node's own membership: it joins, becomes a learner or voter, leaves, or joins
+//! again.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -115,7 +116,8 @@ impl Machine {
     /// The grant of a join is durable. The node is a member under its new id.
     pub(crate) fn complete_join(&mut self, snapshot: ClusterSnapshot) {
         self.copies.forget_region_replicas();
-        // A new generation began during the write. The node is already asking whether that one knows its id.
+        // A new generation began during the write. The node is already asking whether that one
+        // knows its id.
         if !own_membership!(self).follows(&snapshot.cluster_state) {
             return;
         }
@@ -187,7 +189,8 @@ impl Machine {
         }
     }
 
-    /// Tells all Raft groups of this node which members are voters and learners, and the rights of all requests. Adopts the times of the cluster.
+    /// Tells all Raft groups of this node which members are voters and learners, and the rights of
+    /// all requests. Adopts the times of the cluster.
     pub(crate) fn update_raft_members(&mut self) {
         let Some(log) = &self.event_log else { return };
         // A recovery can go back to a state without times.
@@ -268,13 +271,15 @@ impl Machine {
         self.announce_settings();
         self.check_problems();
         self.continue_condition_checks(round);
-        // These outputs say whether configs are missing. The first view must not claim to be complete if they are.
+        // These outputs say whether configs are missing. The first view must not claim to be
+        // complete if they are.
         while let Some(output) = self.configs.poll_output() {
             self.route_configs_output(output);
         }
         self.update_view();
         self.notify_roles(None, RoleEvent::Member);
-        // The node may have missed the event that made it a learner or voter, because a snapshot or a crash came between.
+        // The node may have missed the event that made it a learner or voter, because a snapshot or
+        // a crash came between.
         let status = self.event_log.as_ref().and_then(|log| {
             log.cluster_state()
                 .raft_members()
@@ -295,7 +300,8 @@ impl Machine {
         }
     }
 
-    /// Stops the node if it lacks an enabled feature, for example after a downgrade. Returns whether it stopped.
+    /// Stops the node if it lacks an enabled feature, for example after a downgrade. Returns
+    /// whether it stopped.
     pub(crate) fn halt_if_features_missing(&mut self) -> bool {
         let Some(log) = &self.event_log else {
             return false;
@@ -346,10 +352,11 @@ impl Machine {
             .connect_from_behind_nat(cluster_state, &mut context!(self));
     }
 
-    /// Requests a new snapshot, because events that this node lacks were compacted or its cluster state is damaged.
+    /// Requests a new snapshot, because events that this node lacks were compacted or its cluster
+    /// state is damaged.
     ///
-    /// A voter needs one too, since other voters drop its Raft messages until then. It continues to vote meanwhile: the
-    /// nodes that can help may need its vote.
+    /// A voter needs one too, since other voters drop its Raft messages until then. It continues to
+    /// vote meanwhile: the nodes that can help may need its vote.
     pub(crate) fn start_resync(&mut self) {
         if self
             .control
@@ -363,8 +370,8 @@ impl Machine {
         self.enter_phase(Phase::Resyncing);
     }
 
-    /// Resyncs because `peer` is too far ahead. That may be a neighbor in a site that is cut off, and no snapshot may come for weeks.
-    /// So a node with a site continues to work meanwhile.
+    /// Resyncs because `peer` is too far ahead. That may be a neighbor in a site that is cut off,
+    /// and no snapshot may come for weeks. So a node with a site continues to work meanwhile.
     pub(crate) fn start_resync_for(&mut self, peer: NodeId) {
         let state = self.event_log.as_ref().map(|log| log.cluster_state());
         if self.phase == Phase::Member
@@ -378,8 +385,8 @@ impl Machine {
         self.start_resync();
     }
 
-    /// An event changed this node's voting status. If the node is neither voter nor learner now, the control plane
-    /// handles that itself, because it must remember its vote.
+    /// An event changed this node's voting status. If the node is neither voter nor learner now,
+    /// the control plane handles that itself, because it must remember its vote.
     pub(crate) fn on_own_voting_status(&mut self, status: VotingStatus) {
         match status {
             VotingStatus::Learner | VotingStatus::Voter
@@ -402,7 +409,8 @@ impl Machine {
         }
     }
 
-    /// The identity on disk says that the node is a learner or voter under this id. Starts the control plane.
+    /// The identity on disk says that the node is a learner or voter under this id. Starts the
+    /// control plane.
     pub(crate) fn become_learner(&mut self, node: NodeId) {
         if node != self.node() {
             return;
@@ -423,8 +431,8 @@ impl Machine {
         }
     }
 
-    /// Stops the node because its membership ended on request. The event arrives before the outcome of the proposal, so
-    /// waiting requesters get their outcome now.
+    /// Stops the node because its membership ended on request. The event arrives before the outcome
+    /// of the proposal, so waiting requesters get their outcome now.
     pub(crate) fn halt_as_left(&mut self) {
         if let Some(position) = self.event_log.as_ref().map(EventLog::position) {
             for proposal in self.requests.take_proposals(|tag| tag.ends_membership) {
@@ -434,11 +442,12 @@ impl Machine {
         self.halt(HaltReason::Left);
     }
 
-    /// Gives up the id of a voter that has forgotten entries which it acknowledged. It may have forgotten votes too, so it must never act
-    /// under that id again.
+    /// Gives up the id of a voter that has forgotten entries which it acknowledged. It may have
+    /// forgotten votes too, so it must never act under that id again.
     pub(crate) fn abandon_forgetful_identity(&mut self) {
         if self.has_voted() {
-            let report = Report::Phase("this voter was started from an old copy of its data; it joins again under a new id".into());
+            let report =
+                Report::Phase("this voter was started from an old copy of its data; it joins again under a new id".into());
             self.out.reports.push_back(report);
             self.rejoin();
         }
@@ -453,7 +462,8 @@ impl Machine {
                 .is_some_and(|identity| !identity.raft_groups.is_empty())
     }
 
-    /// Requests to join again under the same name and key, for example after the node was removed as failed.
+    /// Requests to join again under the same name and key, for example after the node was removed
+    /// as failed.
     pub(crate) fn rejoin(&mut self) {
         if self.phase == Phase::Joining {
             return;
@@ -462,8 +472,8 @@ impl Machine {
         let control = self.control_copy();
         self.with_copies(|copies, host| copies.set_all_copies_aside(control, host));
         let are_fixed_copies_set_aside = self.with_copies(RegionCopies::set_fixed_copies_aside);
-        // Removes the id together with the Raft log, so that the node never votes again under that id.
-        // After a failed write, a log may exist that the identity does not list.
+        // Removes the id together with the Raft log, so that the node never votes again under that
+        // id. After a failed write, a log may exist that the identity does not list.
         let has_voted = self.has_voted() || self.awaits_group_logs();
         let has_global = self
             .identity
@@ -480,7 +490,8 @@ impl Machine {
                 identity.node = NodeId::NONE;
                 identity.raft_groups.clear();
             };
-            // The driver keeps the files of each region that still has data at the last write. Only they have the records of a stopped replica.
+            // The driver keeps the files of each region that still has data at the last write. Only
+            // they have the records of a stopped replica.
             let mut drop_logs = Vec::new();
             if is_global_set_aside && are_fixed_copies_set_aside {
                 drop_logs.push(self.copies.drop_raft_logs(true));
@@ -520,8 +531,8 @@ impl Machine {
         );
     }
 
-    /// Ends the staleness after a restart if this node has the events that it lacked, or all that a peer has. The second rule keeps a
-    /// false position from making it stale for ever.
+    /// Ends the staleness after a restart if this node has the events that it lacked, or all that a
+    /// peer has. The second rule keeps a false position from making it stale for ever.
     pub(crate) fn check_caught_up(&mut self, peer: Index) {
         let has_events = |last: &mut Index| {
             self.event_log
@@ -550,7 +561,8 @@ impl Machine {
         }
     }
 
-    /// Tells the cluster which state machines this node can run, if that has changed or if one of them waits for a host.
+    /// Tells the cluster which state machines this node can run, if that has changed or if one of
+    /// them waits for a host.
     fn declare_state_machines(&mut self) {
         let node = self.node();
         let state = self
@@ -591,7 +603,8 @@ impl Machine {
         }
     }
 
-    /// Tells the regions what this node knows about the date. While that is not enough for one of them, it asks other members.
+    /// Tells the regions what this node knows about the date. While that is not enough for one of
+    /// them, it asks other members.
     fn check_date(&mut self) {
         let mut ctx = context!(self);
         self.steady_clock.save_if_due(ctx.out);
@@ -607,8 +620,8 @@ impl Machine {
         }
     }
 
-    /// Repeats what must be known to the cluster about this node, and schedules the next check. Does nothing if `round`
-    /// belongs to an earlier membership.
+    /// Repeats what must be known to the cluster about this node, and schedules the next check.
+    /// Does nothing if `round` belongs to an earlier membership.
     pub(crate) fn continue_condition_checks(&mut self, round: u64) {
         if !self.condition_monitor.is_current(round) {
             return;
@@ -651,7 +664,8 @@ impl Machine {
             .set(self.now.time + delay, Timer::CheckCondition { round });
     }
 
-    /// Handles a leader heartbeat from a frame of `from`, or from the control plane of this node if `from` is `None`.
+    /// Handles a leader heartbeat from a frame of `from`, or from the control plane of this node if
+    /// `from` is `None`.
     pub(crate) fn on_leader_heartbeat(&mut self, heartbeat: LeaderHeartbeat, from: Option<NodeId>) {
         let is_voter = |node| {
             self.event_log

@@ -1,6 +1,7 @@
 //! Creates the data folders of a whole cluster, as they are after a power failure.
 //!
-//! Simulations of thousands of nodes start from these, because joining every node would take too long.
+//! Simulations of thousands of nodes start from these, because joining every node would take too
+//! long.
 
 use std::collections::BTreeMap;
 
@@ -30,8 +31,9 @@ pub struct PrebuiltCluster {
 }
 
 impl PrebuiltCluster {
-    /// Creates a cluster that `first` bootstrapped, and that `others` joined in this order. `keys` are those of
-    /// `first`. The first `voters` members are voters. The ids and indices in the given members are replaced.
+    /// Creates a cluster that `first` bootstrapped, and that `others` joined in this order. `keys`
+    /// are those of `first`. The first `voters` members are voters. The ids and indices in the
+    /// given members are replaced.
     pub fn new(
         bootstrap: ClusterBootstrap,
         limits: NeighborhoodLimits,
@@ -78,15 +80,16 @@ impl PrebuiltCluster {
         &self.cluster_state
     }
 
-    /// The log of the region `global` on the disk of the first voter. The other voters get it from there.
+    /// The log of the region `global` on the disk of the first voter. The other voters get it from
+    /// there.
     pub fn region_log() -> RecoveredRaftLog {
         Region::global()
             .restored_log(NodeId::new(1, 1), None, 1)
             .expect("there is no snapshot to decode")
     }
 
-    /// The data folder of `node`, with its `own` config and the cached `configs` of others ([`cached_config`]). `None`
-    /// if it is not a member.
+    /// The data folder of `node`, with its `own` config and the cached `configs` of others
+    /// ([`cached_config`]). `None` if it is not a member.
     pub fn disk_of(
         &self,
         node: NodeId,

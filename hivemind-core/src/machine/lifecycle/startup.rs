@@ -1,4 +1,5 @@
-//! Starts a machine: from the data on disk, as the first node of a new cluster, or as a node that joins one.
+//! Starts a machine: from the data on disk, as the first node of a new cluster, or as a node that
+//! joins one.
 
 use std::collections::BTreeSet;
 use std::net::SocketAddr;
@@ -40,7 +41,8 @@ use crate::wire::region::RegionName;
 pub struct Startup {
     /// The node's name.
     pub name: NodeName,
-    /// The addresses at which the node listens for peers, best first. None if it is behind NAT without a site: it then opens all its connections itself.
+    /// The addresses at which the node listens for peers, best first. None if it is behind NAT
+    /// without a site: it then opens all its connections itself.
     pub addresses: Vec<SocketAddr>,
     /// The roles of the node.
     pub roles: Vec<InstalledRole>,
@@ -50,10 +52,11 @@ pub struct Startup {
     pub voter_eligible: bool,
     /// Addresses of members through which the node can join.
     pub seeds: Vec<SocketAddr>,
-    /// Whether [`MachineInput::SeedsChanged`](crate::machine::MachineInput::SeedsChanged) may supply seeds later.
+    /// Whether [`MachineInput::SeedsChanged`](crate::machine::MachineInput::SeedsChanged) may
+    /// supply seeds later.
     pub awaits_seeds: bool,
-    /// The keys of the voters that admitted this node. A new node believes no one else about the state of the cluster. Empty:
-    /// it believes the first member that answers.
+    /// The keys of the voters that admitted this node. A new node believes no one else about the
+    /// state of the cluster. Empty: it believes the first member that answers.
     pub first_voters: Vec<PublicKey>,
     /// If no data was recovered: bootstrap a new cluster instead of joining one.
     pub bootstrap: Option<ClusterBootstrap>,
@@ -251,7 +254,8 @@ impl Machine {
                     cluster: identity.cluster,
                     tag: identity.epoch.tag,
                 };
-                // New logs replace those of the first attempt, which must not be taken for the copies of this node.
+                // New logs replace those of the first attempt, which must not be taken for the
+                // copies of this node.
                 drop(self.copies.take_installed_logs(&self.groups));
                 self.bootstrap_cluster(unfinished);
             }
@@ -286,8 +290,9 @@ impl Machine {
         Ok(())
     }
 
-    /// Gives up the id of a voter whose logs are all missing, and joins again. The voter may have voted or acknowledged entries that it no
-    /// longer knows, so it must never act under that id again. A sole voter keeps its id: no other could admit it, and its files may return.
+    /// Gives up the id of a voter whose logs are all missing, and joins again. The voter may have
+    /// voted or acknowledged entries that it no longer knows, so it must never act under that id
+    /// again. A sole voter keeps its id: no other could admit it, and its files may return.
     fn abandon_lost_identity(&mut self) {
         let is_sole_voter = |node| {
             self.event_log
@@ -312,8 +317,9 @@ impl Machine {
         }
     }
 
-    /// Creates the first snapshot of a new cluster, with this node as its only voter. The identity names the node a
-    /// voter only after the snapshot, so that an interrupted bootstrap is repeated at the next start.
+    /// Creates the first snapshot of a new cluster, with this node as its only voter. The identity
+    /// names the node a voter only after the snapshot, so that an interrupted bootstrap is repeated
+    /// at the next start.
     fn bootstrap_cluster(&mut self, bootstrap: ClusterBootstrap) {
         let epoch = Epoch {
             generation: 1,
@@ -459,8 +465,8 @@ impl Machine {
         self.views.changed.merge(ViewChanges::everything());
     }
 
-    /// Continues as a voter or learner from the Raft log, and asks other members only afterwards whether it was
-    /// evicted. Returns false if the log contains no state yet.
+    /// Continues as a voter or learner from the Raft log, and asks other members only afterwards
+    /// whether it was evicted. Returns false if the log contains no state yet.
     fn recover_voter(&mut self, raft_log: &RecoveredRaftLog) -> bool {
         if !self.start_control_plane(raft_log) {
             return false;
@@ -474,7 +480,8 @@ impl Machine {
         self.resume_as_voter()
     }
 
-    /// Continues the groups that have the voters of the control plane. The regions continue when the node has its cluster state.
+    /// Continues the groups that have the voters of the control plane. The regions continue when
+    /// the node has its cluster state.
     pub(crate) fn recover_installed_groups(&mut self) {
         let logs = self.copies.take_installed_logs(&self.groups);
         let former = self
@@ -495,7 +502,8 @@ impl Machine {
         );
     }
 
-    /// Starts the control plane from its log. Returns false if the log is damaged; then the node stops.
+    /// Starts the control plane from its log. Returns false if the log is damaged; then the node
+    /// stops.
     pub(crate) fn start_control_plane(&mut self, raft_log: &RecoveredRaftLog) -> bool {
         let node = self
             .identity
@@ -510,8 +518,8 @@ impl Machine {
                 }
             };
         self.control = Some(Box::new(control));
-        // The event log may be ahead of the Raft log: the leader does not send further entries to a voter that
-        // it has removed.
+        // The event log may be ahead of the Raft log: the leader does not send further entries to a
+        // voter that it has removed.
         self.update_raft_members();
         true
     }

@@ -1,7 +1,8 @@
 //! Backups of the cluster, and the new voter that continues the cluster from one.
 //!
-//! A [`Backup`] contains the data of all Raft groups, as one voter had it. If all voters are lost, a new node begins a new generation with
-//! that data, as a remaining voter does in a recovery (`generations.rs`). Members follow under the same rules.
+//! A [`Backup`] contains the data of all Raft groups, as one voter had it. If all voters are lost,
+//! a new node begins a new generation with that data, as a remaining voter does in a recovery
+//! (`generations.rs`). Members follow under the same rules.
 //!
 //! ```text
 //! voter                        new machine
@@ -43,8 +44,8 @@ use crate::wire::member_info::MemberInfo;
 use crate::wire::recovery::{Recovery, SignedRecovery};
 use crate::wire::region::RegionName;
 
-/// In the backup of one region, these bytes and a [`SavedRegion`] take the place of the control plane. No snapshot has the version 0, so no
-/// release restores a cluster from it.
+/// In the backup of one region, these bytes and a [`SavedRegion`] take the place of the control
+/// plane. No snapshot has the version 0, so no release restores a cluster from it.
 const ONE_REGION: &[u8] = b"\0region-1";
 
 /// The data of all Raft groups, as one voter had it.
@@ -91,7 +92,8 @@ pub enum RestoreError {
     WrongKey,
 }
 
-/// The data for a backup. It shares memory with the running node, so that another thread can encode it.
+/// The data for a backup. It shares memory with the running node, so that another thread can encode
+/// it.
 pub struct BackupSource {
     groups: BTreeMap<GroupId, Box<dyn SnapshotEncoder + Send>>,
     files: Option<Arc<dyn Files>>,
@@ -109,8 +111,9 @@ impl BackupSource {
         self.encode_snapshots()
     }
 
-    /// Encodes the data without the records that are in files, and returns these [files](Backup::files). They contain no record that was
-    /// removed. Finding their names reads the files that have one.
+    /// Encodes the data without the records that are in files, and returns these
+    /// [files](Backup::files). They contain no record that was removed. Finding their names reads
+    /// the files that have one.
     ///
     /// # Errors
     /// [`ReadError`]: a region is damaged on this node. Its repair begins by itself.
@@ -178,7 +181,8 @@ impl Machine {
         }
     }
 
-    /// The data of all Raft groups. For a current backup, make a linearizable read of each group first.
+    /// The data of all Raft groups. For a current backup, make a linearizable read of each group
+    /// first.
     ///
     /// # Errors
     /// [`BackupError`].
@@ -192,7 +196,8 @@ impl Machine {
             .ok_or(BackupError::NotAVoter)?;
         let mut groups = BTreeMap::from([(GroupId::CONTROL, control)]);
         for (group, encoder) in self.groups.contents().encoders() {
-            // A program can install a state machine that the cluster lacks, or that has become a region.
+            // A program can install a state machine that the cluster lacks, or that has become a
+            // region.
             if !self.groups.is_unused(group) && self.groups.current(group) == group {
                 groups.insert(group, encoder.ok_or(BackupError::GroupUnavailable(group))?);
             }
@@ -203,7 +208,8 @@ impl Machine {
         Ok(self.backup_source(groups))
     }
 
-    /// A backup of the cluster from a copy of `global` that is set aside, with the time of its last change. `None` if there is no such copy with this [id](crate::machine::CopyInfo::id), or if
+    /// A backup of the cluster from a copy of `global` that is set aside, with the time of its last
+    /// change. `None` if there is no such copy with this [id](crate::machine::CopyInfo::id), or if
     /// the node had lost the state of the control plane.
     pub fn backup_of_copy(&self, id: &str) -> Option<(Timestamp, BackupSource)> {
         let copy = self.copies.cluster_copy(id, &*self.keys)?;
@@ -237,7 +243,8 @@ pub fn held_backup(machine: &Machine, group: GroupId) -> Option<BackupSource> {
     Some(machine.backup_source(BTreeMap::from([(group, copy)])))
 }
 
-/// All that the replica of a region has, without a majority. That includes the last entries of its log, which may have been acknowledged.
+/// All that the replica of a region has, without a majority. That includes the last entries of its
+/// log, which may have been acknowledged.
 pub fn unconfirmed_backup(machine: &Machine, group: GroupId) -> Option<BackupSource> {
     // An outvoted copy may have wrong records.
     if machine
@@ -327,7 +334,8 @@ fn saved_until(group: GroupId, snapshot: &[u8]) -> Option<Timestamp> {
 }
 
 impl Backup {
-    /// The files of records that the snapshots name. The node that restores the backup must have them.
+    /// The files of records that the snapshots name. The node that restores the backup must have
+    /// them.
     pub fn files(&self) -> BTreeSet<FileId> {
         self.snapshots
             .iter()
@@ -345,8 +353,9 @@ impl Backup {
         Ok(())
     }
 
-    /// The records of a region. [Open](hivemind_records::store::FileBacked::open) them with the files of the backup. `None` if the backup
-    /// does not have the region, or a newer version has written it.
+    /// The records of a region. [Open](hivemind_records::store::FileBacked::open) them with the
+    /// files of the backup. `None` if the backup does not have the region, or a newer version has
+    /// written it.
     pub fn region(&self, group: GroupId) -> Option<RegionState> {
         if group.is_state_machine() {
             return None;
@@ -390,8 +399,8 @@ impl DecodedBackup {
             .is_some_and(|(group, _)| self.snapshots.contains_key(&group))
     }
 
-    /// Lets a region continue with its copy in the backup. Its voters set their copies aside. Does nothing unless the backup
-    /// [has the region](Self::has_region).
+    /// Lets a region continue with its copy in the backup. Its voters set their copies aside. Does
+    /// nothing unless the backup [has the region](Self::has_region).
     pub fn go_back(&mut self, name: &RegionName) {
         let group = self
             .state
@@ -416,9 +425,10 @@ impl DecodedBackup {
             .with_recovery_key(Some(key));
     }
 
-    /// What an operator signs so that the node with the key `voter` continues the cluster from this backup. `last_generation` is the latest
-    /// generation that any member knows. `number` decides between two restored voters: members follow the one with the higher number. `None`
-    /// if there cannot be another generation.
+    /// What an operator signs so that the node with the key `voter` continues the cluster from this
+    /// backup. `last_generation` is the latest generation that any member knows. `number` decides
+    /// between two restored voters: members follow the one with the higher number. `None` if there
+    /// cannot be another generation.
     pub fn plan(
         &self,
         last_generation: u16,
@@ -455,12 +465,13 @@ impl DecodedBackup {
         })
     }
 
-    /// The writes that turn an empty disk into that of the only voter of a new generation. The voters of regions are not lost with those of the control plane,
-    /// so regions go on. The new node sets their copies in the backup aside, in case these voters are lost too.
+    /// The writes that turn an empty disk into that of the only voter of a new generation. The
+    /// voters of regions are not lost with those of the control plane, so regions go on. The new
+    /// node sets their copies in the backup aside, in case these voters are lost too.
     ///
-    ///  `voter` describes the new node; its ids and
-    /// indices are replaced. `new_ca` is the lost CA and the one that replaces it, whose key the new node has. `groups` are the groups that
-    /// the node installs, and `keys` verifies signatures.
+    ///  `voter` describes the new node; its ids and indices are replaced. `new_ca` is the lost CA
+    ///  and the one that replaces it, whose key the new node has. `groups` are the groups that the
+    ///  node installs, and `keys` verifies signatures.
     ///
     /// # Errors
     /// [`RestoreError`].
@@ -529,7 +540,8 @@ impl DecodedBackup {
             let Some(region) = regions.get(&group) else {
                 continue;
             };
-            // The copy names the group that it will start. So it is deleted when that works, also after a stop in between.
+            // The copy names the group that it will start. So it is deleted when that works, also
+            // after a stop in between.
             let group = match restored.region(&region.name) {
                 Some((next, continued)) if continued.has_member(node) => next,
                 Some(_) | None => group,

@@ -1,8 +1,9 @@
 //! Lets the tool of version 0.1.2 save a backup whose snapshots it cannot decode.
 //!
-//! That tool reads four facts from a download: the cluster, the regions that are missing, the files that must follow, and whether records
-//! are lost. An *outline* states the first three as snapshots in its formats. These follow the real snapshots, under the same groups. Version 0.1.2
-//! takes the last snapshot of each group, and later versions stop at the first group that repeats.
+//! That tool reads four facts from a download: the cluster, the regions that are missing, the files
+//! that must follow, and whether records are lost. An *outline* states the first three as snapshots
+//! in its formats. These follow the real snapshots, under the same groups. Version 0.1.2 takes the
+//! last snapshot of each group, and later versions stop at the first group that repeats.
 
 use std::collections::BTreeMap;
 
@@ -23,10 +24,12 @@ use crate::wire::region::RegionInfo;
 const CONTROL_FORMAT: u8 = 6;
 /// A format of regions that begins with the list of files.
 const MANIFEST_FORMAT: u8 = 4;
-/// Version 0.1.2 saves a backup with this snapshot, but does not restore it: it asks for a newer program.
+/// Version 0.1.2 saves a backup with this snapshot, but does not restore it: it asks for a newer
+/// program.
 const NEWER_SNAPSHOT: &[u8] = &[u8::MAX];
 
-/// The outline of a backup of the cluster. `None` if version 0.1.2 needs none, or must not report success.
+/// The outline of a backup of the cluster. `None` if version 0.1.2 needs none, or must not report
+/// success.
 pub fn backup_outline(backup: &Backup) -> Option<BTreeMap<GroupId, Bytes>> {
     let decoded = backup.clone().decode().ok()?;
     let state = decoded.cluster_state();
@@ -73,7 +76,8 @@ pub fn backup_outline(backup: &Backup) -> Option<BTreeMap<GroupId, Bytes>> {
     files.push(MANIFEST_FORMAT);
     codec::encode_into(&Vec::from_iter(backup.files()), &mut files);
 
-    // The further group keeps the outline from being restored if the cluster has no region but `global`.
+    // The further group keeps the outline from being restored if the cluster has no region but
+    // `global`.
     let groups = backup.snapshots.keys().copied().chain([GroupId(u32::MAX)]);
     let mut outline: BTreeMap<GroupId, Bytes> = groups
         .map(|group| (group, Bytes::from_static(NEWER_SNAPSHOT)))

@@ -1,4 +1,5 @@
-//! Reacts to damage in the Raft logs and snapshots of this node. `raft/log_loss.rs` has the rules for its votes.
+//! Reacts to damage in the Raft logs and snapshots of this node. `raft/log_loss.rs` has the rules
+//! for its votes.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -30,7 +31,8 @@ impl Machine {
         }
     }
 
-    /// Whether the control plane can start with a log. If the extent of a loss is unknown, a voter needs a new id from the others.
+    /// Whether the control plane can start with a log. If the extent of a loss is unknown, a voter
+    /// needs a new id from the others.
     pub(crate) fn can_use_control_log(&self, log: &RecoveredRaftLog) -> bool {
         let Some(identity) = &self.identity else {
             return false;
@@ -42,8 +44,9 @@ impl Machine {
         is_sole_voter || !LogLoss::of_log(log).is_some_and(LogLoss::is_unbounded)
     }
 
-    /// Recovers a cluster whose only member has lost entries of the control plane. Other members would have applied the lost events, and
-    /// follow a new generation only with the consent of an operator.
+    /// Recovers a cluster whose only member has lost entries of the control plane. Other members
+    /// would have applied the lost events, and follow a new generation only with the consent of an
+    /// operator.
     pub(crate) fn continue_after_lost_entries(&mut self) {
         let Some(loss) = self.control.as_ref().and_then(|control| control.loss()) else {
             return;
@@ -67,7 +70,8 @@ impl Machine {
         }
     }
 
-    /// Raft cannot take back a commit, so this node needs a new id to follow the others. Their disks may have lost changes of any region.
+    /// Raft cannot take back a commit, so this node needs a new id to follow the others. Their
+    /// disks may have lost changes of any region.
     pub(crate) fn abandon_other_history(&mut self) {
         if self.phase == Phase::Joining {
             return;
@@ -86,11 +90,8 @@ impl Machine {
     pub(crate) fn damaged_log_problems(&self) -> Vec<String> {
         let mut problems = Vec::new();
         if self.problems.has_damaged_logs {
-            problems.push(
-                "a Raft log or snapshot of this host is damaged. The host writes it again from its memory: keep the daemon running until this \
-                 problem ends, and check the disk"
-                    .to_owned(),
-            );
+            problems.push("a Raft log or snapshot of this host is damaged. The host writes it again from its memory: keep the daemon running until this \
+                 problem ends, and check the disk".to_owned());
         }
         if self
             .control

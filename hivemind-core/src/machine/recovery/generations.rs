@@ -1,10 +1,12 @@
 //! Continues the cluster after it lost the majority of its voters.
 //!
-//! An operator begins a new *generation* on one of the remaining voters, which becomes the only voter. Nodes drop all frames from
-//! another generation, so the lost voters cannot change anything any more. A member of the new generation that gets a frame from the
-//! former generation informs its sender. The sender follows if the recovery was signed with the cluster's recovery key, or if its own
-//! operator says so. It discards the events that the new generation does not contain. If two voters begin a generation with the same
-//! number, all follow the later one: the earlier one may have been lost too, and return long afterwards.
+//! An operator begins a new *generation* on one of the remaining voters, which becomes the only
+//! voter. Nodes drop all frames from another generation, so the lost voters cannot change anything
+//! any more. A member of the new generation that gets a frame from the former generation informs
+//! its sender. The sender follows if the recovery was signed with the cluster's recovery key, or if
+//! its own operator says so. It discards the events that the new generation does not contain. If
+//! two voters begin a generation with the same number, all follow the later one: the earlier one
+//! may have been lost too, and return long afterwards.
 //!
 //! ```text
 //! voter                                    other member
@@ -102,8 +104,9 @@ impl Machine {
         })
     }
 
-    /// Whether the control plane works, but this voter's copy of the region `global` has had no leader for long. Other voters may have lost
-    /// theirs. Only a recovery of the cluster continues the region then.
+    /// Whether the control plane works, but this voter's copy of the region `global` has had no
+    /// leader for long. Other voters may have lost theirs. Only a recovery of the cluster continues
+    /// the region then.
     pub fn lacks_only_global(&self) -> bool {
         let (settings, now) = (&self.settings.control, self.now.time);
         let has_leader = self.control.as_ref().is_some_and(|control| {
@@ -117,8 +120,10 @@ impl Machine {
                 .is_some_and(|time| time >= settings.degraded_after)
     }
 
-    /// Whether this node would leave a working cluster if it followed a recovery. A driver asks this before it passes the statement of an
-    /// operator on as [`MachineInput::Recover`](crate::machine::MachineInput::Recover), unless the operator insists.
+    /// Whether this node would leave a working cluster if it followed a recovery. A driver asks
+    /// this before it passes the statement of an operator on as
+    /// [`MachineInput::Recover`](crate::machine::MachineInput::Recover), unless the operator
+    /// insists.
     pub fn would_leave_working_cluster(&self, recovery: &Recovery) -> bool {
         if recovery.voter == self.keys.public() || !self.is_next_generation(recovery) {
             return false;
@@ -133,7 +138,8 @@ impl Machine {
         let hears_leader = has_heard_leader
             && self.phase == Phase::Member
             && !self.condition_monitor.condition().degraded;
-        // The control plane keeps its leader if only `global` has lost its majority, and that needs a recovery too.
+        // The control plane keeps its leader if only `global` has lost its majority, and that needs
+        // a recovery too.
         let mut lost = self
             .groups
             .failures()
@@ -150,7 +156,8 @@ impl Machine {
         })
     }
 
-    /// Begins a new generation on this voter, or follows the generation of another voter because the operator of this node says so.
+    /// Begins a new generation on this voter, or follows the generation of another voter because
+    /// the operator of this node says so.
     pub(crate) fn recover(&mut self, request: RequestId, signed: SignedRecovery) {
         let is_known = self.identity.as_ref().is_some_and(|identity| {
             identity.cluster == signed.recovery.cluster
@@ -225,7 +232,8 @@ impl Machine {
         Ok(())
     }
 
-    /// The members that do not answer this node. Empty if most do not, because the fault may be on this side.
+    /// The members that do not answer this node. Empty if most do not, because the fault may be on
+    /// this side.
     fn absent_members(&self) -> BTreeSet<NodeId> {
         let Some(state) = self.event_log.as_ref().map(EventLog::cluster_state) else {
             return BTreeSet::new();
@@ -260,8 +268,9 @@ impl Machine {
         }
     }
 
-    /// If the control plane of this voter has begun a new generation, the other Raft groups continue with this voter alone too. The
-    /// identity is written last, so that this is repeated after a crash in between.
+    /// If the control plane of this voter has begun a new generation, the other Raft groups
+    /// continue with this voter alone too. The identity is written last, so that this is repeated
+    /// after a crash in between.
     pub(crate) fn continue_groups_alone(&mut self) {
         let Some(epoch) = self
             .control
@@ -309,7 +318,8 @@ impl Machine {
                 .extend(logs.keys().copied().chain([GroupId::CONTROL]));
             writes.push(Write::Identity(identity.clone()));
         }
-        // No replica has the data during the write. If the node follows another recovery meanwhile, it sets these logs aside.
+        // No replica has the data during the write. If the node follows another recovery meanwhile,
+        // it sets these logs aside.
         self.copies.keep_logs(logs);
         self.effects
             .store(writes, AfterWrite::GroupsContinueAlone, &mut self.out);
@@ -366,7 +376,8 @@ impl Machine {
         Ok(())
     }
 
-    /// Leaves the former generation. The node keeps its id and its view until it has the state of the new one.
+    /// Leaves the former generation. The node keeps its id and its view until it has the state of
+    /// the new one.
     fn follow_generation(&mut self, recovery: &Recovery) -> Result<(), RecoveryError> {
         if !self.is_next_generation(recovery) {
             return Err(RecoveryError::Outdated);
@@ -405,7 +416,8 @@ impl Machine {
                 .retain(|group| group.is_created_region());
             identity.recovery_notice = notice;
         };
-        // Votes and entries of the former generation mean nothing in the new one, except in regions, which have voters of their own.
+        // Votes and entries of the former generation mean nothing in the new one, except in
+        // regions, which have voters of their own.
         let drop_logs = self.copies.drop_raft_logs(true);
         self.write_identity(change, vec![drop_logs], AfterWrite::Nothing);
         self.problems.on_new_generation();
@@ -427,8 +439,8 @@ impl Machine {
         Ok(())
     }
 
-    /// Lets a host of a ship go back to its former generation if its link has failed before the new state arrived. Its site must work
-    /// meanwhile. It follows again at the next notice.
+    /// Lets a host of a ship go back to its former generation if its link has failed before the new
+    /// state arrived. Its site must work meanwhile. It follows again at the next notice.
     pub(crate) fn postpone_recovery_if_cut_off(&mut self) {
         let Some((identity, log)) = self.identity.as_ref().zip(self.event_log.as_ref()) else {
             return;
@@ -445,8 +457,9 @@ impl Machine {
         }
     }
 
-    /// Gives up the joins that this node proposed for others in the former generation. A joiner that was removed there may still be a member
-    /// of the new one. It continues as that member, and would stop when its join arrives, as if a copy had joined.
+    /// Gives up the joins that this node proposed for others in the former generation. A joiner
+    /// that was removed there may still be a member of the new one. It continues as that member,
+    /// and would stop when its join arrives, as if a copy had joined.
     fn end_forwarded_joins(&mut self) {
         for proposal in self
             .requests
@@ -456,8 +469,8 @@ impl Machine {
         }
     }
 
-    /// Remembers an event that was just applied, if an operator caused it. Joins would displace all others in a large cluster, and a host
-    /// whose join is discarded says so itself.
+    /// Remembers an event that was just applied, if an operator caused it. Joins would displace all
+    /// others in a large cluster, and a host whose join is discarded says so itself.
     pub(crate) fn remember_operator_change(&mut self, index: Index, event: &Event) {
         if !(is_caused_by_person(event) || self.follows_voter_override(event))
             || matches!(event, Event::Joined { .. })
@@ -481,7 +494,8 @@ impl Machine {
         self.operator_changes.add(change, &mut self.out);
     }
 
-    /// Whether an event adds or removes a voter as an operator has decided. Only voters know these decisions.
+    /// Whether an event adds or removes a voter as an operator has decided. Only voters know these
+    /// decisions.
     fn follows_voter_override(&self, event: &Event) -> bool {
         let decision = match event {
             Event::VotingStatusChanged {
@@ -500,10 +514,11 @@ impl Machine {
             .is_some_and(|overrides| overrides.contains(&decision))
     }
 
-    /// Describes everything that this node knows and the new generation does not contain, and what operators should know about it.
+    /// Describes everything that this node knows and the new generation does not contain, and what
+    /// operators should know about it.
     fn discard_changes(&mut self, recovery: &Recovery) -> (Vec<String>, Option<Problem>) {
-        // The indices of a generation begin far above those of the former one. So this includes everything that a voter did which was
-        // recovered too.
+        // The indices of a generation begin far above those of the former one. So this includes
+        // everything that a voter did which was recovered too.
         let mut changes = self
             .operator_changes
             .take_after(recovery.last, &mut self.out);

@@ -1,4 +1,5 @@
-//! Continues a cluster that has lost the majority of its voters: on a remaining voter, or from a backup.
+//! Continues a cluster that has lost the majority of its voters: on a remaining voter, or from a
+//! backup.
 
 pub(crate) mod backup;
 pub(crate) mod backup_outline;

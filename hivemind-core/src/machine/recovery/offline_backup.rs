@@ -1,7 +1,8 @@
 //! Creates a backup from the data folders of stopped nodes.
 //!
-//! The folders can have several copies of a group: in use, damaged, or set aside. The backup takes the newest one of the control plane, and
-//! then of each region that this knows. It leaves out an entry that can be read only if the operator says so, and then all later ones too.
+//! The folders can have several copies of a group: in use, damaged, or set aside. The backup takes
+//! the newest one of the control plane, and then of each region that this knows. It leaves out an
+//! entry that can be read only if the operator says so, and then all later ones too.
 
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
@@ -97,7 +98,8 @@ pub struct OfflineBackup {
     pub unused: BTreeMap<String, String>,
     choice: OfflineChoice,
     copies: Vec<StoredCopy>,
-    /// The state of the control plane as far as the newest cache has it, and the place of that cache.
+    /// The state of the control plane as far as the newest cache has it, and the place of that
+    /// cache.
     cached: Option<(ReplicatedState, String)>,
 }
 
@@ -150,7 +152,8 @@ impl OfflineBackup {
         }
     }
 
-    /// Adds all groups, and returns the state of the cluster. It reads all files of records, and creates replacements for damaged ones.
+    /// Adds all groups, and returns the state of the cluster. It reads all files of records, and
+    /// creates replacements for damaged ones.
     ///
     /// # Errors
     /// [`OfflineError`].
@@ -184,7 +187,8 @@ impl OfflineBackup {
         Ok(state)
     }
 
-    /// Like [`OfflineBackup::assemble`], for one created region. The folder of any of its voters is enough.
+    /// Like [`OfflineBackup::assemble`], for one created region. The folder of any of its voters is
+    /// enough.
     ///
     /// # Errors
     /// [`OfflineError`].
@@ -290,7 +294,8 @@ impl OfflineBackup {
             .unwrap_or_else(|| format!("state-machine-{fixed}"))
     }
 
-    /// Takes the copies of a group out of the list, the best one first. A region has another group after each recovery.
+    /// Takes the copies of a group out of the list, the best one first. A region has another group
+    /// after each recovery.
     fn take_copies(&mut self, group: GroupId, name: &str) -> Vec<StoredCopy> {
         let belongs = |copy: &mut StoredCopy| {
             let has_name = match &copy.region {
@@ -308,7 +313,8 @@ impl OfflineBackup {
             // The copy in use can have the same id as a differing copy, and needs no selection.
             copies.sort_by_key(|copy| !copy.differs);
         }
-        // A fixed group keeps its id through a recovery, so a copy from before that can have a higher term.
+        // A fixed group keeps its id through a recovery, so a copy from before that can have a
+        // higher term.
         let is_current = |copy: &StoredCopy| copy.group.is_fixed_group() && !copy.is_set_aside;
         copies.sort_by_key(|copy| Reverse((copy.group, is_current(copy), copy.replay.end())));
         copies
@@ -370,13 +376,19 @@ impl OfflineBackup {
                 && other.group == copy.group
                 && other.replay.end().index >= *copy.replay.range().start()
         }) {
-            self.missing.push(format!("the copy of {name} may differ from those of the majority; prefer the folder of another voter"));
+            self.missing.push(format!(
+                "the copy of {name} may differ from those of the majority; prefer the folder of another voter"
+            ));
         }
         if copy.group < group {
-            self.missing.push(format!("the copy of {name} is from before its last recovery, so the backup lacks all changes since then"));
+            self.missing.push(format!(
+                "the copy of {name} is from before its last recovery, so the backup lacks all changes since then"
+            ));
         }
         for stream in &replayed.damaged_streams {
-            self.missing.push(format!("the stream {stream} of {name} is empty in the backup, because its files are damaged beyond repair"));
+            self.missing.push(format!(
+                "the stream {stream} of {name} is empty in the backup, because its files are damaged beyond repair"
+            ));
         }
         self.saved.push(SavedGroup {
             name: name.to_owned(),
@@ -390,7 +402,8 @@ impl OfflineBackup {
         Ok(())
     }
 
-    /// The last entry to apply of a log that has the entries up to `end`. Notes what that leaves out.
+    /// The last entry to apply of a log that has the entries up to `end`. Notes what that leaves
+    /// out.
     fn last_entry(&mut self, name: &str, end: u64) -> u64 {
         let Some(&stop) = self.choice.stop_before.get(name) else {
             return end;
@@ -401,7 +414,10 @@ impl OfflineBackup {
                 "the backup lacks the entries {stop} to {end} of {name}, as requested"
             ));
         } else if wanted > end {
-            self.missing.push(format!("the backup lacks the entries {} to {wanted} of {name}; add the folder of another voter", end + 1));
+            self.missing.push(format!(
+                "the backup lacks the entries {} to {wanted} of {name}; add the folder of another voter",
+                end + 1
+            ));
         }
         wanted.min(end)
     }

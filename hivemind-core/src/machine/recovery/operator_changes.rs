@@ -1,6 +1,8 @@
-//! Remembers the latest changes that operators made, so that a recovery can list the discarded ones.
+//! Remembers the latest changes that operators made, so that a recovery can list the discarded
+//! ones.
 //!
-//! The event log does not suffice: a node drops its events when it resyncs, which it does after each recovery. A backup may be older than that.
+//! The event log does not suffice: a node drops its events when it resyncs, which it does after
+//! each recovery. A backup may be older than that.
 
 use std::collections::BTreeMap;
 
@@ -30,7 +32,8 @@ pub(crate) struct OperatorChange {
 }
 
 impl OperatorChange {
-    /// Describes an event. `before` is an earlier state of the cluster, with the labels of revoked credentials.
+    /// Describes an event. `before` is an earlier state of the cluster, with the labels of revoked
+    /// credentials.
     pub(crate) fn new(
         index: Index,
         event: &Event,
@@ -77,7 +80,8 @@ impl OperatorChange {
     }
 }
 
-/// The latest changes of operators that this node has seen, in all generations. They are part of the cache.
+/// The latest changes of operators that this node has seen, in all generations. They are part of
+/// the cache.
 #[derive(Debug, Default)]
 pub(crate) struct OperatorChanges(BTreeMap<Index, OperatorChange>);
 

@@ -1,4 +1,5 @@
-//! What operators should know for a day after a recovery. It is part of the node's identity on disk, so it survives restarts.
+//! What operators should know for a day after a recovery. It is part of the node's identity on
+//! disk, so it survives restarts.
 
 use std::time::Duration;
 
@@ -30,7 +31,8 @@ pub(crate) fn notice_of_voter(epoch: Epoch, since: Timestamp) -> Problem {
     }
 }
 
-/// The notice on a node that followed `voter` and discarded these changes. `None` if there are none.
+/// The notice on a node that followed `voter` and discarded these changes. `None` if there are
+/// none.
 pub(crate) fn notice_of_follower(
     voter: &str,
     epoch: Epoch,

@@ -5,8 +5,8 @@ use crate::ids::GroupId;
 use crate::raft::SnapshotError;
 use crate::{control, regions};
 
-/// If a newer version created this snapshot of the control plane or of a region: the number of its format, and the highest number that this
-/// build reads. The beginning of a snapshot suffices.
+/// If a newer version created this snapshot of the control plane or of a region: the number of its
+/// format, and the highest number that this build reads. The beginning of a snapshot suffices.
 pub fn newer_snapshot_format(group: GroupId, snapshot: &[u8]) -> Option<(u8, u8)> {
     let newer = |bytes: &[u8], supported: u8| {
         bytes

@@ -36,7 +36,8 @@ pub(crate) struct ProposalTag {
 pub(crate) type ControlClient = GroupClient<ControlOperation, ProposalTag>;
 
 impl Machine {
-    /// Whether a group has the voters of the control plane, and this node hears no leader of either.
+    /// Whether a group has the voters of the control plane, and this node hears no leader of
+    /// either.
     pub(crate) fn is_degraded_for(&self, group: GroupId) -> bool {
         let group = self.groups.current(group);
         let has_same_voters = || match self.event_log.as_ref().map(EventLog::cluster_state) {
@@ -64,7 +65,8 @@ impl Machine {
 
     /// Sends a command to the leader.
     pub(crate) fn propose(&mut self, command: ControlOperation, origin: ProposalOrigin) {
-        // A request that no leader can answer is refused at once. Later, nobody could tell whether a voter has it in its log.
+        // A request that no leader can answer is refused at once. Later, nobody could tell whether
+        // a voter has it in its log.
         let is_hopeless = matches!(origin, ProposalOrigin::Driver(_))
             && self.condition_monitor.condition().degraded;
         if self.phase != Phase::Member || is_hopeless {
@@ -87,7 +89,8 @@ impl Machine {
         let ends_membership = matches!(&command, ControlOperation::Leave { node, reason: LeaveReason::Requested | LeaveReason::Evicted } if *node == own);
         let announces_restart =
             matches!(&command, ControlOperation::AnnounceRestart { node, .. } if *node == own);
-        // A transfer of leadership is not in the log, so a second attempt could cause a second transfer.
+        // A transfer of leadership is not in the log, so a second attempt could cause a second
+        // transfer.
         let is_repeatable = !matches!(command, ControlOperation::TransferLeadership { .. });
         let tag = ProposalTag {
             origin,
@@ -110,8 +113,8 @@ impl Machine {
         self.send_requests();
     }
 
-    /// Sends the requests that are due through this node's own control plane, or to a voter. A voter that does not reach the leader sends them
-    /// to another voter too.
+    /// Sends the requests that are due through this node's own control plane, or to a voter. A
+    /// voter that does not reach the leader sends them to another voter too.
     pub(crate) fn send_requests(&mut self) {
         loop {
             let (own, settings, now) = (self.node(), &self.settings.control, self.now.time);
@@ -175,7 +178,8 @@ impl Machine {
     /// Handles the outcome of a proposal of this node. Temporary refusals are retried.
     pub(crate) fn on_outcome(&mut self, id: ProposalId, outcome: ControlOutcome) {
         let is_degraded = self.condition_monitor.condition().degraded;
-        // A candidate may have become a learner without knowing it yet. Another attempt may then be in the log.
+        // A candidate may have become a learner without knowing it yet. Another attempt may then be
+        // in the log.
         let own = self
             .event_log
             .as_ref()
@@ -262,8 +266,8 @@ impl Machine {
         }
     }
 
-    /// Handles the index that the view must reach before a read is answered. `None` if the control plane
-    /// cannot tell now.
+    /// Handles the index that the view must reach before a read is answered. `None` if the control
+    /// plane cannot tell now.
     pub(crate) fn on_read_index(&mut self, id: ProposalId, index: Option<Index>) {
         let must_give_up = self.condition_monitor.condition().degraded;
         if let Some(request) =

@@ -60,7 +60,8 @@ pub(crate) fn publish(
     Ok(configs.publish(sections, ctx))
 }
 
-/// Removes sections from this node's own config that an earlier start published, but that no role publishes now.
+/// Removes sections from this node's own config that an earlier start published, but that no role
+/// publishes now.
 pub(crate) fn remove_undeclared(roles: &[RoleSpec], configs: &mut Configs, ctx: &mut Context<'_>) {
     let undeclared = configs.own_kinds().filter(|kind| !is_declared(kind, roles));
     let removals: Vec<Section> = undeclared

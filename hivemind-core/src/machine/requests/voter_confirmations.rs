@@ -1,6 +1,7 @@
 //! Waits until all voters have applied an event.
 //!
-//! Voters check the rights of requests for records with their own view. A change of rights is complete when each of them has applied it.
+//! Voters check the rights of requests for records with their own view. A change of rights is
+//! complete when each of them has applied it.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -40,7 +41,8 @@ pub(crate) struct VoterConfirmations {
 }
 
 impl VoterConfirmations {
-    /// Answers the request when all voters and learners of all Raft groups have applied the events up to `index`.
+    /// Answers the request when all voters and learners of all Raft groups have applied the events
+    /// up to `index`.
     pub(crate) fn start(
         &mut self,
         request: RequestId,
@@ -121,8 +123,8 @@ impl VoterConfirmations {
         }
     }
 
-    /// Pings the voters that have not confirmed an event. Their answers contain their position, and the ping itself tells them that they are
-    /// behind.
+    /// Pings the voters that have not confirmed an event. Their answers contain their position, and
+    /// the ping itself tells them that they are behind.
     fn ping_unconfirmed(&mut self, ctx: &mut Context<'_>) {
         let own = ctx.node;
         let missing: BTreeSet<NodeId> = self

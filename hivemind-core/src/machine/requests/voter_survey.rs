@@ -1,9 +1,11 @@
 //! Asks the voters of all Raft groups whether they could take part in a decision now.
 //!
-//! The cluster state only says which members should vote. A survey sends reads to each of them. A voter that answers a linearizable read
-//! has a copy, hears a leader, and has applied everything that was committed before. All versions answer such reads.
+//! The cluster state only says which members should vote. A survey sends reads to each of them. A
+//! voter that answers a linearizable read has a copy, hears a leader, and has applied everything
+//! that was committed before. All versions answer such reads.
 //!
-//! A read does not show damage in other records. So with the feature `records-3`, each host of a region also reports on its copy.
+//! A read does not show damage in other records. So with the feature `records-3`, each host of a
+//! region also reports on its copy.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -24,7 +26,8 @@ use crate::raft::configuration::Configuration;
 use crate::regions::GLOBAL;
 use crate::wire::feature;
 
-/// The reads of surveys have counters from this value on. The middle bits number the survey, and the lowest bits number the read.
+/// The reads of surveys have counters from this value on. The middle bits number the survey, and
+/// the lowest bits number the read.
 const FIRST_COUNTER: u64 = 1 << 62;
 const READ_BITS: u32 = 16;
 /// The maximum number of surveys. A further one ends the oldest.
@@ -69,7 +72,8 @@ impl Survey {
         FIRST_COUNTER + (id.0 << READ_BITS) + u64::from(self.reads) + u64::from(is_linearizable)
     }
 
-    /// Call this before the reads are sent, so that the report of a damaged copy arrives before their answers.
+    /// Call this before the reads are sent, so that the report of a damaged copy arrives before
+    /// their answers.
     fn ask_for_reports(
         &mut self,
         id: SurveyId,
@@ -219,7 +223,8 @@ impl Surveys {
         })
     }
 
-    /// Answers the question for a report, or records a report. Returns whether the message is one of these.
+    /// Answers the question for a report, or records a report. Returns whether the message is one
+    /// of these.
     pub(crate) fn handle_report_message(
         &mut self,
         from: NodeId,
@@ -275,8 +280,9 @@ impl Surveys {
         }
     }
 
-    /// Sends a read to each voter of the control plane that has not answered. The leader answers through the voter that has forwarded the last read
-    /// of this node, so that each round may only confirm one.
+    /// Sends a read to each voter of the control plane that has not answered. The leader answers
+    /// through the voter that has forwarded the last read of this node, so that each round may only
+    /// confirm one.
     fn ask_control_plane_voters(
         &mut self,
         id: SurveyId,
@@ -387,7 +393,8 @@ pub(crate) struct SurveyView<'a> {
 }
 
 impl SurveyView<'_> {
-    /// Adds what only a voter of the control plane knows: its own state, and what the leader says about the followers.
+    /// Adds what only a voter of the control plane knows: its own state, and what the leader says
+    /// about the followers.
     fn add_knowledge_of_control_plane(&self, health: &mut GroupHealth, ctx: &Context<'_>) {
         let own = ctx.node;
         let settings = &ctx.settings.control;
@@ -402,7 +409,8 @@ impl SurveyView<'_> {
             return;
         };
         let is_current = if control.is_leader() {
-            // Followers do not forward the reads of their leader. Their refusals show that they run.
+            // Followers do not forward the reads of their leader. Their refusals show that they
+            // run.
             let is_following = |node: &NodeId| {
                 *node == own || (health.copies.contains_key(node) && control.has_caught_up(*node))
             };
@@ -445,7 +453,8 @@ impl SurveyView<'_> {
         }
     }
 
-    /// All groups with their voters, as this node knows them now. The regions on other ships cannot be asked.
+    /// All groups with their voters, as this node knows them now. The regions on other ships cannot
+    /// be asked.
     fn groups_without_answers(&self, own: NodeId) -> BTreeMap<GroupId, GroupHealth> {
         let Some(state) = self.state else {
             return BTreeMap::new();
@@ -457,7 +466,8 @@ impl SurveyView<'_> {
         let mut groups =
             BTreeMap::from([(GroupId::CONTROL, with_voters_of_cluster(state, control))]);
         for group in self.groups.overview().statuses().map(|status| status.group) {
-            // Until the feature `v0-1-3` is on, a state machine has the voters of the cluster, and only its program knows it.
+            // Until the feature `v0-1-3` is on, a state machine has the voters of the cluster, and
+            // only its program knows it.
             let is_unlisted = group.is_state_machine()
                 && !group.is_created_region()
                 && !self.groups.is_missing(group);
@@ -487,7 +497,8 @@ impl SurveyView<'_> {
     }
 }
 
-/// A group that should have the voters of the cluster. Only a node with a copy knows its `configuration`.
+/// A group that should have the voters of the cluster. Only a node with a copy knows its
+/// `configuration`.
 fn with_voters_of_cluster(
     state: &ClusterState,
     configuration: Option<Configuration>,

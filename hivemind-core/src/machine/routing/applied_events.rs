@@ -1,5 +1,5 @@
-//! Handles events of the event log: updates the subsystems, notifies the roles and the driver, and reacts if an event
-//! is about this node.
+//! Handles events of the event log: updates the subsystems, notifies the roles and the driver, and
+//! reacts if an event is about this node.
 
 use std::sync::Arc;
 
@@ -14,7 +14,8 @@ impl Machine {
         if let Some(log) = &self.event_log {
             cluster_state_cache::save_event(position, &logged, log.cluster_state(), &mut self.out);
         }
-        // The departures of a fleet would displace the revocations that an operator must repeat after a recovery.
+        // The departures of a fleet would displace the revocations that an operator must repeat
+        // after a recovery.
         let is_departure = matches!(event, Event::Left { .. } | Event::AbsentHostEvicted { .. })
             && logged.is_ephemeral_departure();
         if !is_departure {
@@ -37,7 +38,8 @@ impl Machine {
                 self.admission.on_joined(&member.key, member.node);
                 self.record_site_contact(member.node);
                 self.views.changed.members.insert(member.node);
-                // Look the neighborhood up, because a later event that is already applied may have split it.
+                // Look the neighborhood up, because a later event that is already applied may have
+                // split it.
                 let is_neighbor = self.event_log.as_ref().is_some_and(|log| {
                     let neighborhood = log.cluster_state().neighborhood_of(own);
                     neighborhood.is_some_and(|(_, neighborhood)| {
@@ -79,7 +81,8 @@ impl Machine {
                     .extend([member].into_iter().chain(listed).map(|member| member.node));
                 self.record_site_contact(member.node);
                 self.on_reach_changed(member.node);
-                // With its site, the members that this node knows may have changed, and which of them are near.
+                // With its site, the members that this node knows may have changed, and which of
+                // them are near.
                 if member.node == own
                     && self
                         .views
@@ -179,8 +182,8 @@ impl Machine {
         }
     }
 
-    /// Neighborhoods were split or merged. If this node is in one of them, it has new neighbors and knows other
-    /// members. `moved` are the members that the event names.
+    /// Neighborhoods were split or merged. If this node is in one of them, it has new neighbors and
+    /// knows other members. `moved` are the members that the event names.
     fn on_neighborhoods_changed(
         &mut self,
         changed: [NeighborhoodId; 2],
@@ -230,8 +233,8 @@ impl Machine {
             Event::VotingStatusChanged { member, status } if member.node == own => {
                 self.on_own_voting_status(*status)
             }
-            // If the membership ended on request before this start, someone started the node again. It joins again; the
-            // control plane may refuse that.
+            // If the membership ended on request before this start, someone started the node again.
+            // It joins again; the control plane may refuse that.
             Event::Left {
                 node,
                 reason: LeaveReason::Requested | LeaveReason::Evicted,
@@ -240,7 +243,8 @@ impl Machine {
                 self.halt_as_left();
             }
             Event::Left { node, .. } if *node == own => self.rejoin(),
-            // Another process with the same key and name has joined, so this node runs from a copy of the same data.
+            // Another process with the same key and name has joined, so this node runs from a copy
+            // of the same data.
             Event::Joined {
                 supersedes: Some(old),
                 ..
@@ -262,7 +266,8 @@ impl Machine {
                     self.start_resync();
                 }
             }
-            // If a process on a copy of the data folder changed the addresses, it has probably published a config too.
+            // If a process on a copy of the data folder changed the addresses, it has probably
+            // published a config too.
             Event::AddressesChanged { node, .. } if *node == own && self.phase == Phase::Member => {
                 if let Some(log) = &self.event_log {
                     self.configs.request_own_version(

@@ -1,4 +1,5 @@
-//! Carries the backup of a region between two drivers. A host of a ship has a connection only to its home voter, which passes it on.
+//! Carries the backup of a region between two drivers. A host of a ship has a connection only to
+//! its home voter, which passes it on.
 
 use crate::context::DropReason;
 use crate::frame::Channel;
@@ -23,7 +24,8 @@ impl Machine {
         self.transmit_backup(home_voter.unwrap_or(message.recipient()), message);
     }
 
-    /// Only a voter of the cluster gets a backup, because it may read all records anyway. A host answers only for itself.
+    /// Only a voter of the cluster gets a backup, because it may read all records anyway. A host
+    /// answers only for itself.
     pub(super) fn dispatch_backup(
         &mut self,
         from: NodeId,

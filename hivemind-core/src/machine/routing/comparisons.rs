@@ -14,7 +14,8 @@ use crate::regions::GLOBAL;
 use crate::wire::feature;
 use crate::wire::recovery::Recovery;
 
-/// What a node knows about the comparison of a group's copies. `None` if it has no copy, or if the group is not compared.
+/// What a node knows about the comparison of a group's copies. `None` if it has no copy, or if the
+/// group is not compared.
 pub fn comparison(machine: &Machine, group: GroupId) -> Option<ComparisonStatus> {
     match group {
         GroupId::CONTROL => machine.control.as_ref()?.comparison_status(),
@@ -22,12 +23,14 @@ pub fn comparison(machine: &Machine, group: GroupId) -> Option<ComparisonStatus>
     }
 }
 
-/// How often operators have asked a node to compare a copy. Its driver then checks the logs on disk too.
+/// How often operators have asked a node to compare a copy. Its driver then checks the logs on disk
+/// too.
 pub fn requested_verifications(machine: &Machine) -> u64 {
     machine.requested_verifications
 }
 
-/// Whether a recovery continues the cluster with an outvoted copy of this node. A driver refuses that, unless the operator insists.
+/// Whether a recovery continues the cluster with an outvoted copy of this node. A driver refuses
+/// that, unless the operator insists.
 pub fn continues_outvoted_copy(machine: &Machine, recovery: &Recovery) -> bool {
     if recovery.voter != machine.keys.public() {
         return false;
@@ -39,7 +42,8 @@ pub fn continues_outvoted_copy(machine: &Machine, recovery: &Recovery) -> bool {
                 && verdict.differing.contains(&machine.node())
         })
     };
-    // Records are mended, so their last verdict may be outdated. The other groups set nothing aside, so only their verdicts tell.
+    // Records are mended, so their last verdict may be outdated. The other groups set nothing
+    // aside, so only their verdicts tell.
     let mut unmended = recovery
         .kept_until
         .keys()

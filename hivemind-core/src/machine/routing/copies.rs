@@ -20,20 +20,23 @@ use crate::wire::control_operation::ControlOperation;
 use crate::wire::region::RegionName;
 
 impl Machine {
-    /// Tells the machine that the logs of all Raft groups except the control plane's exist, but cannot be used now. It then
-    /// [awaits them](Machine::awaits_group_logs). If they could not be read at the start, call this before the first input. Otherwise, the node
-    /// would take the logs as lost, and replace them.
+    /// Tells the machine that the logs of all Raft groups except the control plane's exist, but
+    /// cannot be used now. It then [awaits them](Machine::awaits_group_logs). If they could not be
+    /// read at the start, call this before the first input. Otherwise, the node would take the logs
+    /// as lost, and replace them.
     pub fn set_group_logs_unreadable(&mut self, error: String) {
         self.groups.set_unreadable(error);
     }
 
-    /// Whether the logs of the Raft groups other than the control plane's have failed. The driver should then open them again, and report
+    /// Whether the logs of the Raft groups other than the control plane's have failed. The driver
+    /// should then open them again, and report
     /// [`GroupLogsReopened`](crate::machine::MachineInput::GroupLogsReopened).
     pub fn awaits_group_logs(&self) -> bool {
         self.groups.failures().awaits_logs()
     }
 
-    /// The bytes of a region that this node has fetched, and about all that it needs, while it gets the state of the leader.
+    /// The bytes of a region that this node has fetched, and about all that it needs, while it gets
+    /// the state of the leader.
     pub fn region_transfer(&self, group: GroupId) -> Option<(u64, u64)> {
         self.copy_progress(group)
             .and_then(|progress| Some((progress.fetched_bytes, progress.expected_bytes?)))
@@ -49,15 +52,18 @@ impl Machine {
         self.groups.overview().repair_counts(group)
     }
 
-    /// Lets the regions of a new machine keep their records in files. They must last as long as its writes. Call this before the first input.
+    /// Lets the regions of a new machine keep their records in files. They must last as long as its
+    /// writes. Call this before the first input.
     ///
-    /// Without files, a region has at most 256 MiB, and the node cannot follow a leader that uses files.
+    /// Without files, a region has at most 256 MiB, and the node cannot follow a leader that uses
+    /// files.
     pub fn use_record_files(&mut self, files: Arc<dyn Files>) {
         self.groups.set_files(&files);
         self.copies.use_files(files, self.now.time);
     }
 
-    /// This node's copy of one Raft group of a region. See [`Machine::region_copies`] for all copies.
+    /// This node's copy of one Raft group of a region. See [`Machine::region_copies`] for all
+    /// copies.
     pub fn region_copy(&self, group: GroupId) -> Option<RegionCopy> {
         self.copies.region_copy(group, &self.host_view())
     }
@@ -84,7 +90,8 @@ impl Machine {
         }
     }
 
-    /// Calls the copies, and routes their outputs at once. So their writes precede the next ones of the caller, which may drop a log.
+    /// Calls the copies, and routes their outputs at once. So their writes precede the next ones of
+    /// the caller, which may drop a log.
     pub(crate) fn with_copies<T>(
         &mut self,
         call: impl FnOnce(&mut RegionCopies, &mut HostAccess<'_>) -> T,
@@ -134,7 +141,8 @@ impl Machine {
         })
     }
 
-    /// Chooses the copy of this node with which a region continues, and returns the operation to propose.
+    /// Chooses the copy of this node with which a region continues, and returns the operation to
+    /// propose.
     pub(crate) fn choose_region_copy(
         &mut self,
         name: &RegionName,
@@ -175,7 +183,8 @@ impl Machine {
         is_deleted
     }
 
-    /// A write failed. Without the log of another group, the node can continue; without any other data, it stops.
+    /// A write failed. Without the log of another group, the node can continue; without any other
+    /// data, it stops.
     pub(crate) fn on_group_store_failed(&mut self, write_id: WriteId, error: String) {
         match self.effects.finish_write(write_id) {
             _ if self.effects.precedes_drop_of_logs(write_id) => {}
@@ -189,7 +198,8 @@ impl Machine {
             }
             Some(_) | None => return self.halt(HaltReason::Storage(error)),
         }
-        // The failure may be over before the next regular check, and the operator should find it in the log.
+        // The failure may be over before the next regular check, and the operator should find it in
+        // the log.
         self.check_problems();
     }
 
@@ -216,7 +226,8 @@ impl Machine {
         self.check_problems();
     }
 
-    /// Call this with each result of [`Machine::poll_effect`]. After the last effect, all writes are known.
+    /// Call this with each result of [`Machine::poll_effect`]. After the last effect, all writes
+    /// are known.
     pub(crate) fn watch_record_files(&mut self, effect: Option<&Effect>) {
         // Writes may have been dropped.
         if self.phase == Phase::Stopped {

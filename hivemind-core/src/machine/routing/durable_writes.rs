@@ -1,7 +1,7 @@
 //! Changes the identity on disk, and continues when writes are durable.
 //!
-//! The process may crash between any two writes. Each list of writes is therefore in an order from which the node can
-//! recover.
+//! The process may crash between any two writes. Each list of writes is therefore in an order from
+//! which the node can recover.
 
 use crate::ids::WriteId;
 use crate::machine::effect_queue::AfterWrite;

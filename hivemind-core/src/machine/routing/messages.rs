@@ -153,7 +153,8 @@ impl Machine {
         from: NodeId,
         message: ControlGroupMessage,
     ) -> Result<(), DropReason> {
-        // The member that has taken the request may not hear the running process. It repeats the proposal.
+        // The member that has taken the request may not hear the running process. It repeats the
+        // proposal.
         if let ControlGroupMessage::Forward(proposal) = &message
             && let ControlOperation::Join(join) = &proposal.command
             && self.would_oust(&join.request)
@@ -171,7 +172,8 @@ impl Machine {
             message,
             ControlGroupMessage::Outcome { .. } | ControlGroupMessage::ReadIndexResponse { .. }
         );
-        // The control plane of a voter or learner checks this itself, because it knows the current voters of the group.
+        // The control plane of a voter or learner checks this itself, because it knows the current
+        // voters of the group.
         if is_response
             && !is_from_voter
             && !self
@@ -207,8 +209,8 @@ impl Machine {
     }
 }
 
-/// Whether a response shows that its sender, a voter, could decide a request. It is then probably the leader. `None` if the
-/// message is not such a response.
+/// Whether a response shows that its sender, a voter, could decide a request. It is then probably
+/// the leader. `None` if the message is not such a response.
 fn could_decide(message: &ControlGroupMessage) -> Option<(ProposalId, bool)> {
     match message {
         ControlGroupMessage::Outcome {

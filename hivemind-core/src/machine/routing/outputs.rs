@@ -32,7 +32,8 @@ impl Machine {
         if self.phase == Phase::Stopped {
             return;
         }
-        // A node that says that it is ready must answer, so the roles get this view without the usual delay.
+        // A node that says that it is ready must answer, so the roles get this view without the
+        // usual delay.
         if self.update_completeness() {
             self.update_roles();
         }
@@ -47,8 +48,8 @@ impl Machine {
         if let Some(retry_at) = self.roles.next_retry(self.now.time) {
             self.timers.set(retry_at, Timer::Roles);
         }
-        // Reads are answered only now: between two events that arrived together, the view would combine the cluster state
-        // after the later one with the configs after the earlier one.
+        // Reads are answered only now: between two events that arrived together, the view would
+        // combine the cluster state after the later one with the configs after the earlier one.
         if let Some(position) = self.event_log.as_ref().map(EventLog::position) {
             for request in self.requests.take_readable(position.index) {
                 self.effects.reply(request, Reply::Readable { position });
@@ -150,8 +151,8 @@ impl Machine {
                 number,
                 mut writes,
             } => {
-                // If the log is lost later, the node knows from its identity that it must not vote again. The log is written
-                // first, so that a crash does not look like a lost log.
+                // If the log is lost later, the node knows from its identity that it must not vote
+                // again. The log is written first, so that a crash does not look like a lost log.
                 if let Some(identity) = &mut self.identity
                     && identity.raft_groups.insert(group)
                 {
@@ -279,8 +280,8 @@ impl Machine {
         }
     }
 
-    /// The control plane installed a snapshot. Updates the event log if the snapshot is newer. `tail` contains the last
-    /// events up to its position.
+    /// The control plane installed a snapshot. Updates the event log if the snapshot is newer.
+    /// `tail` contains the last events up to its position.
     pub(crate) fn on_snapshot_installed(
         &mut self,
         cluster_state: ClusterState,
@@ -315,8 +316,8 @@ impl Machine {
         }
     }
 
-    /// Replaces the partial cluster state of a new voter or learner by the full one of its control plane, once both
-    /// have the same position.
+    /// Replaces the partial cluster state of a new voter or learner by the full one of its control
+    /// plane, once both have the same position.
     fn adopt_full_cluster_state(&mut self) {
         let full = self
             .control

@@ -1,4 +1,5 @@
-//! Updates the roles after a change of the view, notifies them of events, and does what they ask for.
+//! Updates the roles after a change of the view, notifies them of events, and does what they ask
+//! for.
 
 use crate::configs::PublishOutcome;
 use crate::context::Report;
@@ -16,7 +17,8 @@ impl Machine {
         for state in self.roles.update(view, self.now.time) {
             self.withheld_states.insert(state.role, state.desired);
         }
-        // No role can apply half of the data: its outer half keeps the last state until the view is complete.
+        // No role can apply half of the data: its outer half keeps the last state until the view is
+        // complete.
         let may_apply = |role: usize| {
             !view.condition.incomplete || self.profile.roles[role].subscribes.is_empty()
         };
@@ -53,8 +55,9 @@ impl Machine {
                     outcome,
                     Ok(PublishOutcome::Storing(_) | PublishOutcome::Unchanged(_))
                 ) {
-                    context!(self)
-                        .report(Report::Limit("a role tried to publish an undeclared kind of section, or a config that is too large"));
+                    context!(self).report(Report::Limit(
+                        "a role tried to publish an undeclared kind of section, or a config that is too large",
+                    ));
                 }
             }
             for (request, command) in requests.propose {

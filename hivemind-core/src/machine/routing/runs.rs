@@ -1,4 +1,5 @@
-//! Passes messages, timers and requests about runs to their components, with the data of the region and of the cluster that these need.
+//! Passes messages, timers and requests about runs to their components, with the data of the region
+//! and of the cluster that these need.
 
 use hivemind_records::internal::{Operation, wire};
 

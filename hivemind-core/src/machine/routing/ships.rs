@@ -14,8 +14,9 @@ use crate::node_message::ship::ShipMessage;
 use crate::view::View;
 use crate::wire::feature::V0_1_3;
 
-/// Gives a machine the rule for the parts of configs that ships use. Without one, they use all. On a ship, `services` limits the node to
-/// the services of other sites with these labels. Call this before the first input.
+/// Gives a machine the rule for the parts of configs that ships use. Without one, they use all. On
+/// a ship, `services` limits the node to the services of other sites with these labels. Call this
+/// before the first input.
 pub fn set_used_parts(machine: &mut Machine, rule: UsedPart, services: Option<BTreeSet<String>>) {
     machine.views.changed.everything |= services.is_some();
     machine.configs.set_used_parts(rule, services);
@@ -92,7 +93,8 @@ impl Machine {
             && new.member(self.node()) == log.cluster_state().member(self.node())
     }
 
-    /// Installs such a snapshot. Unlike after a resync, the node keeps what it knows about failures aboard, and goes on answering.
+    /// Installs such a snapshot. Unlike after a resync, the node keeps what it knows about failures
+    /// aboard, and goes on answering.
     pub(crate) fn skip_to(&mut self, snapshot: ClusterSnapshot) {
         let known = self
             .event_log
@@ -117,8 +119,8 @@ impl Machine {
     }
 }
 
-/// The hosts of other sites whose configs the view needs, whatever these contain. Such a host has entries in the registry, or has
-/// joined again and is still shown with a config of its former id.
+/// The hosts of other sites whose configs the view needs, whatever these contain. Such a host has
+/// entries in the registry, or has joined again and is still shown with a config of its former id.
 fn wanted_hosts(view: &View) -> BTreeSet<NodeId> {
     let shown = view.configs.iter().chain(view.last_configs());
     let rejoined = shown

@@ -1,4 +1,5 @@
-//! Tells the rule for [completeness](crate::machine::health::completeness) how much this node has of each source of its view.
+//! Tells the rule for [completeness](crate::machine::health::completeness) how much this node has
+//! of each source of its view.
 
 use bytes::Bytes;
 use hivemind_types::internal::PortTrials;
@@ -45,7 +46,8 @@ impl Machine {
         }
     }
 
-    /// Fetches the configs once more if hosts have joined while this node was stopped. Returns whether it does.
+    /// Fetches the configs once more if hosts have joined while this node was stopped. Returns
+    /// whether it does.
     pub(crate) fn sync_hosts_of_missed_events(&mut self) -> bool {
         if self.completeness.is_complete()
             || self.condition_monitor.condition().stale
@@ -128,7 +130,8 @@ impl Machine {
         has_ended
     }
 
-    /// The cluster state, unless it shows that this node does not get all configs. A new role may not be admitted yet.
+    /// The cluster state, unless it shows that this node does not get all configs. A new role may
+    /// not be admitted yet.
     pub(crate) fn subscribed_state(&self) -> Option<&ClusterState> {
         let state = self.event_log.as_ref()?.cluster_state();
         let is_subscriber = state

@@ -1,4 +1,5 @@
-//! Members that are busy, or that a node cannot reach for a reason on its own side, are not reported as failed.
+//! Members that are busy, or that a node cannot reach for a reason on its own side, are not
+//! reported as failed.
 
 use std::collections::BTreeSet;
 

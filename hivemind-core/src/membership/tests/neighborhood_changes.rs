@@ -14,7 +14,8 @@ use crate::membership::Output;
 use crate::test_network::Action;
 use crate::wire::event::Event;
 
-/// A network of 48 nodes in one neighborhood, and the cluster state after a split that moves the even ones.
+/// A network of 48 nodes in one neighborhood, and the cluster state after a split that moves the
+/// even ones.
 fn before_and_after(seed: u64) -> (Network, ClusterState) {
     let before = cluster_state_with(1, 48);
     let mut after = before.clone();

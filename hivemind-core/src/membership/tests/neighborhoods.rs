@@ -5,7 +5,8 @@ use crate::fixture::{apply, bootstrap, id, joined, voter};
 use crate::ids::NeighborhoodId;
 use crate::wire::event::Event;
 
-/// `count` neighborhoods of `size` members each, in ascending order. The first member of each of the first three is a voter.
+/// `count` neighborhoods of `size` members each, in ascending order. The first member of each of
+/// the first three is a voter.
 pub(super) fn cluster_state_with(count: u64, size: u64) -> ClusterState {
     let mut cluster_state = bootstrap();
     let join = |cluster_state: &mut ClusterState, counter: u64| {

@@ -1,4 +1,5 @@
-//! Nodes that run [`Membership`] in a [`TestNetwork`]. Voters count the failure reports that they receive.
+//! Nodes that run [`Membership`] in a [`TestNetwork`]. Voters count the failure reports that they
+//! receive.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -20,7 +21,8 @@ use crate::wire::event::Event;
 
 pub(super) const NEIGHBORHOOD: NeighborhoodId = NeighborhoodId(0);
 pub(super) const CREATED: Index = Index(0);
-/// How many members must report a failure before it is confirmed. This is the control plane's default.
+/// How many members must report a failure before it is confirmed. This is the control plane's
+/// default.
 const REQUIRED_REPORTERS: usize = 3;
 
 pub(super) fn ms(millis: u64) -> Duration {

@@ -15,7 +15,8 @@ use crate::rng::Rng;
 use crate::wire::event::{Event, LeaveReason};
 use crate::wire::member_info::PeerHint;
 
-/// Runs only the peer sampling of each node. Time passes in rounds, in which the timer of each node is due once.
+/// Runs only the peer sampling of each node. Time passes in rounds, in which the timer of each node
+/// is due once.
 struct Model {
     cluster_state: ClusterState,
     nodes: BTreeMap<NodeId, (PeerSampling, TestContext, ClusterState)>,
@@ -289,7 +290,8 @@ fn hint(counter: u64, neighborhood: u32) -> PeerHint {
     }
 }
 
-/// The remote peers of node 2, which has just asked node 10 for a sample. There are four neighborhoods of eight members.
+/// The remote peers of node 2, which has just asked node 10 for a sample. There are four
+/// neighborhoods of eight members.
 fn with_pending_request() -> (PeerSampling, TestContext, ClusterState) {
     let cluster_state = cluster_state_with(4, 8)
         .state_for(id(2))

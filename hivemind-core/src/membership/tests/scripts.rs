@@ -1,9 +1,10 @@
 //! Scripts in `testdata/membership`: commands with the full expected output.
 //!
-//! A block is some commands, `----`, and the output, up to an empty line. `REWRITE=1` writes the current output, for
-//! review. Commands: `net COUNT SEED` (starts the nodes without output), `add NODE`, `leave NODE`, `crash NODE`, `start
-//! NODE`, `pause NODE MS`, `cut FROM TO`, `mend`, `run MS` (prints each event as `time node what`), `skip MS` (the same
-//! without output), `unreachable`.
+//! A block is some commands, `----`, and the output, up to an empty line. `REWRITE=1` writes the
+//! current output, for review. Commands: `net COUNT SEED` (starts the nodes without output),
+//! `add NODE`, `leave NODE`, `crash NODE`, `start NODE`, `pause NODE MS`, `cut FROM TO`, `mend`,
+//! `run MS` (prints each event as `time node what`), `skip MS` (the same without output),
+//! `unreachable`.
 
 use std::fmt::Write;
 use std::path::PathBuf;

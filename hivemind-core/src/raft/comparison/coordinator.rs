@@ -1,4 +1,5 @@
-//! What only the leader does: it decides when a round begins, and announces the verdict. A new leader starts without any of this state.
+//! What only the leader does: it decides when a round begins, and announces the verdict. A new
+//! leader starts without any of this state.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -10,11 +11,13 @@ use crate::ids::NodeId;
 use crate::node_message::comparison::{ComparisonFinding, ComparisonMessage, CopyChoice, Verdict};
 use crate::time::{Now, Time};
 
-/// The pause after a round is as long as the round, but at least this. Only an operator's request ends it early.
+/// The pause after a round is as long as the round, but at least this. Only an operator's request
+/// ends it early.
 const MIN_PAUSE: Duration = Duration::from_secs(2);
 /// While rounds find the same fault, the pause doubles up to this many times.
 const MAX_DOUBLINGS: u32 = 4;
-/// A drift is a problem for at least this time, so that it reaches the log even if the contents are equal again.
+/// A drift is a problem for at least this time, so that it reaches the log even if the contents are
+/// equal again.
 const MIN_DRIFT_TIME: Duration = Duration::from_secs(5);
 
 /// Messages with their receivers.
@@ -79,7 +82,8 @@ impl Coordinator {
         self.last.as_ref().map_or(0, |last| last.verdict.index)
     }
 
-    /// Repeats a verdict that was lost, or plans a round. The voter asks again until it has a verdict.
+    /// Repeats a verdict that was lost, or plans a round. The voter asks again until it has a
+    /// verdict.
     pub(super) fn on_verdict_wanted(&mut self, voter: NodeId, index: u64, out: &mut Outbox) {
         if self.round.is_some() {
             return;

@@ -1,6 +1,7 @@
 //! The running digest: the effects of the entries that this node has applied recently.
 //!
-//! It is not part of the replicated state. So a restart or a snapshot only shortens it, and cannot make it wrong.
+//! It is not part of the replicated state. So a restart or a snapshot only shortens it, and cannot
+//! make it wrong.
 
 use std::collections::VecDeque;
 
@@ -33,7 +34,8 @@ pub(super) struct EffectLog {
     sums: VecDeque<u64>,
     /// The leader has seen the effects up to this entry.
     checked: u64,
-    /// The end of the span that waits for the leader. It stays the same, so that a slow leader reaches it.
+    /// The end of the span that waits for the leader. It stays the same, so that a slow leader
+    /// reaches it.
     offered: u64,
 }
 

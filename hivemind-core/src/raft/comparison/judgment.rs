@@ -1,7 +1,7 @@
 //! Decides from the digests of one round which copies are wrong.
 //!
-//! A copy is the *reference* if a majority of all voters agrees with it wherever another copy differs from it. Two majorities overlap, so
-//! two references cannot differ from each other.
+//! A copy is the *reference* if a majority of all voters agrees with it wherever another copy
+//! differs from it. Two majorities overlap, so two references cannot differ from each other.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -51,7 +51,8 @@ pub(super) struct Evidence {
     pub(super) digests: BTreeMap<NodeId, Arc<CopyDigest>>,
     /// The operator's choice. In a region, it counts only if there is no reference.
     pub(super) trusted: Option<NodeId>,
-    /// The voters that the last round has not compared. The operator has not chosen against their copies.
+    /// The voters that the last round has not compared. The operator has not chosen against their
+    /// copies.
     pub(super) unseen: BTreeSet<NodeId>,
 }
 
@@ -71,7 +72,8 @@ impl Evidence {
         )
     }
 
-    /// Half way through an upgrade, the majority can have the wrong results. So only an operator decides about the state of a program.
+    /// Half way through an upgrade, the majority can have the wrong results. So only an operator
+    /// decides about the state of a program.
     pub(super) fn judge_program(&self) -> Judgment {
         match self.chosen() {
             Some(chosen) => self.judge_by(Some(chosen)),
@@ -218,8 +220,9 @@ mod tests {
     use super::ComparisonFinding::{Alone, Equal, Incomplete, Outvoted, Undecided};
     use super::*;
 
-    /// Each letter is the content of a voter's copy. A capital has another version, `-` gives no digest, and the last round has not seen
-    /// `u`. Returns the finding, and the places of the voters that must replace their copies.
+    /// Each letter is the content of a voter's copy. A capital has another version, `-` gives no
+    /// digest, and the last round has not seen `u`. Returns the finding, and the places of the
+    /// voters that must replace their copies.
     fn judge(copies: &str, trusted: Option<u64>) -> (ComparisonFinding, Vec<u64>) {
         let trusted = trusted.map(NodeId::from_u64);
         let mut evidence = Evidence {

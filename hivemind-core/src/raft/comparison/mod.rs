@@ -1,22 +1,26 @@
-//! Compares the copies of the voters. Raft makes their logs equal, but a disk, a transfer or a bug can make their states differ.
+//! Compares the copies of the voters. Raft makes their logs equal, but a disk, a transfer or a bug
+//! can make their states differ.
 //!
-//! Followers send the leader a running digest of the *effects* of their entries. A mismatch is a *drift*: it is reported, and starts a
-//! round. Only a *round*, which compares the contents, leads to a verdict:
+//! Followers send the leader a running digest of the *effects* of their entries. A mismatch is a
+//! *drift*: it is reported, and starts a round. Only a *round*, which compares the contents, leads
+//! to a verdict:
 //!
 //! 1. The leader appends a *marker*, an entry without an effect. Each voter clones its state there.
 //! 2. Each voter reads its clone in steps, and sends the digest to the leader.
 //! 3. The leader tells each voter the verdict. An outvoted copy of a region is then replaced.
 //!
-//! The digest of a program's state is the sum of all its effects, so it needs no clone. Only an operator replaces such a copy.
+//! The digest of a program's state is the sum of all its effects, so it needs no clone. Only an
+//! operator replaces such a copy.
 //!
 //! # Why it is safe
 //!
 //! - Only digests of the same entries and of the same version are compared.
 //! - The digest of the leader counts like any other.
 //! - A voter takes a verdict only about the copy that it still has.
-//! - The choice of an operator counts only while the verdicts are like the verdict that the operator has seen.
-//! - Nothing here is stored. After a start, a repair or a snapshot, a voter asks for a round until it has a verdict. That also makes up for
-//!   lost messages and lost leaders.
+//! - The choice of an operator counts only while the verdicts are like the verdict that the
+//!   operator has seen.
+//! - Nothing here is stored. After a start, a repair or a snapshot, a voter asks for a round until
+//!   it has a verdict. That also makes up for lost messages and lost leaders.
 //! - A panic ends the comparisons on this node, and the group continues.
 
 mod coordinator;
@@ -48,7 +52,8 @@ use crate::node_message::comparison::{
 };
 use crate::time::{Time, Timestamp};
 
-/// How often a voter sends the leader its new effects, and its wish for a verdict. Without these, it sends nothing.
+/// How often a voter sends the leader its new effects, and its wish for a verdict. Without these,
+/// it sends nothing.
 const REPORT_INTERVAL: Duration = Duration::from_secs(2);
 /// The longest time between two rounds.
 const ROUND_INTERVAL: Duration = Duration::from_hours(24);
@@ -65,7 +70,8 @@ pub(super) struct Comparison<S: StateMachine> {
     /// See [`ComparisonStatus::changed_at`].
     changed_at: u64,
     equal_at: Option<Timestamp>,
-    /// Whether the last tick has found the state comparable and not impaired. That visits each file, so the status does not repeat it.
+    /// Whether the last tick has found the state comparable and not impaired. That visits each
+    /// file, so the status does not repeat it.
     was_sound: bool,
     /// The text of a panic.
     failure: Option<String>,
@@ -88,7 +94,8 @@ impl<S: StateMachine> Comparison<S> {
         }
     }
 
-    /// The state is now that of a snapshot. The effects on the former one must not be held against it.
+    /// The state is now that of a snapshot. The effects on the former one must not be held against
+    /// it.
     pub(super) fn on_snapshot(&mut self, last_index: u64) {
         self.effects = EffectLog::default();
         self.was_sound = false;
@@ -190,7 +197,8 @@ impl<S: StateMachine> RaftGroup<S> {
         });
     }
 
-    /// Handles a message. The caller has checked that the sender of a [`ComparisonMessage::Request`] may send it.
+    /// Handles a message. The caller has checked that the sender of a
+    /// [`ComparisonMessage::Request`] may send it.
     pub(crate) fn handle_comparison(
         &mut self,
         from: NodeId,
@@ -265,7 +273,8 @@ impl<S: StateMachine> RaftGroup<S> {
         })
     }
 
-    /// As the leader of a program's state machine: whether a round has followed the choice of an operator since the last call.
+    /// As the leader of a program's state machine: whether a round has followed the choice of an
+    /// operator since the last call.
     pub(crate) fn take_accepted_choice(&mut self) -> bool {
         std::mem::take(&mut self.comparison.coordinator.has_accepted_choice)
     }
@@ -282,7 +291,8 @@ impl<S: StateMachine> RaftGroup<S> {
         }
     }
 
-    /// Runs a step, and delivers its messages. The leader gets its own ones like those of a follower.
+    /// Runs a step, and delivers its messages. The leader gets its own ones like those of a
+    /// follower.
     fn compare(
         &mut self,
         ctx: &mut Context<'_>,
@@ -318,7 +328,8 @@ impl<S: StateMachine> RaftGroup<S> {
             .unwrap_or_default()
     }
 
-    /// Whether the copy is known to need another voter. Records that all voters have lost do not count.
+    /// Whether the copy is known to need another voter. Records that all voters have lost do not
+    /// count.
     fn is_copy_impaired(&self) -> bool {
         let damage = self
             .state
@@ -475,7 +486,8 @@ impl<S: StateMachine> RaftGroup<S> {
 
     fn take_request(&mut self, trusted: Option<CopyChoice>) {
         let trusted = trusted.filter(|choice| choice.seen >= self.comparison.changed_at);
-        // The majority that has outvoted this copy may be gone. If it is not, it outvotes the copy again.
+        // The majority that has outvoted this copy may be gone. If it is not, it outvotes the copy
+        // again.
         if trusted.is_some_and(|choice| choice.voter == self.node) {
             self.trust_again();
         }

@@ -1,4 +1,5 @@
-//! What each voter does in a round, the leader included: it asks for one, gives its digest, and takes the verdict.
+//! What each voter does in a round, the leader included: it asks for one, gives its digest, and
+//! takes the verdict.
 
 use std::time::Duration;
 
@@ -8,11 +9,13 @@ use crate::node_message::comparison::ComparisonMessage;
 use crate::raft::state_machine::StateMachine;
 use crate::time::Time;
 
-/// A clone keeps files and memory. It is dropped if no leader has asked for its digest for this time.
+/// A clone keeps files and memory. It is dropped if no leader has asked for its digest for this
+/// time.
 const SAMPLE_LIFETIME: Duration = Duration::from_secs(10);
 /// A digest can be large, so it is not sent again for each question.
 const RESEND_DELAY: Duration = Duration::from_secs(5);
-/// After this many incomplete digests in a row, the voter asks for no further round, and reports a problem.
+/// After this many incomplete digests in a row, the voter asks for no further round, and reports a
+/// problem.
 const MAX_INCOMPLETE: u32 = 3;
 
 /// The state at the last marker.
@@ -28,7 +31,8 @@ pub(super) struct Participant<S: StateMachine> {
     /// The voter needs the verdict of a round with at least this index.
     pub(super) wanted: Option<u64>,
     sample: Option<Sample<S>>,
-    /// The leader that has asked last, and its round. The question can arrive before the marker is applied.
+    /// The leader that has asked last, and its round. The question can arrive before the marker is
+    /// applied.
     asked: Option<(NodeId, u64)>,
     /// The number of incomplete digests since the last complete one.
     incomplete: u32,
@@ -45,7 +49,8 @@ impl<S: StateMachine> Participant<S> {
         }
     }
 
-    /// The voter has applied a marker. If that round ends without this voter, it asks for another one.
+    /// The voter has applied a marker. If that round ends without this voter, it asks for another
+    /// one.
     pub(super) fn on_marker(&mut self, index: u64, state: &S, now: Time) {
         self.wanted = self.wanted.max(Some(index));
         self.sample = Some(Sample {
@@ -86,7 +91,8 @@ impl<S: StateMachine> Participant<S> {
         }
     }
 
-    /// Continues the digest that a leader has asked for. Returns it, with its receiver, when it must be sent.
+    /// Continues the digest that a leader has asked for. Returns it, with its receiver, when it
+    /// must be sent.
     pub(super) fn tick(&mut self, now: Time) -> Option<(NodeId, ComparisonMessage)> {
         self.sample.take_if(|sample| {
             sample.scan.digest().is_none() && now.since(sample.needed_at) >= SAMPLE_LIFETIME
@@ -108,7 +114,8 @@ impl<S: StateMachine> Participant<S> {
         ))
     }
 
-    /// Ends a round. Returns false if the verdict is not about a digest that this voter has given of its present copy.
+    /// Ends a round. Returns false if the verdict is not about a digest that this voter has given
+    /// of its present copy.
     pub(super) fn accept_verdict(&mut self, from: NodeId, index: u64) -> bool {
         let sample = self.sample.as_ref().filter(|sample| sample.index == index);
         let Some(digest) = sample.and_then(|sample| sample.scan.digest()) else {
@@ -124,7 +131,8 @@ impl<S: StateMachine> Participant<S> {
         };
         self.sample = None;
         self.wanted.take_if(|wanted| *wanted <= index);
-        // The clone may have had a damaged file that the state no longer uses. No repair follows then.
+        // The clone may have had a damaged file that the state no longer uses. No repair follows
+        // then.
         if (1..MAX_INCOMPLETE).contains(&self.incomplete) {
             self.wanted = self.wanted.max(Some(index + 1));
         }

@@ -1,4 +1,5 @@
-//! One round on the leader: it asks each voter for its digest, until the voter has answered or is given up.
+//! One round on the leader: it asks each voter for its digest, until the voter has answered or is
+//! given up.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -12,7 +13,8 @@ use crate::time::Time;
 const QUESTION_INTERVAL: Duration = Duration::from_secs(1);
 /// The round ends without a voter that has not answered for this time.
 const MAX_SILENCE: Duration = Duration::from_secs(6);
-/// The same for a voter that answers, but gets no further. The indexes of a stream show no progress while they are read.
+/// The same for a voter that answers, but gets no further. The indexes of a stream show no progress
+/// while they are read.
 const MAX_STANDSTILL: Duration = Duration::from_mins(5);
 
 /// A voter whose digest is missing.

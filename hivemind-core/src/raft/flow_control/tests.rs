@@ -1,4 +1,5 @@
-//! A leader and two followers, of which one is slow. The tests decide when each of its messages arrives.
+//! A leader and two followers, of which one is slow. The tests decide when each of its messages
+//! arrives.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -92,7 +93,8 @@ impl Group {
         }
     }
 
-    /// Completes the writes of all nodes, and delivers the messages that do not concern the slow follower.
+    /// Completes the writes of all nodes, and delivers the messages that do not concern the slow
+    /// follower.
     fn run(&mut self) {
         loop {
             let mut sent: Vec<RaftMessage> = Vec::new();

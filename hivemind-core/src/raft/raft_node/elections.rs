@@ -10,8 +10,8 @@ use crate::rng::split_mix;
 const WRITES_PER_ELECTION: usize = 4;
 
 impl<S: StateMachine> RaftNode<S> {
-    /// Asks for votes every few ticks after the start, because all voters may have restarted. Voters that have a leader ignore
-    /// that (pre-vote).
+    /// Asks for votes every few ticks after the start, because all voters may have restarted.
+    /// Voters that have a leader ignore that (pre-vote).
     pub(super) fn campaign_after_start(&mut self) {
         const TICKS: u64 = 40;
         const MEAN_INTERVAL: u64 = 3;
@@ -28,10 +28,11 @@ impl<S: StateMachine> RaftNode<S> {
         }
     }
 
-    /// Sets a deterministic election timeout. It depends on the seed, the node, the term and the number of role
-    /// changes. raft-rs would draw a new random one after each role change.
+    /// Sets a deterministic election timeout. It depends on the seed, the node, the term and the
+    /// number of role changes. raft-rs would draw a new random one after each role change.
     pub(super) fn set_election_timeout(&mut self) {
-        // An election needs several writes. On slow disks, a shorter timeout would end each election before its result.
+        // An election needs several writes. On slow disks, a shorter timeout would end each
+        // election before its result.
         let write_ticks = (self.write_latency.as_millis() / self.tick.as_millis().max(1)) as usize;
         let slow_disk_ticks = if write_ticks > 2 {
             write_ticks * WRITES_PER_ELECTION
@@ -60,23 +61,24 @@ impl<S: StateMachine> RaftNode<S> {
         } else {
             place * spread / 3
         };
-        // One tick above the minimum: by then, the leases of the other voters on the old leader have expired too.
+        // One tick above the minimum: by then, the leases of the other voters on the old leader
+        // have expired too.
         let timeout = min_timeout + 1 + delay as usize;
         self.raft
             .raft
             .set_randomized_election_timeout(timeout.min(2 * min_timeout - 1));
     }
 
-    /// Acts as if the leader had been silent for an election timeout. Its next message undoes that, and a candidate still needs a
-    /// majority whose leases have ended. No read relies on a lease.
+    /// Acts as if the leader had been silent for an election timeout. Its next message undoes that,
+    /// and a candidate still needs a majority whose leases have ended. No read relies on a lease.
     pub(in crate::raft) fn end_lease(&mut self) {
         let raft = &mut self.raft.raft;
         let timeout = raft.election_timeout();
         raft.election_elapsed = timeout.max(raft.election_elapsed);
     }
 
-    /// The follower whose turn is first may lack deferred entries, or have heard the leader last before this one did. It does not get
-    /// this vote then, so this follower takes its turn.
+    /// The follower whose turn is first may lack deferred entries, or have heard the leader last
+    /// before this one did. It does not get this vote then, so this follower takes its turn.
     pub(super) fn note_candidate(&mut self, message: &Message) {
         match message.get_msg_type() {
             MessageType::MsgRequestPreVote if S::HAS_LARGE_STATE => {
@@ -104,8 +106,9 @@ impl<S: StateMachine> RaftNode<S> {
         }
     }
 
-    /// How many ticks of the election timeout stay used up after a message. An append with only committed entries may have been deferred
-    /// for a tick, and that must not prolong the wait for a leader that fails next.
+    /// How many ticks of the election timeout stay used up after a message. An append with only
+    /// committed entries may have been deferred for a tick, and that must not prolong the wait for
+    /// a leader that fails next.
     pub(super) fn age_in_ticks(&self, message: &Message) -> usize {
         let is_append = message.get_msg_type() == MessageType::MsgAppend
             && message.from == self.raft.raft.leader_id;

@@ -1,4 +1,5 @@
-//! Guards raft-rs against disks that have lost entries: that of this node (see [`LogLoss`]), or those of a majority.
+//! Guards raft-rs against disks that have lost entries: that of this node (see [`LogLoss`]), or
+//! those of a majority.
 
 use raft::eraftpb::{EntryType, HardState, Message, MessageType};
 
@@ -32,8 +33,9 @@ impl<S: StateMachine> RaftNode<S> {
         message.get_msg_type() == MessageType::MsgTimeoutNow
     }
 
-    /// Of two voters, each has all committed entries, and each election needs both. So one whole log protects them, and only a voter with a
-    /// whole log asks for votes. Without this rule, the two could wait for ever for entries that were never committed.
+    /// Of two voters, each has all committed entries, and each election needs both. So one whole
+    /// log protects them, and only a voter with a whole log asks for votes. Without this rule, the
+    /// two could wait for ever for entries that were never committed.
     pub(super) fn end_loss_if_partner_is_whole(&mut self, message: &Message) {
         if !is_vote_request(message)
             || self
@@ -53,7 +55,8 @@ impl<S: StateMachine> RaftNode<S> {
         }
     }
 
-    /// Call this with new entries of a leader. Returns whether the hard state must be written with them, because the evidence has ended.
+    /// Call this with new entries of a leader. Returns whether the hard state must be written with
+    /// them, because the evidence has ended.
     pub(super) fn end_loss_if_refilled(&mut self) -> bool {
         let last = EntryId {
             term: self.last_term(),
@@ -72,9 +75,11 @@ impl<S: StateMachine> RaftNode<S> {
     }
 }
 
-/// The disks of a majority. They can elect a leader that lacks committed entries, and raft-rs never compares those.
+/// The disks of a majority. They can elect a leader that lacks committed entries, and raft-rs never
+/// compares those.
 impl<S: StateMachine> RaftNode<S> {
-    /// Whether the current leader has other entries in the place of those that this node has committed.
+    /// Whether the current leader has other entries in the place of those that this node has
+    /// committed.
     pub(super) fn contradicts_commit(&self, message: &Message) -> bool {
         if message.get_msg_type() != MessageType::MsgAppend || message.term < self.term() {
             return false;
@@ -99,13 +104,14 @@ impl<S: StateMachine> RaftNode<S> {
             .any(differs)
     }
 
-    /// Whether this node has committed an entry of the current leader. Only that proves that both have the same history.
+    /// Whether this node has committed an entry of the current leader. Only that proves that both
+    /// have the same history.
     pub(in crate::raft) fn shares_history_with_leader(&self) -> bool {
         self.raft.raft.commit_to_current_term()
     }
 
-    /// raft-rs answers an append below its commit index with that index. This acknowledges only the entries up to `last_sent` instead, so
-    /// that a new leader sends the next ones for comparison.
+    /// raft-rs answers an append below its commit index with that index. This acknowledges only the
+    /// entries up to `last_sent` instead, so that a new leader sends the next ones for comparison.
     pub(super) fn limit_acknowledgement(&mut self, last_sent: u64) {
         if last_sent >= self.commit_index() || self.shares_history_with_leader() {
             return;

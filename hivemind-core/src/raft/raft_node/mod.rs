@@ -1,13 +1,16 @@
 //! Wraps raft-rs' `RawNode`. No other module uses it.
 //!
 //! The wrapper adds three things:
-//! - Deterministic election timeouts, since raft-rs draws them from a thread-local random generator.
-//! - Delayed messages: they wait until the writes that they depend on are durable (raft-rs' asynchronous ready).
+//! - Deterministic election timeouts, since raft-rs draws them from a thread-local random
+//!   generator.
+//! - Delayed messages: they wait until the writes that they depend on are durable (raft-rs'
+//!   asynchronous ready).
 //! - Validation of messages from the network before raft-rs handles them.
 //!
-//! A term or a vote is first *in memory*, then *written*, which means passed to the driver, and then *durable*. A message waits for the
-//! last step. So a crash cannot take back what another node has heard. A leader may send entries while it writes them, because raft-rs
-//! counts its own copy only when that is durable.
+//! A term or a vote is first *in memory*, then *written*, which means passed to the driver, and
+//! then *durable*. A message waits for the last step. So a crash cannot take back what another node
+//! has heard. A leader may send entries while it writes them, because raft-rs counts its own copy
+//! only when that is durable.
 
 mod elections;
 mod lost_entries;
@@ -93,7 +96,8 @@ struct PendingWrite {
     ready: Option<u64>,
     messages: Vec<Message>,
     snapshot: Option<Snapshot>,
-    /// Whether the write contains entries or a snapshot. Until it is durable, the node must not become the leader.
+    /// Whether the write contains entries or a snapshot. Until it is durable, the node must not
+    /// become the leader.
     has_log_entries: bool,
     since: Time,
     term: u64,
@@ -123,7 +127,8 @@ pub(super) struct RaftNode<S> {
     role_changes: u64,
     /// Whether this node has denied a voter its pre-vote since the last message of a leader.
     is_ahead_of_candidate: bool,
-    /// The term at the start, and the number of ticks since. `None` after the first election, or contact with a leader.
+    /// The term at the start, and the number of ticks since. `None` after the first election, or
+    /// contact with a leader.
     start: Option<(u64, u64)>,
     pending_writes: VecDeque<PendingWrite>,
     next_number: u64,
@@ -142,7 +147,8 @@ pub(super) struct RaftNode<S> {
     /// The snapshots that this leader is sending, by recipient.
     outgoing_snapshots: BTreeMap<NodeId, SnapshotSender>,
     bulk_appends: BulkAppends,
-    /// Only a region uses it. The control plane writes rarely, and all its voters wait for its events.
+    /// Only a region uses it. The control plane writes rarely, and all its voters wait for its
+    /// events.
     pub(super) rounds: Rounds,
     /// The snapshot that this node is receiving.
     incoming_snapshot: Option<SnapshotReceiver>,
@@ -258,8 +264,8 @@ impl<S: StateMachine> RaftNode<S> {
         self.applied_index >= self.raft.raft.raft_log.committed
     }
 
-    /// Whether this node is the leader and has committed an entry in its term. Before that, it does not
-    /// know all committed entries.
+    /// Whether this node is the leader and has committed an entry in its term. Before that, it does
+    /// not know all committed entries.
     pub(super) fn is_established(&self) -> bool {
         self.is_leader() && self.raft.raft.commit_to_current_term()
     }
@@ -301,7 +307,8 @@ impl<S: StateMachine> RaftNode<S> {
             })
     }
 
-    /// Whether a follower has almost all entries that are not deferred. Always false if it has not acknowledged any.
+    /// Whether a follower has almost all entries that are not deferred. Always false if it has not
+    /// acknowledged any.
     pub(super) fn has_caught_up(&self, node: NodeId) -> bool {
         let last = self
             .last_index()
@@ -345,7 +352,8 @@ impl<S: StateMachine> RaftNode<S> {
             .map(|write| write.since)
     }
 
-    /// The approximate size of the encoded state: the last snapshot plus the entries after it, in bytes.
+    /// The approximate size of the encoded state: the last snapshot plus the entries after it, in
+    /// bytes.
     pub(super) fn state_bytes(&self) -> usize {
         self.raft.store().state_bytes()
     }
@@ -387,7 +395,8 @@ impl<S: StateMachine> RaftNode<S> {
         self.raft.raft.prs().conf().to_conf_state()
     }
 
-    /// Whether no snapshot from the leader is being written. raft-rs adopts its configuration before the state does.
+    /// Whether no snapshot from the leader is being written. raft-rs adopts its configuration
+    /// before the state does.
     pub(super) fn is_installed(&self) -> bool {
         self.raft.snap().is_none()
             && self
@@ -398,8 +407,8 @@ impl<S: StateMachine> RaftNode<S> {
 
     /// Advances raft-rs' clock by one tick.
     pub(super) fn tick(&mut self) {
-        // raft-rs panics if a node becomes the leader before its log is durable. While the disk hangs, the node
-        // therefore starts no elections.
+        // raft-rs panics if a node becomes the leader before its log is durable. While the disk
+        // hangs, the node therefore starts no elections.
         if !self.is_leader() && self.is_writing_log() {
             return;
         }
@@ -432,7 +441,8 @@ impl<S: StateMachine> RaftNode<S> {
     /// Starts an election immediately. Used by a node that is the only voter.
     pub(super) fn campaign(&mut self) {
         if !self.is_writing_log() && self.loss.is_none() {
-            // Fails if a committed configuration change is not applied yet. The next timeout tries again.
+            // Fails if a committed configuration change is not applied yet. The next timeout tries
+            // again.
             let _refused = self.raft.campaign();
             self.track_role();
         }
@@ -494,8 +504,8 @@ impl<S: StateMachine> RaftNode<S> {
         })
     }
 
-    /// Appends proposals: all of them, or none if raft-rs accepts none now. Returns whether it did. They count as one message in the limit of
-    /// unacknowledged messages to a follower.
+    /// Appends proposals: all of them, or none if raft-rs accepts none now. Returns whether it did.
+    /// They count as one message in the limit of unacknowledged messages to a follower.
     pub(super) fn propose(
         &mut self,
         proposals: impl Iterator<Item = (ProposalId, Vec<u8>)>,
@@ -567,7 +577,8 @@ impl<S: StateMachine> RaftNode<S> {
         let _refused_during_transfer = self.raft.propose(Vec::new(), Vec::new());
     }
 
-    /// Appends an entry at which the voters compare their copies. Returns its index, unless raft-rs accepts none now.
+    /// Appends an entry at which the voters compare their copies. Returns its index, unless raft-rs
+    /// accepts none now.
     pub(super) fn propose_marker(&mut self) -> Option<u64> {
         self.raft
             .propose(log_entry::COMPARISON_CONTEXT.to_vec(), Vec::new())
@@ -589,8 +600,8 @@ impl<S: StateMachine> RaftNode<S> {
             .is_ok()
     }
 
-    /// Applies a committed configuration change. An empty change leaves the joint configuration. `is_removed` says
-    /// whether this node is no longer a voter or learner afterwards.
+    /// Applies a committed configuration change. An empty change leaves the joint configuration.
+    /// `is_removed` says whether this node is no longer a voter or learner afterwards.
     pub(super) fn apply_change(&mut self, changes: &[VotingChange], is_removed: bool) {
         // raft-rs panics if the leader is not in its own configuration.
         if is_removed {
@@ -601,8 +612,9 @@ impl<S: StateMachine> RaftNode<S> {
             .expect("the replicated state has validated the change, and both change together");
     }
 
-    /// Forgets the current leader. Called by a removed node, whose clock no longer advances. It may have to vote for a
-    /// node that crashed before its removal was durable, and it refuses to vote while it knows a leader.
+    /// Forgets the current leader. Called by a removed node, whose clock no longer advances. It may
+    /// have to vote for a node that crashed before its removal was durable, and it refuses to vote
+    /// while it knows a leader.
     pub(super) fn forget_leader(&mut self) {
         if self.raft.raft.leader_id != raft::INVALID_ID && !self.is_leader() {
             self.raft
@@ -641,7 +653,8 @@ impl<S: StateMachine> RaftNode<S> {
     /// Tells raft-rs that all entries up to `index` are applied.
     pub(super) fn set_applied_index(&mut self, index: u64) {
         self.applied_index = index;
-        // A replica that goes back to a checkpoint applies only commands again, which do not concern raft-rs.
+        // A replica that goes back to a checkpoint applies only commands again, which do not
+        // concern raft-rs.
         if index >= self.raft.raft.raft_log.applied {
             self.raft.advance_apply_to(index);
         }
@@ -664,15 +677,16 @@ impl<S: StateMachine> RaftNode<S> {
         };
         let mut immediate = flow_control::join_appends(ready.take_messages());
         let mut delayed = ready.take_persisted_messages();
-        // The only voter becomes the leader before its new term is durable. If it sent entries now and crashed, it
-        // could later send different entries in the same term.
+        // The only voter becomes the leader before its new term is durable. If it sent entries now
+        // and crashed, it could later send different entries in the same term.
         if self.raft.raft.term > self.durable_term {
             delayed.append(&mut immediate);
         }
         if S::HAS_LARGE_STATE {
             immediate = self.rounds.dispatch(&self.raft.raft, immediate, now);
         }
-        // These only prove that this node is alive. On slow disks, the leader would otherwise lose its quorum.
+        // These only prove that this node is alive. On slow disks, the leader would otherwise lose
+        // its quorum.
         let heartbeat_responses = delayed.extract_if(.., |message| {
             message.get_msg_type() == MessageType::MsgHeartbeatResponse
                 && message.term <= self.durable_term
@@ -698,7 +712,8 @@ impl<S: StateMachine> RaftNode<S> {
         Some(work)
     }
 
-    /// The writes that a ready requires. A changed commit index alone is written together with the next entries.
+    /// The writes that a ready requires. A changed commit index alone is written together with the
+    /// next entries.
     fn writes_for(&mut self, ready: &mut raft::Ready) -> (Vec<RaftWrite>, Option<Snapshot>) {
         let mut writes = Vec::new();
         let snapshot = Some(ready.snapshot().clone()).filter(|snapshot| !snapshot.is_empty());
@@ -730,8 +745,8 @@ impl<S: StateMachine> RaftNode<S> {
         (writes, snapshot)
     }
 
-    /// Writes the commit index if no entries have followed it for some ticks. Otherwise, a node that restarts without a majority would not apply the
-    /// last entries. Call it once per tick.
+    /// Writes the commit index if no entries have followed it for some ticks. Otherwise, a node
+    /// that restarts without a majority would not apply the last entries. Call it once per tick.
     pub(super) fn write_commit_index(&mut self, now: Time) -> Option<(u64, Vec<RaftWrite>)> {
         const IDLE_TICKS: u32 = 10;
         let hard_state = self.raft.store().hard_state();

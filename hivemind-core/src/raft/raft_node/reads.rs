@@ -1,6 +1,7 @@
 //! The Raft messages of linearizable reads.
 //!
-//! They bypass raft-rs on the leader. It would ask all followers and learners for each read, and answer their responses with appends.
+//! They bypass raft-rs on the leader. It would ask all followers and learners for each read, and
+//! answer their responses with appends.
 
 use bytes::Bytes;
 use raft::eraftpb::{Message, MessageType};
@@ -13,7 +14,8 @@ use crate::wire::codec;
 /// What another voter has sent for a read.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(in crate::raft) enum ReadMessage {
-    /// A read of the sender. `is_witness` says that the sender was in the term of this leader after the read had begun.
+    /// A read of the sender. `is_witness` says that the sender was in the term of this leader after
+    /// the read had begun.
     Request { id: ProposalId, is_witness: bool },
     /// The sender was in the term of this leader when it got this round.
     Confirmation { round: u64 },
@@ -33,7 +35,8 @@ impl<S: StateMachine> RaftNode<S> {
         others
     }
 
-    /// Whether these nodes and this one are a majority of the voters: in a joint configuration, of both sets.
+    /// Whether these nodes and this one are a majority of the voters: in a joint configuration, of
+    /// both sets.
     pub(in crate::raft) fn is_quorum_with(&self, others: &[NodeId]) -> bool {
         let nodes = others
             .iter()
@@ -43,7 +46,8 @@ impl<S: StateMachine> RaftNode<S> {
         self.raft.raft.prs().has_quorum(&nodes)
     }
 
-    /// A heartbeat whose response names the round. Followers of all versions answer it without waiting for their disks.
+    /// A heartbeat whose response names the round. Followers of all versions answer it without
+    /// waiting for their disks.
     pub(in crate::raft) fn confirmation_request(&self, to: NodeId, round: u64) -> Bytes {
         debug_assert!(
             self.is_leader() && self.term() <= self.durable_term,
@@ -55,7 +59,8 @@ impl<S: StateMachine> RaftNode<S> {
         raft_log::protobuf_bytes(&heartbeat)
     }
 
-    /// A read of this follower that names its term. `None` if its disk does not have that term yet, or has lost something.
+    /// A read of this follower that names its term. `None` if its disk does not have that term yet,
+    /// or has lost something.
     pub(in crate::raft) fn witnessed_request(
         &self,
         leader: NodeId,

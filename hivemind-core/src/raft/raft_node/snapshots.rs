@@ -17,11 +17,12 @@ use crate::raft::{
 use crate::storage::{RaftWrite, RecoveredRaftLog};
 use crate::time::Time;
 
-/// The maximum size of the log entries that stay although a snapshot covers them: 8 MiB, and more while a snapshot is being sent.
+/// The maximum size of the log entries that stay although a snapshot covers them: 8 MiB, and more
+/// while a snapshot is being sent.
 const MAX_KEPT_BYTES: usize = 8 << 20;
 const MAX_KEPT_BYTES_WHILE_SENDING: usize = 64 << 20;
-/// The size of the newest log entries that stay in memory although no follower is known to need them: 4 MiB. A new leader sends them to
-/// followers that are behind.
+/// The size of the newest log entries that stay in memory although no follower is known to need
+/// them: 4 MiB. A new leader sends them to followers that are behind.
 const SPARE_ENTRY_BYTES: usize = 4 << 20;
 
 /// A complete snapshot of the leader. The records in its files have not arrived yet.
@@ -42,7 +43,8 @@ impl<S: StateMachine> Offer<S> {
         self.message.term
     }
 
-    /// A request behind the end of the snapshot. It tells the sender that the transfer goes on, and gets no answer.
+    /// A request behind the end of the snapshot. It tells the sender that the transfer goes on, and
+    /// gets no answer.
     pub(in crate::raft) fn reminder(&self) -> SnapshotChunkRequest {
         SnapshotChunkRequest {
             digest: self.digest,
@@ -89,7 +91,8 @@ impl From<SnapshotError> for ChunkError {
 }
 
 impl<S: StateMachine> RaftNode<S> {
-    /// A log with all votes and entries of this node. `state` is at the applied index. `None` while it installs a snapshot of the leader.
+    /// A log with all votes and entries of this node. `state` is at the applied index. `None` while
+    /// it installs a snapshot of the leader.
     pub(in crate::raft) fn export_log(&self, state: Option<&S>) -> Option<RecoveredRaftLog> {
         let store = self.raft.store();
         if self.applied_index < store.snapshot_index() {
@@ -197,8 +200,8 @@ impl<S: StateMachine> RaftNode<S> {
         self.outgoing_snapshots.get_mut(&node)
     }
 
-    /// Starts to send a snapshot that is later than an index, although the follower has the entries. Returns its first chunk. `None`: it is being
-    /// sent, or must be created first.
+    /// Starts to send a snapshot that is later than an index, although the follower has the
+    /// entries. Returns its first chunk. `None`: it is being sent, or must be created first.
     pub(in crate::raft) fn offer_snapshot(
         &mut self,
         to: NodeId,
@@ -248,7 +251,8 @@ impl<S: StateMachine> RaftNode<S> {
         self.outgoing_snapshots.clear();
     }
 
-    /// The write that removes all entries from the disk that the snapshot covers. The storage then erases their bytes.
+    /// The write that removes all entries from the disk that the snapshot covers. The storage then
+    /// erases their bytes.
     pub(in crate::raft) fn erase_covered_entries(&mut self) -> Option<RaftWrite> {
         let below = self.snapshot_index() + 1;
         self.raft.mut_store().compact_disk(below)
@@ -331,7 +335,8 @@ impl<S: StateMachine> RaftNode<S> {
         self.raft.mut_store().restore_snapshot(snapshot);
     }
 
-    /// Frees old entries up to `through`, which must be applied. A leader keeps the entries that a follower lacks. All stay on disk.
+    /// Frees old entries up to `through`, which must be applied. A leader keeps the entries that a
+    /// follower lacks. All stay on disk.
     pub(in crate::raft) fn release_entries(&mut self, through: u64) {
         let replicated = self
             .raft
@@ -347,8 +352,9 @@ impl<S: StateMachine> RaftNode<S> {
         );
     }
 
-    /// Stores a snapshot of this node and compacts the log. It keeps the last `kept` entries. If an older snapshot is
-    /// being sent, it also keeps the entries after that, up to `max_kept` in total.
+    /// Stores a snapshot of this node and compacts the log. It keeps the last `kept` entries. If an
+    /// older snapshot is being sent, it also keeps the entries after that, up to `max_kept` in
+    /// total.
     pub(in crate::raft) fn store_snapshot(
         &mut self,
         snapshot: EncodedSnapshot,

@@ -1,9 +1,11 @@
-//! Two nodes with the same id. hashicorp/serf and consul: nodes from one image share a node id (consul issue 4415).
-//! etcd: a member that lost its disk and starts again under its old id forgets its votes, and data can be corrupted.
+//! Two nodes with the same id. hashicorp/serf and consul: nodes from one image share a node id
+//! (consul issue 4415). etcd: a member that lost its disk and starts again under its old id forgets
+//! its votes, and data can be corrupted.
 //!
-//! In hivemind, the control plane assigns ids from a counter in the replicated state, and each id belongs to one join. A
-//! voter that lost its Raft data never uses its id again. If two processes use one id, their boot nonces differ, and
-//! the copy halts. The network of these tests checks that no id is assigned twice.
+//! In hivemind, the control plane assigns ids from a counter in the replicated state, and each id
+//! belongs to one join. A voter that lost its Raft data never uses its id again. If two processes
+//! use one id, their boot nonces differ, and the copy halts. The network of these tests checks that
+//! no id is assigned twice.
 
 use std::net::SocketAddr;
 
@@ -192,7 +194,8 @@ fn a_copy_of_a_running_node_halts_and_the_original_keeps_its_id_address_and_conf
     }
 }
 
-/// The copy may have acknowledged entries that the original lacks. Then the original gives up its id, and joins again.
+/// The copy may have acknowledged entries that the original lacks. Then the original gives up its
+/// id, and joins again.
 #[test]
 fn a_copy_of_a_running_voter_halts_and_the_original_follows_again() {
     let mut net = cluster();
@@ -212,7 +215,8 @@ fn a_copy_of_a_running_voter_halts_and_the_original_follows_again() {
     assert_eq!(addresses(&net, status.node), before);
 }
 
-/// The copy learns that it lacks entries or that its id has ended, and asks to join in the place of the original.
+/// The copy learns that it lacks entries or that its id has ended, and asks to join in the place of
+/// the original.
 #[test]
 fn a_stale_copy_does_not_oust_a_running_leader_or_follower() {
     for (name, has_former_id) in [("v1", false), ("v2", false), ("v2", true)] {

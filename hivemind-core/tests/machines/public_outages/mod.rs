@@ -1,4 +1,5 @@
-//! Public outages of other systems as tests, frame by frame. `tests/sim/tests/public_outages` shows what DNS clients would see.
+//! Public outages of other systems as tests, frame by frame. `tests/sim/tests/public_outages` shows
+//! what DNS clients would see.
 
 mod duplicate_ids;
 mod one_way_links;

@@ -1,11 +1,13 @@
-//! Cloudflare, 2 November 2020: a switch delivered packets in one direction only ("A Byzantine failure in the real world",
-//! blog.cloudflare.com/a-byzantine-failure-in-the-real-world).
+//! Cloudflare, 2 November 2020: a switch delivered packets in one direction only ("A Byzantine
+//! failure in the real world", blog.cloudflare.com/a-byzantine-failure-in-the-real-world).
 //!
-//! A member of an etcd cluster did not hear the leader, but another member heard it. So it started elections again and
-//! again, and each one deposed the leader. For hours the cluster could not write.
+//! A member of an etcd cluster did not hear the leader, but another member heard it. So it started
+//! elections again and again, and each one deposed the leader. For hours the cluster could not
+//! write.
 //!
-//! In hivemind, a voter first asks whether it would win an election (pre-vote). A voter that hears the leader says no
-//! (check-quorum): see `raft/raft_node/mod.rs`. So the term does not change, and proposals are committed.
+//! In hivemind, a voter first asks whether it would win an election (pre-vote). A voter that hears
+//! the leader says no (check-quorum): see `raft/raft_node/mod.rs`. So the term does not change, and
+//! proposals are committed.
 
 use hivemind_core::ids::NodeId;
 use hivemind_core::wire::command::{Command, Outcome};
@@ -13,12 +15,13 @@ use hivemind_core::wire::command::{Command, Outcome};
 use super::super::network::{Network, NodeKind};
 use super::{VOTERS, cluster, seconds};
 
-/// The most proposals that may be lost at a voter that receives, but cannot reply. There is one a second, and each has
-/// a timeout.
+/// The most proposals that may be lost at a voter that receives, but cannot reply. There is one a
+/// second, and each has a timeout.
 const MAX_LOST: u64 = 6;
 /// How long the links are cut, in seconds.
 const BROKEN_S: u64 = 60;
-/// The most elections after the links are cut, and after they are repaired. Each one increases the term by 1.
+/// The most elections after the links are cut, and after they are repaired. Each one increases the
+/// term by 1.
 const MAX_ELECTIONS: u64 = 2;
 
 fn highest_term(net: &Network) -> u64 {
@@ -49,7 +52,8 @@ fn name_of(net: &Network, node: NodeId) -> &'static str {
         .expect("the leader is a voter")
 }
 
-/// Cuts links in one direction for a minute, and checks that the cluster continues to commit proposals.
+/// Cuts links in one direction for a minute, and checks that the cluster continues to commit
+/// proposals.
 fn works_with_cut_links(cut: impl Fn(&str, [&str; 2]) -> Vec<(String, String)>) {
     let mut net = cluster();
     let leading = name_of(&net, leader(&net).expect("there is a leader"));

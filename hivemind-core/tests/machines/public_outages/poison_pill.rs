@@ -1,11 +1,12 @@
-//! Fly.io, 1 September 2024: a new kind of state stopped every proxy that read it ("Consul/Corrosion and the proxy: a
-//! contagious deadlock", fly.io/infra-log/2024-09-07).
+//! Fly.io, 1 September 2024: a new kind of state stopped every proxy that read it
+//! ("Consul/Corrosion and the proxy: a contagious deadlock", fly.io/infra-log/2024-09-07).
 //!
-//! The state of one app reached all proxies within seconds, and ran each of them into the same deadlock. After a
-//! restart, they read it again.
+//! The state of one app reached all proxies within seconds, and ran each of them into the same
+//! deadlock. After a restart, they read it again.
 //!
-//! In hivemind, a role that panics is isolated (`role/installed_role.rs`). Its last desired state stays valid, the
-//! status shows the panic, and the role runs again with backoff. The node and its other roles continue.
+//! In hivemind, a role that panics is isolated (`role/installed_role.rs`). Its last desired state
+//! stays valid, the status shows the panic, and the role runs again with backoff. The node and its
+//! other roles continue.
 
 use std::time::Duration;
 

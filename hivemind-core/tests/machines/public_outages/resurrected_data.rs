@@ -1,11 +1,12 @@
 //! quickwit-oss/chitchat and hashicorp/memberlist: removed members and their data come back.
 //!
-//! There, gossip also spreads the removal of a member, as a tombstone that expires after some hours. A node that was
-//! disconnected for longer, or an old packet, brings the member back (quickwit-oss/chitchat issues 63 and 110;
-//! hashicorp/serf recommends `force-leave -prune`).
+//! There, gossip also spreads the removal of a member, as a tombstone that expires after some
+//! hours. A node that was disconnected for longer, or an old packet, brings the member back
+//! (quickwit-oss/chitchat issues 63 and 110; hashicorp/serf recommends `force-leave -prune`).
 //!
-//! In hivemind, only the committed log decides about membership, and there are no tombstones. Ids are never reused, so
-//! a message about a former member cannot be taken for one about a present member.
+//! In hivemind, only the committed log decides about membership, and there are no tombstones. Ids
+//! are never reused, so a message about a former member cannot be taken for one about a present
+//! member.
 
 use hivemind_core::machine::Phase;
 use hivemind_core::wire::command::Command;
@@ -14,8 +15,8 @@ use hivemind_core::wire::event::LeaveReason;
 use super::super::network::{CapturedFrame, Network};
 use super::{cluster, seconds};
 
-/// For each running node: its position, the configs of the hosts, and the unreachable members; and the members that it
-/// knows.
+/// For each running node: its position, the configs of the hosts, and the unreachable members; and
+/// the members that it knows.
 fn known(net: &Network) -> Vec<(String, Vec<String>)> {
     let known_to = |name: &String| {
         let view = net.machine(name).view().expect("a member has a view");
@@ -44,8 +45,8 @@ fn known(net: &Network) -> Vec<(String, Vec<String>)> {
         .collect()
 }
 
-/// A cluster, and old frames from a time in which two hosts published, then one was evicted, and one joined again under
-/// a new id.
+/// A cluster, and old frames from a time in which two hosts published, then one was evicted, and
+/// one joined again under a new id.
 fn with_old_frames() -> (Network, Vec<CapturedFrame>) {
     let mut net = cluster();
     net.captured = Some(Vec::new());

@@ -1,12 +1,14 @@
-//! Amazon DynamoDB, 19 and 20 October 2025: a stale DNS plan replaced a newer one ("Summary of the Amazon DynamoDB Service
-//! Disruption in the Northern Virginia (US-EAST-1) Region", aws.amazon.com/message/101925).
+//! Amazon DynamoDB, 19 and 20 October 2025: a stale DNS plan replaced a newer one ("Summary of the
+//! Amazon DynamoDB Service Disruption in the Northern Virginia (US-EAST-1) Region",
+//! aws.amazon.com/message/101925).
 //!
-//! A delayed process checked that its plan was newer than the current one, and wrote it much later, over a newer plan.
-//! Another process then deleted old plans, and the current one was among them. The endpoint had no addresses, and
-//! automation could not repair it.
+//! A delayed process checked that its plan was newer than the current one, and wrote it much later,
+//! over a newer plan. Another process then deleted old plans, and the current one was among them.
+//! The endpoint had no addresses, and automation could not repair it.
 //!
-//! In hivemind, the version of a config is checked when it is stored (`configs/store.rs`). Age never deletes a config:
-//! only a newer one from the same host replaces it, or the end of the host's membership.
+//! In hivemind, the version of a config is checked when it is stored (`configs/store.rs`). Age
+//! never deletes a config: only a newer one from the same host replaces it, or the end of the
+//! host's membership.
 
 use hivemind_core::frame::Frame;
 use hivemind_core::ids::NodeName;

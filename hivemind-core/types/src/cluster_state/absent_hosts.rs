@@ -1,7 +1,7 @@
 //! Remembers the hosts that are down, until they return or are gone.
 //!
-//! A host that fails loses its membership, so clients no longer get its addresses. People and monitoring must still see it. Only a complete
-//! state with the feature `hosts-2` has entries here.
+//! A host that fails loses its membership, so clients no longer get its addresses. People and
+//! monitoring must still see it. Only a complete state with the feature `hosts-2` has entries here.
 
 use std::sync::Arc;
 
@@ -16,10 +16,12 @@ use crate::wire::event::{Event, LeaveReason};
 use crate::wire::feature::HOSTS_2;
 use crate::wire::member_info::MemberInfo;
 
-/// The maximum number of hosts that are remembered. A further one displaces the host with the lowest id.
+/// The maximum number of hosts that are remembered. A further one displaces the host with the
+/// lowest id.
 const MAX_ABSENT_HOSTS: usize = 16_384;
 
-/// A host that is down. It was removed as failed, or it votes and is [marked](ClusterState::has_failed).
+/// A host that is down. It was removed as failed, or it votes and is
+/// [marked](ClusterState::has_failed).
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct AbsentHost {
@@ -60,7 +62,8 @@ impl AbsentHosts {
     }
 
     fn remove(&mut self, node: Option<NodeId>) {
-        // Even the removal of a missing key copies a part of the map, and readers would look for a change.
+        // Even the removal of a missing key copies a part of the map, and readers would look for a
+        // change.
         let known = node.filter(|node| self.by_id.contains_key(node));
         if let Some(host) = known.and_then(|node| self.by_id.remove(&node)) {
             self.by_name.remove(&host.member.name);

@@ -16,7 +16,8 @@ use crate::wire::feature::{
 use crate::wire::member_info::MemberInfo;
 use crate::wire::region::RegionInfo;
 
-/// Why an event cannot be applied. The log is damaged, or its sender is at fault. The state stays unchanged.
+/// Why an event cannot be applied. The log is damaged, or its sender is at fault. The state stays
+/// unchanged.
 #[derive(Clone, Debug, PartialEq, Eq, Error)]
 pub enum ApplyEventError {
     /// The event does not have the next index.
@@ -335,7 +336,8 @@ impl ClusterState {
         if self.is_in_scope(member.node) || self.is_local_subscriber(member) {
             self.insert_member(member.clone())?;
         }
-        // If the member has changed its site, `listed` has the subscribers of the new one. Only the slices of that site keep them.
+        // If the member has changed its site, `listed` has the subscribers of the new one. Only the
+        // slices of that site keep them.
         if !self.is_full() {
             self.members
                 .clone()
@@ -569,8 +571,8 @@ impl ClusterState {
         }
     }
 
-    /// Stores the details of a member. Returns `None` if its name or key belongs to another member, or differs
-    /// from the known one.
+    /// Stores the details of a member. Returns `None` if its name or key belongs to another member,
+    /// or differs from the known one.
     pub fn insert_member(&mut self, member: MemberInfo) -> Option<()> {
         let fits = match self.members.get(&member.node) {
             Some(known) => known.name == member.name && known.key == member.key,

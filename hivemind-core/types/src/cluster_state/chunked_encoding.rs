@@ -1,7 +1,7 @@
 //! Encodes a cluster state in chunks.
 //!
-//! With 20,000 members, encoding takes so long that a voter would miss messages. The chunks together equal
-//! the output of [`codec::encode`].
+//! With 20,000 members, encoding takes so long that a voter would miss messages. The chunks
+//! together equal the output of [`codec::encode`].
 
 use std::ops::Bound;
 
@@ -33,8 +33,8 @@ pub enum ClusterStateCursor {
 }
 
 impl ClusterState {
-    /// Encodes about `budget` bytes from the cursor on and appends them to `into`. Returns the next cursor, or `None`
-    /// at the end.
+    /// Encodes about `budget` bytes from the cursor on and appends them to `into`. Returns the next
+    /// cursor, or `None` at the end.
     pub fn encode_chunk(
         &self,
         at: ClusterStateCursor,
@@ -145,8 +145,8 @@ fn put_length(length: usize, into: &mut Vec<u8>) {
     put(&(length as u64), into);
 }
 
-/// Encodes entries after the key `after` until about `budget` bytes are written. Returns the last key if
-/// there are more entries.
+/// Encodes entries after the key `after` until about `budget` bytes are written. Returns the last
+/// key if there are more entries.
 pub fn put_entries<K: Ord + Copy, V: Clone>(
     map: &OrdMap<K, V>,
     after: Option<K>,

@@ -1,4 +1,5 @@
-//! The credentials of a cluster. [`CredentialTable::find`] decides for all parts of a node whether a secret is valid.
+//! The credentials of a cluster. [`CredentialTable::find`] decides for all parts of a node whether
+//! a secret is valid.
 
 use imbl::OrdMap;
 use serde::{Deserialize, Serialize};
@@ -23,7 +24,8 @@ pub struct CredentialTable {
 /// What the feature `credentials-2` adds to the cluster state.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct CredentialAdditions {
-    /// They permit nothing. They stay, so that an operator can renew them, also after a wrong clock has ended them.
+    /// They permit nothing. They stay, so that an operator can renew them, also after a wrong clock
+    /// has ended them.
     #[serde(with = "imbl_serde::map")]
     expired: OrdMap<CredentialId, Credential>,
     /// A credential without an entry has no limits.
@@ -106,7 +108,8 @@ impl CredentialTable {
             .filter_map(|id| self.get(*id))
     }
 
-    /// The credential that has or had the secret with this hash, and whether the secret works at this time.
+    /// The credential that has or had the secret with this hash, and whether the secret works at
+    /// this time.
     pub fn find(
         &self,
         hash: &Digest256,
@@ -159,8 +162,8 @@ impl CredentialTable {
         status.is_valid().then_some(known)
     }
 
-    /// The credential whose queued events a secret still delivers, although its overlap is over. Their host may have been away since
-    /// before the rotation.
+    /// The credential whose queued events a secret still delivers, although its overlap is over.
+    /// Their host may have been away since before the rotation.
     #[doc(hidden)]
     pub fn find_rotated(&self, hash: &Digest256, now: Timestamp) -> Option<CredentialId> {
         let (known, status) = self.find(hash, now)?;

@@ -33,7 +33,8 @@ impl ClusterState {
             .map(|declaration| &declaration.datacenter)
     }
 
-    /// A host whose first join is later than this has joined a cluster with declarations. `None` if there are none.
+    /// A host whose first join is later than this has joined a cluster with declarations. `None` if
+    /// there are none.
     #[doc(hidden)]
     pub fn datacenters_since(&self) -> Option<Index> {
         self.datacenters

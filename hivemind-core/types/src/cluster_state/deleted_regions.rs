@@ -1,4 +1,5 @@
-//! Remembers which regions operators have deleted. A host that returns much later then knows that its copy is not needed.
+//! Remembers which regions operators have deleted. A host that returns much later then knows that
+//! its copy is not needed.
 
 use std::collections::BTreeSet;
 
@@ -9,21 +10,24 @@ use crate::ids::GroupId;
 use crate::wire::feature;
 use crate::wire::region::{RegionInfo, RegionName};
 
-/// The maximum number of names to remember. Copies of regions that were deleted earlier are set aside instead of deleted.
+/// The maximum number of names to remember. Copies of regions that were deleted earlier are set
+/// aside instead of deleted.
 const MAX_NAMES: usize = 256;
-/// The size of the entries that stand for deleted regions in an encoded state. No region has this size.
+/// The size of the entries that stand for deleted regions in an encoded state. No region has this
+/// size.
 const DELETED_SIZE: u8 = 0;
 
-/// For each name, the last Raft group that any region had when the region of this name was deleted. Empty until the feature
-/// [`feature::REGION_COPIES`] is enabled.
+/// For each name, the last Raft group that any region had when the region of this name was deleted.
+/// Empty until the feature [`feature::REGION_COPIES`] is enabled.
 ///
-/// The region `global` is never deleted. Its entry stands for the names that are not remembered: any group up to this one may belong to
-/// a deleted region.
+/// The region `global` is never deleted. Its entry stands for the names that are not remembered:
+/// any group up to this one may belong to a deleted region.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(super) struct DeletedRegions(OrdMap<RegionName, GroupId>);
 
 impl DeletedRegions {
-    /// Takes the deleted regions out of the encoded list of all regions. `None` if there are too many.
+    /// Takes the deleted regions out of the encoded list of all regions. `None` if there are too
+    /// many.
     pub(super) fn extract(encoded: &mut Vec<(GroupId, RegionInfo)>) -> Option<DeletedRegions> {
         let deleted = encoded.extract_if(.., |(_, region)| region.size == DELETED_SIZE);
         let deleted: OrdMap<RegionName, GroupId> =
@@ -83,7 +87,8 @@ impl ClusterState {
         *known = last.max(*known);
     }
 
-    /// Whether an operator may have deleted the region that had this name and Raft group, at a time of which the state has no record.
+    /// Whether an operator may have deleted the region that had this name and Raft group, at a time
+    /// of which the state has no record.
     pub fn may_be_deleted_region(&self, name: &RegionName, group: GroupId) -> bool {
         self.region(name).is_none()
             && self

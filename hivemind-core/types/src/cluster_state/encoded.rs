@@ -1,10 +1,11 @@
 //! The serialized form of a cluster state.
 //!
-//! It contains each member once. The indexes by name and key are rebuilt when it is read, so a sender
-//! cannot make them inconsistent.
+//! It contains each member once. The indexes by name and key are rebuilt when it is read, so a
+//! sender cannot make them inconsistent.
 //!
-//! Features add parts after it: `credentials-2` the terms of credentials, `timing` the times and the ties of hosts, `hosts-2` the hosts that
-//! are down, `sites` the preferred sites of leaders, and `v0-1-3` the hosts of state machines.
+//! Features add parts after it: `credentials-2` the terms of credentials, `timing` the times and
+//! the ties of hosts, `hosts-2` the hosts that are down, `sites` the preferred sites of leaders,
+//! and `v0-1-3` the hosts of state machines.
 
 use std::collections::BTreeSet;
 use std::fmt;
@@ -381,8 +382,9 @@ impl TryFrom<EncodedClusterState> for ClusterState {
 }
 
 impl ClusterState {
-    /// Whether members, neighborhoods, voters and lists are consistent: every mentioned node is a member in exactly one
-    /// neighborhood, and the state contains the details of exactly the members in scope.
+    /// Whether members, neighborhoods, voters and lists are consistent: every mentioned node is a
+    /// member in exactly one neighborhood, and the state contains the details of exactly the
+    /// members in scope.
     fn is_consistent(&self) -> bool {
         let assigned = || {
             self.neighborhoods

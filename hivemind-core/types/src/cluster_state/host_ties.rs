@@ -1,7 +1,8 @@
 //! Decides how long the *ties* of a host last: its sessions, and its bound entries in the registry.
 //!
-//! A host that fails loses its membership, and returns under a new id. Its ties outlive that. They end if the leader finds it down for too long,
-//! if its machine reboots, or if it leaves. Only a complete state with the feature `timing` has entries here. Without one, ties end when their
+//! A host that fails loses its membership, and returns under a new id. Its ties outlive that. They
+//! end if the leader finds it down for too long, if its machine reboots, or if it leaves. Only a
+//! complete state with the feature `timing` has entries here. Without one, ties end when their
 //! member fails.
 
 use imbl::OrdMap;
@@ -20,13 +21,15 @@ const MAX_FORMER_IDS: usize = 1_000;
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct HostTies {
-    /// The members, and the hosts in `down`, that have had another id or have lost their ties before.
+    /// The members, and the hosts in `down`, that have had another id or have lost their ties
+    /// before.
     #[serde(with = "imbl_serde::map")]
     hosts: OrdMap<NodeName, Host>,
     /// The host of each id in [`Host::former_ids`].
     #[serde(with = "imbl_serde::map")]
     names: OrdMap<NodeId, NodeName>,
-    /// The last ids of the hosts that are down and still have their ties, each with the event since which it is down.
+    /// The last ids of the hosts that are down and still have their ties, each with the event since
+    /// which it is down.
     #[serde(with = "imbl_serde::map")]
     down: OrdMap<NodeId, Index>,
 }
@@ -101,25 +104,28 @@ impl HostTies {
 }
 
 impl ClusterState {
-    /// The times that an operator has set, in every scope. `None`: each node has [those of its settings](Timing::of).
+    /// The times that an operator has set, in every scope. `None`: each node has
+    /// [those of its settings](Timing::of).
     pub fn timing(&self) -> Option<Timing> {
         self.timing
     }
 
-    /// Whether a member keeps its id if it fails, because a Raft group knows it by that id. It is then [marked](ClusterState::has_failed).
+    /// Whether a member keeps its id if it fails, because a Raft group knows it by that id. It is
+    /// then [marked](ClusterState::has_failed).
     pub fn stays_when_down(&self, node: NodeId) -> bool {
         let is_in_region = || self.regions.values().any(|region| region.has_member(node));
         self.raft_members.contains_key(&node)
             || (self.has_feature(TIMING) && is_in_region() && !self.is_lost_voter(node))
     }
 
-    /// The last ids of the hosts that are down, and still have their sessions and bound entries. Each has the index of the event since which it is
-    /// down. Empty in a slice.
+    /// The last ids of the hosts that are down, and still have their sessions and bound entries.
+    /// Each has the index of the event since which it is down. Empty in a slice.
     pub fn down_hosts(&self) -> &OrdMap<NodeId, Index> {
         &self.ties.down
     }
 
-    /// Whether something lasts that was tied to a member at the index `since`. Only for a complete state that has reached this index.
+    /// Whether something lasts that was tied to a member at the index `since`. Only for a complete
+    /// state that has reached this index.
     pub fn holds_tie(&self, node: NodeId, since: Index) -> bool {
         let name = self
             .member(node)
@@ -142,7 +148,8 @@ impl ClusterState {
             .map(|host| &**host)
     }
 
-    /// Like [`ClusterState::holds_ties_of`], for what the site of the host uses. That lasts for as long as the host is only cut off.
+    /// Like [`ClusterState::holds_ties_of`], for what the site of the host uses. That lasts for as
+    /// long as the host is only cut off.
     pub fn holds_local_ties_of(&self, name: &NodeName) -> bool {
         self.holds_ties_of(name)
             || self
@@ -213,7 +220,8 @@ impl ClusterState {
         }
     }
 
-    /// Applies a detail of the feature `timing`, in place of its event. `None`: it contradicts the state.
+    /// Applies a detail of the feature `timing`, in place of its event. `None`: it contradicts the
+    /// state.
     pub(super) fn apply_timing_detail(
         &mut self,
         event: &Event,

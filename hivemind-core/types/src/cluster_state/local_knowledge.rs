@@ -9,7 +9,8 @@ use crate::port_trials::PortTrials;
 use crate::wire::host_config::SignedConfig;
 use crate::wire::site::SiteName;
 
-/// What only one node knows. It is neither encoded nor compared with the state. The methods of the view describe the fields.
+/// What only one node knows. It is neither encoded nor compared with the state. The methods of the
+/// view describe the fields.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct LocalKnowledge {
     pub(crate) last_configs: OrdMap<NodeId, Arc<SignedConfig>>,

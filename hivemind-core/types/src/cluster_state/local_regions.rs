@@ -15,7 +15,8 @@ impl ClusterState {
             .then_some(site)
     }
 
-    /// The regions of records whose voters are all in the site of a host. `global` is never among them.
+    /// The regions of records whose voters are all in the site of a host. `global` is never among
+    /// them.
     pub fn local_regions(&self, node: NodeId) -> impl Iterator<Item = &RegionInfo> {
         let site = self.site_of(node);
         site.into_iter().flat_map(move |site| {
@@ -25,7 +26,8 @@ impl ClusterState {
         })
     }
 
-    /// The region with this name, if it is among the [local regions](ClusterState::local_regions) of a host.
+    /// The region with this name, if it is among the [local regions](ClusterState::local_regions)
+    /// of a host.
     pub fn local_region(&self, name: &str, node: NodeId) -> Option<&RegionInfo> {
         self.local_regions(node)
             .find(|region| region.name.as_str() == name)
@@ -37,7 +39,8 @@ impl ClusterState {
             .filter(|_| region.voters.iter().all(|voter| self.is_aboard(*voter)))
     }
 
-    /// Whether a member can send requests to a region. Only its own site reaches a region on a ship.
+    /// Whether a member can send requests to a region. Only its own site reaches a region on a
+    /// ship.
     pub fn reaches_region(&self, node: NodeId, region: &RegionInfo) -> bool {
         self.ship_of_region(region)
             .is_none_or(|ship| self.site_of(node) == Some(ship))

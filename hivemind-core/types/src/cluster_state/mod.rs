@@ -1,11 +1,13 @@
 //! The cluster state: the result of applying all events of the event log.
 //!
-//! The control plane and every node's view use this same type, so they always agree on the meaning of an event.
+//! The control plane and every node's view use this same type, so they always agree on the meaning
+//! of an event.
 //!
-//! Voters, subscribers and the hosts of regions hold the complete state ([`Scope::All`]). Every other node holds a [slice](Scope::Slice): the
-//! details of the members in its own neighborhood, of the voters and of the [listed members](MemberList). Of all others it
-//! only knows the ids. A slice depends only on the position and the neighborhood. Any neighbor can therefore provide
-//! the state of a new member.
+//! Voters, subscribers and the hosts of regions hold the complete state ([`Scope::All`]). Every
+//! other node holds a [slice](Scope::Slice): the details of the members in its own neighborhood, of
+//! the voters and of the [listed members](MemberList). Of all others it only knows the ids. A slice
+//! depends only on the position and the neighborhood. Any neighbor can therefore provide the state
+//! of a new member.
 
 mod absent_hosts;
 mod apply_event;
@@ -70,20 +72,23 @@ pub const MAX_LISTED_MEMBERS: usize = 8;
 /// The maximum number of [`MemberList`]s.
 pub const MAX_MEMBER_LISTS: usize = 128;
 
-/// The first event of a generation has an index this much above the last one of the former generation. So its index is higher than
-/// that of any event that the former voters may have committed.
+/// The first event of a generation has an index this much above the last one of the former
+/// generation. So its index is higher than that of any event that the former voters may have
+/// committed.
 const GENERATION_STEP: u64 = 1 << 32;
 
 /// The entry in `restarting` of a voter or learner that failed.
 const FAILED: Timestamp = Timestamp(0);
-/// The restart deadline of a member that is [cut off](ClusterState::is_cut_off). All later times are real ones.
+/// The restart deadline of a member that is [cut off](ClusterState::is_cut_off). All later times
+/// are real ones.
 const CUT_OFF: Timestamp = Timestamp(1);
 
-/// A list of members that every node knows, whatever its scope. So a host finds its subscribers, and a new node the roles
-/// that it depends on.
+/// A list of members that every node knows, whatever its scope. So a host finds its subscribers,
+/// and a new node the roles that it depends on.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub enum MemberList {
-    /// Members that subscribe to this section kind, except those behind NAT: hosts cannot send their configs to these.
+    /// Members that subscribe to this section kind, except those behind NAT: hosts cannot send
+    /// their configs to these.
     Subscribers(SectionKind),
     /// Members that perform the role with this name.
     Role(SectionKind),
@@ -122,18 +127,21 @@ pub struct Neighborhood {
 /// split neighborhoods alike.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct NeighborhoodLimits {
-    /// The maximum number of members: 4 to [`NeighborhoodLimits::MAX`]. A full neighborhood is split.
+    /// The maximum number of members: 4 to [`NeighborhoodLimits::MAX`]. A full neighborhood is
+    /// split.
     pub max_members: u16,
-    /// A neighborhood with fewer members is merged with another one, if the result stays well below `max_members`. At
-    /// most a quarter of `max_members`.
+    /// A neighborhood with fewer members is merged with another one, if the result stays well below
+    /// `max_members`. At most a quarter of `max_members`.
     pub min_members: u16,
 }
 
 impl NeighborhoodLimits {
-    /// The largest permitted value of `max_members`. SWIM was designed and measured for up to 48 members.
+    /// The largest permitted value of `max_members`. SWIM was designed and measured for up to 48
+    /// members.
     pub const MAX: u16 = 48;
 
-    /// The maximum size of a merged neighborhood. It leaves room for a few joins before the next split.
+    /// The maximum size of a merged neighborhood. It leaves room for a few joins before the next
+    /// split.
     pub fn merged(self) -> usize {
         usize::from(self.max_members) * 5 / 6
     }
@@ -159,8 +167,8 @@ impl Default for NeighborhoodLimits {
 pub enum Scope {
     /// All members of the cluster.
     All,
-    /// The members in the neighborhood of this member, the voters and learners, the voters of regions, the subscribers of its site, and
-    /// the members of each [`MemberList`].
+    /// The members in the neighborhood of this member, the voters and learners, the voters of
+    /// regions, the subscribers of its site, and the members of each [`MemberList`].
     Slice(NodeId),
 }
 
@@ -205,7 +213,8 @@ pub struct ClusterState {
     /// In every scope, since each node decides itself whether to follow a new generation.
     recovery_key: Option<PublicKey>,
     recovery: Option<SignedRecovery>,
-    /// The deadline in `restarting` of the members that have not followed the current generation yet.
+    /// The deadline in `restarting` of the members that have not followed the current generation
+    /// yet.
     follow_until: Option<Timestamp>,
     /// The regions that operators created, in every scope.
     regions: OrdMap<GroupId, RegionInfo>,
@@ -229,8 +238,8 @@ pub struct ClusterState {
 }
 
 impl ClusterState {
-    /// The state of a new cluster, whose first member is its only voter. All features of this build are enabled, if the first
-    /// member supports them.
+    /// The state of a new cluster, whose first member is its only voter. All features of this build
+    /// are enabled, if the first member supports them.
     pub fn bootstrap(
         cluster: ClusterId,
         epoch: Epoch,
@@ -307,7 +316,8 @@ impl ClusterState {
         }
     }
 
-    /// Begins a new generation after the last event. The other members count as restarting until `follow_until`.
+    /// Begins a new generation after the last event. The other members count as restarting until
+    /// `follow_until`.
     pub fn begin_generation(&mut self, recovery: SignedRecovery, follow_until: Timestamp) {
         let epoch = recovery.recovery.epoch;
         let generations = u64::from(
@@ -323,8 +333,9 @@ impl ClusterState {
             chain: chain_genesis(self.cluster, epoch.generation, epoch.tag),
         };
         self.floor = index.next();
-        // A region that had no voters yet may have started after the last event. Other first voters would begin a second history under its id.
-        // A state machine stays if a host holds its copy. The control plane gives it a new id.
+        // A region that had no voters yet may have started after the last event. Other first voters
+        // would begin a second history under its id. A state machine stays if a host holds its
+        // copy. The control plane gives it a new id.
         let stays = |(group, region): &(GroupId, RegionInfo)| {
             !region.reported.is_empty() || (group.is_state_machine() && !region.leaving.is_empty())
         };
@@ -346,7 +357,8 @@ impl ClusterState {
         recovery.last.0 / GENERATION_STEP == self.position.index.0 / GENERATION_STEP
     }
 
-    /// Replaces what depends on the order of earlier events: the chain hash, and the choice of the listed members.
+    /// Replaces what depends on the order of earlier events: the chain hash, and the choice of the
+    /// listed members.
     pub fn forget_history(&mut self, chain: Digest256) {
         self.position.chain = chain;
         self.listed.clear();
@@ -467,7 +479,8 @@ impl ClusterState {
         self.neighborhood_count
     }
 
-    /// Into how many groups the members must split, so that one group needs at most half of the connections of a voter.
+    /// Into how many groups the members must split, so that one group needs at most half of the
+    /// connections of a voter.
     pub fn turns_at_voters(&self) -> u64 {
         1 + self.member_ids.len() as u64 / 256
     }
@@ -487,8 +500,8 @@ impl ClusterState {
         ))
     }
 
-    /// The neighborhood for the next new member: the smallest one. If several have the same size, the one
-    /// with the lowest id.
+    /// The neighborhood for the next new member: the smallest one. If several have the same size,
+    /// the one with the lowest id.
     pub fn next_neighborhood(&self) -> NeighborhoodId {
         let least = self
             .neighborhoods
@@ -523,7 +536,8 @@ impl ClusterState {
             .map(|(&node, _)| node)
     }
 
-    /// Members that subscribe to a section kind, at most [`MAX_LISTED_MEMBERS`]. Their details are in every scope.
+    /// Members that subscribe to a section kind, at most [`MAX_LISTED_MEMBERS`]. Their details are
+    /// in every scope.
     pub fn listed_subscribers(&self, kind: &SectionKind) -> impl Iterator<Item = NodeId> + '_ {
         self.listed
             .get(&MemberList::Subscribers(kind.clone()))
@@ -532,7 +546,8 @@ impl ClusterState {
             .copied()
     }
 
-    /// Members that perform a role, at most [`MAX_LISTED_MEMBERS`]. Their details are in every scope.
+    /// Members that perform a role, at most [`MAX_LISTED_MEMBERS`]. Their details are in every
+    /// scope.
     pub fn performers(&self, role: &SectionKind) -> impl Iterator<Item = &Arc<MemberInfo>> {
         let listed = self
             .listed
@@ -542,7 +557,8 @@ impl ClusterState {
         listed.filter_map(|node| self.members.get(node))
     }
 
-    /// The roles that a member's roles require and that no member performs. Each is paired with the role that requires it.
+    /// The roles that a member's roles require and that no member performs. Each is paired with the
+    /// role that requires it.
     pub fn missing_roles<'a>(
         &'a self,
         member: &'a MemberInfo,
@@ -558,7 +574,8 @@ impl ClusterState {
         })
     }
 
-    /// Each region has a role. These get only half of the lists, or hosts would not find the subscribers that join a large fleet.
+    /// Each region has a role. These get only half of the lists, or hosts would not find the
+    /// subscribers that join a large fleet.
     fn has_room_for_list(&self, list: &MemberList) -> bool {
         let is_of_region =
             matches!(list, MemberList::Role(role) if RegionName::of_role(role).is_some());
@@ -575,19 +592,20 @@ impl ClusterState {
         &self.listed
     }
 
-    /// The members that announced a restart, in every scope, with the latest time of their return. The time is 0 for voters that failed,
-    /// and 1 for members that are cut off.
+    /// The members that announced a restart, in every scope, with the latest time of their return.
+    /// The time is 0 for voters that failed, and 1 for members that are cut off.
     pub fn restarting(&self) -> &OrdMap<NodeId, Timestamp> {
         &self.restarting
     }
 
-    /// The created regions by Raft group, in every scope. The details of their members too. The content of each is records, or a
-    /// [state machine](GroupId::is_state_machine).
+    /// The created regions by Raft group, in every scope. The details of their members too. The
+    /// content of each is records, or a [state machine](GroupId::is_state_machine).
     pub fn regions(&self) -> &OrdMap<GroupId, RegionInfo> {
         &self.regions
     }
 
-    /// The region with this name, and its Raft group. `None` for [`RegionName::GLOBAL`], which has no entry.
+    /// The region with this name, and its Raft group. `None` for [`RegionName::GLOBAL`], which has
+    /// no entry.
     pub fn region(&self, name: &RegionName) -> Option<(GroupId, &RegionInfo)> {
         self.regions
             .iter()
@@ -610,20 +628,22 @@ impl ClusterState {
         group > self.last_region
     }
 
-    /// Whether a member may bring a copy of a region into the cluster: it takes part in the region, or is a voter of the cluster.
+    /// Whether a member may bring a copy of a region into the cluster: it takes part in the region,
+    /// or is a voter of the cluster.
     pub fn may_have_region(&self, node: NodeId, name: &RegionName) -> bool {
         self.raft_members.contains_key(&node)
             || self.has_role(node, name)
             || (self.has_installed(node, name) && self.may_hold(node, name))
     }
 
-    /// Whether [`ControlOperation::RecoverRegion`] accepts a member. A recovery of the cluster may have
-    /// discarded the event that made it a voter.
+    /// Whether [`ControlOperation::RecoverRegion`] accepts a member. A recovery of the cluster may
+    /// have discarded the event that made it a voter.
     pub fn may_recover_region(&self, node: NodeId, region: &RegionInfo) -> bool {
         region.has_member(node) || (self.takes_part(node, &region.name) && self.recovery.is_some())
     }
 
-    /// Whether a member may report a running Raft group that a recovery of the cluster has forgotten. It may replace only an earlier group.
+    /// Whether a member may report a running Raft group that a recovery of the cluster has
+    /// forgotten. It may replace only an earlier group.
     pub fn may_adopt_region(&self, node: NodeId, name: &RegionName, group: GroupId) -> bool {
         let is_earlier = group.is_created_region()
             && group.slot_number().is_none()
@@ -648,8 +668,9 @@ impl ClusterState {
             && self.may_have_region(node, name)
     }
 
-    /// The credentials for the API, in every scope. At most [`MAX_CREDENTIALS`](crate::wire::access::MAX_CREDENTIALS).
-    /// An expired one leaves this map when the leader has written that to the log.
+    /// The credentials for the API, in every scope. At most
+    /// [`MAX_CREDENTIALS`](crate::wire::access::MAX_CREDENTIALS). An expired one leaves this map
+    /// when the leader has written that to the log.
     pub fn credentials(&self) -> &OrdMap<CredentialId, Credential> {
         &self.credentials.active
     }
@@ -659,15 +680,16 @@ impl ClusterState {
         &self.credentials
     }
 
-    /// The credential whose secret has this SHA-256 hash. It knows only the ends that the log has: to authorize a request, use
-    /// [`CredentialTable::find_valid`].
+    /// The credential whose secret has this SHA-256 hash. It knows only the ends that the log has:
+    /// to authorize a request, use [`CredentialTable::find_valid`].
     pub fn credential_of(&self, hash: &Digest256) -> Option<(CredentialId, &Credential)> {
         self.credentials
             .find_valid(hash, Timestamp::default())
             .map(|known| (known.id, known.credential))
     }
 
-    /// Whether grants limit the access to records. If not, every member and every credential may do everything with them.
+    /// Whether grants limit the access to records. If not, every member and every credential may do
+    /// everything with them.
     pub fn are_grants_on(&self) -> bool {
         self.are_grants_on
     }
@@ -677,7 +699,8 @@ impl ClusterState {
         !self.are_grants_on || grants.allow(right, region, stream)
     }
 
-    /// The enabled optional features, in every scope. At most [`MAX_FEATURES`](crate::wire::feature::MAX_FEATURES).
+    /// The enabled optional features, in every scope. At most
+    /// [`MAX_FEATURES`](crate::wire::feature::MAX_FEATURES).
     pub fn features(&self) -> &OrdSet<FeatureName> {
         &self.features
     }
@@ -720,7 +743,8 @@ impl ClusterState {
             }
     }
 
-    /// Refuses a command if its feature is not enabled, because other members may not know the command.
+    /// Refuses a command if its feature is not enabled, because other members may not know the
+    /// command.
     ///
     /// # Errors
     /// [`Refusal::FeatureDisabled`].
@@ -758,7 +782,8 @@ impl ClusterState {
             .map(|(&node, _)| node)
     }
 
-    /// Whether a member has not followed the current generation yet. It counts as restarting, although it announced no restart.
+    /// Whether a member has not followed the current generation yet. It counts as restarting,
+    /// although it announced no restart.
     pub fn is_awaited(&self, node: NodeId) -> bool {
         self.follow_until.is_some() && self.restarting_until(node) == self.follow_until
     }
@@ -786,8 +811,9 @@ impl ClusterState {
             .filter(|until| *until > CUT_OFF)
     }
 
-    /// Whether a voter or learner of any Raft group has failed, and stays a member until it is replaced. Also true for a member that
-    /// [is cut off](ClusterState::is_cut_off). In every scope.
+    /// Whether a voter or learner of any Raft group has failed, and stays a member until it is
+    /// replaced. Also true for a member that [is cut off](ClusterState::is_cut_off). In every
+    /// scope.
     pub fn has_failed(&self, node: NodeId) -> bool {
         self.restarting
             .get(&node)

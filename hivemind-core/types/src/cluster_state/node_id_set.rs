@@ -13,7 +13,8 @@ const WORD_BITS: u64 = 64;
 /// A bitmap for 256 consecutive ids.
 type Block = [u64; 4];
 
-/// A set of [`NodeId`]s. Clones share memory. 5,000 consecutive ids take about 800 bytes when encoded.
+/// A set of [`NodeId`]s. Clones share memory. 5,000 consecutive ids take about 800 bytes when
+/// encoded.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(try_from = "Blocks", into = "Blocks")]
 pub struct NodeIdSet {

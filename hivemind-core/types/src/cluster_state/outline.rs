@@ -9,7 +9,8 @@ use crate::wire::member_info::MemberInfo;
 use crate::wire::region::RegionInfo;
 
 impl ClusterState {
-    /// Only the id of the cluster, these regions, and the sites of their hosts. It is for encoding: no node can run with it.
+    /// Only the id of the cluster, these regions, and the sites of their hosts. It is for encoding:
+    /// no node can run with it.
     pub(crate) fn outline(&self, regions: Vec<(GroupId, RegionInfo)>) -> Option<ClusterState> {
         let voter = self.voters().next()?;
         let hosts: BTreeSet<NodeId> = regions

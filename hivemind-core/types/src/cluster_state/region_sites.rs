@@ -72,7 +72,8 @@ impl ClusterState {
         let role = region.name.role();
         let name = region.name.clone();
         let is_state_machine = self.is_state_machine(&name);
-        // The same as `takes_part`, without its search for the region: a cluster can have many members.
+        // The same as `takes_part`, without its search for the region: a cluster can have many
+        // members.
         let hosts = self
             .members
             .values()
@@ -83,7 +84,8 @@ impl ClusterState {
         hosts.map(|member| member.node)
     }
 
-    /// The [hosts](Self::hosts_of_region) of each region, with one pass over the members for all regions of records.
+    /// The [hosts](Self::hosts_of_region) of each region, with one pass over the members for all
+    /// regions of records.
     #[doc(hidden)]
     pub fn hosts_of_regions(&self) -> BTreeMap<&RegionName, BTreeSet<NodeId>> {
         let mut hosts: BTreeMap<&RegionName, BTreeSet<NodeId>> = self
@@ -112,13 +114,15 @@ impl ClusterState {
         hosts
     }
 
-    /// Whether two members can vote in the same region. If one is on a ship, each must be able to connect to the other.
+    /// Whether two members can vote in the same region. If one is on a ship, each must be able to
+    /// connect to the other.
     pub fn can_vote_together(&self, one: NodeId, other: NodeId) -> bool {
         let are_ashore = !self.is_aboard(one) && !self.is_aboard(other);
         are_ashore || (self.can_connect(one, other) && self.can_connect(other, one))
     }
 
-    /// Whether a member can vote together with a majority of the voters of a region. True if the region has no voters.
+    /// Whether a member can vote together with a majority of the voters of a region. True if the
+    /// region has no voters.
     pub fn fits_region(&self, node: NodeId, region: &RegionInfo) -> bool {
         let partners = region
             .voters

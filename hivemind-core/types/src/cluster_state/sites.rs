@@ -18,7 +18,8 @@ impl ClusterState {
         self.site_of(*neighborhood.members.get_min()?)
     }
 
-    /// The subscribers of a named site. Each member of that site has their details, so that it reaches them without the other sites.
+    /// The subscribers of a named site. Each member of that site has their details, so that it
+    /// reaches them without the other sites.
     pub fn subscribers_in<'a>(
         &'a self,
         site: Option<&'a str>,
@@ -42,7 +43,8 @@ impl ClusterState {
             && self.has_feature(SITES)
     }
 
-    /// Whether a member is in scope, and [on a ship](crate::wire::member_info::MemberInfo::is_aboard).
+    /// Whether a member is in scope, and
+    /// [on a ship](crate::wire::member_info::MemberInfo::is_aboard).
     pub fn is_aboard(&self, node: NodeId) -> bool {
         self.member(node).is_some_and(|member| member.is_aboard())
     }
@@ -64,7 +66,8 @@ impl ClusterState {
         })
     }
 
-    /// Whether the member `from` can open a connection to the member `to`. True if `to` is out of scope.
+    /// Whether the member `from` can open a connection to the member `to`. True if `to` is out of
+    /// scope.
     pub fn can_connect(&self, from: NodeId, to: NodeId) -> bool {
         let Some(to) = self.member(to).filter(|to| to.is_behind_nat()) else {
             return true;
@@ -73,23 +76,27 @@ impl ClusterState {
             .is_some_and(|from| to.accepts_connections_from(from))
     }
 
-    /// Whether the voters have lost contact with a member, but no host of its site has reported it as failed. In every scope.
+    /// Whether the voters have lost contact with a member, but no host of its site has reported it
+    /// as failed. In every scope.
     ///
-    /// It may work in its site, so it keeps its id. For all other sites, it [has failed](ClusterState::has_failed).
+    /// It may work in its site, so it keeps its id. For all other sites, it
+    /// [has failed](ClusterState::has_failed).
     pub fn is_cut_off(&self, node: NodeId) -> bool {
         self.restarting.get(&node) == Some(&CUT_OFF)
     }
 
-    /// Whether a member has a mark that does not count in its own site: it is only cut off, or on a ship. There it may be repaired weeks
-    /// before it can lift the mark. In a view, this also holds for a failed member of a cut-off site that answers again.
+    /// Whether a member has a mark that does not count in its own site: it is only cut off, or on a
+    /// ship. There it may be repaired weeks before it can lift the mark. In a view, this also holds
+    /// for a failed member of a cut-off site that answers again.
     pub fn may_run_in_its_site(&self, node: NodeId) -> bool {
         self.is_cut_off(node)
             || (self.has_failed(node)
                 && (self.is_aboard(node) || self.local.revived.contains(&node)))
     }
 
-    /// Whether a member has failed, and keeps its id only because it has a site. So it can return while that site is cut off.
-    /// Lists show it as a host that is down, and not as a member. False if it is out of scope.
+    /// Whether a member has failed, and keeps its id only because it has a site. So it can return
+    /// while that site is cut off. Lists show it as a host that is down, and not as a member. False
+    /// if it is out of scope.
     pub fn is_dormant(&self, node: NodeId) -> bool {
         if !self.has_failed(node) || self.may_run_in_its_site(node) || self.stays_when_down(node) {
             return false;
@@ -103,7 +110,8 @@ impl ClusterState {
         self.member_ids.len() - self.failed().filter(|node| self.is_dormant(*node)).count()
     }
 
-    /// Like [`ClusterState::has_failed`], but false if the member [may run](Self::may_run_in_its_site) in the site of `observer`.
+    /// Like [`ClusterState::has_failed`], but false if the member
+    /// [may run](Self::may_run_in_its_site) in the site of `observer`.
     pub fn has_failed_for(&self, node: NodeId, observer: NodeId) -> bool {
         let is_in_same_site = || {
             self.site_of(node)

@@ -11,8 +11,9 @@ use crate::wire::member_info::MemberInfo;
 use crate::wire::region::RegionInfo;
 
 impl ClusterState {
-    /// The state with which `node` starts: the complete state for a voter or learner, and if it [needs all members](MemberInfo::needs_all_members), otherwise its slice.
-    /// Returns `None` if this state is itself a slice that does not contain it.
+    /// The state with which `node` starts: the complete state for a voter or learner, and if it
+    /// [needs all members](MemberInfo::needs_all_members), otherwise its slice. Returns `None` if
+    /// this state is itself a slice that does not contain it.
     pub fn state_for(&self, node: NodeId) -> Option<ClusterState> {
         let wants_all = self.member(node)?.needs_all_members()
             || self.raft_members.contains_key(&node)
@@ -24,7 +25,8 @@ impl ClusterState {
         }
     }
 
-    /// The slice of the member `node`. Returns `None` if this state is itself a slice and `node` is not a neighbor.
+    /// The slice of the member `node`. Returns `None` if this state is itself a slice and `node` is
+    /// not a neighbor.
     pub fn slice_for(&self, node: NodeId) -> Option<ClusterState> {
         let (number, home) = self.neighborhood_of(node)?;
         let mut slice = ClusterState {
@@ -65,7 +67,8 @@ impl ClusterState {
         Some(slice)
     }
 
-    /// Uses the memory of `other`, if that is equal, or the slice of a neighbor at the same position.
+    /// Uses the memory of `other`, if that is equal, or the slice of a neighbor at the same
+    /// position.
     pub fn share_memory_with(&mut self, other: &ClusterState) {
         let shared = ClusterState {
             scope: self.scope,
@@ -102,8 +105,9 @@ impl ClusterState {
                 .is_some_and(|member| self.is_local_subscriber(member))
     }
 
-    /// The members that replace a member in the [lists](MemberList) that it leaves: all, or those to which it does not belong any more
-    /// after an update. Requires the complete state before the change.
+    /// The members that replace a member in the [lists](MemberList) that it leaves: all, or those
+    /// to which it does not belong any more after an update. Requires the complete state before the
+    /// change.
     pub fn replacements_in_lists(
         &self,
         leaver: NodeId,

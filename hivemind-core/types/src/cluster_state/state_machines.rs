@@ -1,9 +1,11 @@
 //! The regions whose content is the state machine of a program, and the members that can hold them.
 //!
-//! A host of a state machine needs two things. Its own word says that it has *installed* the code. Its admission says that it *may hold*
-//! the data: it has the role of the region, or may vote in the cluster.
+//! A host of a state machine needs two things. Its own word says that it has *installed* the code.
+//! Its admission says that it *may hold* the data: it has the role of the region, or may vote in
+//! the cluster.
 //!
-//! A state machine that began with its cluster has no size from an operator. It *follows* the voters of the cluster.
+//! A state machine that began with its cluster has no size from an operator. It *follows* the
+//! voters of the cluster.
 
 use std::collections::BTreeSet;
 
@@ -82,11 +84,13 @@ impl ClusterState {
             .filter(|host| !self.is_voter(**host) && self.has_role(**host, &region.name))
             .count();
         let tolerant = (self.voters().count() + added).min(TOLERANT_SIZE);
-        // It does not shrink if a daemon takes the place of a program among the voters of the cluster.
+        // It does not shrink if a daemon takes the place of a program among the voters of the
+        // cluster.
         size_for(voting.max(tolerant)).max(region.size)
     }
 
-    /// The voters of the cluster, if a state machine should have exactly these. Only for a complete state.
+    /// The voters of the cluster, if a state machine should have exactly these. Only for a complete
+    /// state.
     #[doc(hidden)]
     pub fn shared_voters(&self, region: &RegionInfo) -> Option<BTreeSet<NodeId>> {
         let name = &region.name;
@@ -102,7 +106,8 @@ impl ClusterState {
         (are_hosts && voters.len() <= usize::from(MAX_REGION_VOTERS)).then_some(voters)
     }
 
-    /// What the cluster must note about a member that has installed these state machines. `None` if it knows that already.
+    /// What the cluster must note about a member that has installed these state machines. `None` if
+    /// it knows that already.
     #[doc(hidden)]
     pub fn new_declaration(
         &self,
@@ -140,7 +145,8 @@ impl ClusterState {
     /// Whether a group is the same Raft group that its state machine had before it became a region.
     #[doc(hidden)]
     pub fn continues_fixed_group(&self, group: GroupId) -> bool {
-        // A recovery of the cluster gives another history to each group with the voters of the control plane.
+        // A recovery of the cluster gives another history to each group with the voters of the
+        // control plane.
         group.generation() == self.epoch().generation
             && self
                 .state_machines

@@ -23,7 +23,8 @@ pub(super) struct TimesAway {
 }
 
 impl ClusterState {
-    /// What a time away needs. Without `hosts-2`, the state does not know since when a ship is away.
+    /// What a time away needs. Without `hosts-2`, the state does not know since when a ship is
+    /// away.
     #[doc(hidden)]
     pub const TIME_AWAY_FEATURES: [&'static str; 3] = [HOSTS_2, SITES, V0_1_3];
 

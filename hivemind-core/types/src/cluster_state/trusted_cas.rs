@@ -30,13 +30,14 @@ struct Announced {
 }
 
 impl TrustedCas {
-    /// The CA that issues certificates. `None` for the first CA of the cluster, until it is replaced.
+    /// The CA that issues certificates. `None` for the first CA of the cluster, until it is
+    /// replaced.
     pub fn current(&self) -> Option<&CertificateBytes> {
         self.current.as_ref()
     }
 
-    /// The certificate of the CA that issues certificates, if any event contained it. For the first CA, this is only the
-    /// announcement of the next one.
+    /// The certificate of the CA that issues certificates, if any event contained it. For the first
+    /// CA, this is only the announcement of the next one.
     pub fn present(&self) -> Option<&CertificateBytes> {
         self.current()
             .or(self.next.as_ref().map(|announced| &announced.present))
@@ -62,8 +63,8 @@ impl TrustedCas {
         self.key_holders.get(&node).copied()
     }
 
-    /// Whether a node that holds the key of this CA can issue certificates. A node with the key of the next
-    /// CA has both keys.
+    /// Whether a node that holds the key of this CA can issue certificates. A node with the key of
+    /// the next CA has both keys.
     fn can_issue(&self, held: &Digest256) -> bool {
         let is = |one: &CertificateBytes| one.digest() == *held;
         self.current.is_none()
@@ -102,8 +103,9 @@ impl ClusterState {
         self.majority_holds(|held| self.trust.can_issue(held))
     }
 
-    /// Whether only this voter or learner reported to hold the key of the current CA. The key could be lost with it.
-    /// Returns false if no voter reports keys, which is the case if a program manages the CA.
+    /// Whether only this voter or learner reported to hold the key of the current CA. The key could
+    /// be lost with it. Returns false if no voter reports keys, which is the case if a program
+    /// manages the CA.
     pub fn is_last_ca_key_holder(&self, node: NodeId) -> bool {
         let keeps = |node: &NodeId| {
             self.trust
@@ -157,8 +159,8 @@ impl ClusterState {
         self.activate_next_ca();
     }
 
-    /// Makes the announced CA current if a majority of the voters hold its key. Then the key cannot be
-    /// lost with one voter.
+    /// Makes the announced CA current if a majority of the voters hold its key. Then the key cannot
+    /// be lost with one voter.
     pub(super) fn activate_next_ca(&mut self) {
         let Some(Announced { present, next }) = self.trust.next.clone() else {
             return;

@@ -66,7 +66,8 @@ pub struct Outage {
     pub lost: BTreeSet<ProblemSubject>,
     /// The id of a larger outage that includes this one, if the list has that.
     pub part_of: Option<String>,
-    /// Whether it is a problem even without effects. A host that has just failed may return at once.
+    /// Whether it is a problem even without effects. A host that has just failed may return at
+    /// once.
     pub is_lasting: bool,
 }
 
@@ -87,7 +88,8 @@ pub struct Diagnosis {
     pub since: Timestamp,
     /// The members that report it with this message.
     pub reported_by: Vec<NodeName>,
-    /// What follows from it, and further messages with its own id. These have no effects themselves.
+    /// What follows from it, and further messages with its own id. These have no effects
+    /// themselves.
     pub effects: Vec<Diagnosis>,
 }
 
@@ -120,7 +122,8 @@ impl ProblemList {
             .collect()
     }
 
-    /// One diagnosis for each cause, the oldest first. Each message of the reports is in one of them.
+    /// One diagnosis for each cause, the oldest first. Each message of the reports is in one of
+    /// them.
     pub fn causes(&self) -> Vec<Diagnosis> {
         let outages = OutageIndex::new(&self.outages);
         let mut by_cause: BTreeMap<String, Vec<Diagnosis>> = BTreeMap::new();
@@ -167,7 +170,8 @@ impl ProblemList {
         causes
     }
 
-    /// Whether this list shows that a problem has ended. It can also be missing because its reporter is silent.
+    /// Whether this list shows that a problem has ended. It can also be missing because its
+    /// reporter is silent.
     pub fn is_over(&self, id: &str, subject: &ProblemSubject) -> bool {
         let is_host = matches!(subject, ProblemSubject::Host(_));
         let hides_it = |outage: &Outage| {
@@ -185,7 +189,8 @@ impl ProblemList {
         })
     }
 
-    /// Whether all members that reported a problem are down or cut off. Then its end is unknown, whatever [`is_over`](Self::is_over) says.
+    /// Whether all members that reported a problem are down or cut off. Then its end is unknown,
+    /// whatever [`is_over`](Self::is_over) says.
     pub fn has_lost_reporters(&self, problem: &Diagnosis) -> bool {
         problem
             .descriptions()
@@ -205,9 +210,11 @@ impl ProblemList {
             .chain(&self.reports)
     }
 
-    /// The report that describes a problem best comes first: the outage, or else the most severe one.
+    /// The report that describes a problem best comes first: the outage, or else the most severe
+    /// one.
     fn reports_by_id(&self) -> BTreeMap<String, Vec<&SymptomReport>> {
-        // Before the feature `v0-1-3`, other members send only texts. This node may know the same problem by its name.
+        // Before the feature `v0-1-3`, other members send only texts. This node may know the same
+        // problem by its name.
         let named: BTreeMap<&str, &SymptomReport> = self
             .all_reports()
             .filter(|report| report.symptom.has_name())

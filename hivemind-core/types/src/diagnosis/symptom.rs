@@ -68,7 +68,8 @@ impl FromStr for ProblemSeverity {
     }
 }
 
-/// How long a symptom must last before it is a problem. Changes of the cluster cause many of them for a moment.
+/// How long a symptom must last before it is a problem. Changes of the cluster cause many of them
+/// for a moment.
 pub fn problem_tolerance(kind: ProblemKind) -> Duration {
     match kind {
         ProblemKind::FewVoters
@@ -121,7 +122,8 @@ impl fmt::Display for ProblemSubject {
     }
 }
 
-/// Something that a member finds wrong now. Its subject and name identify it, so its message may change.
+/// Something that a member finds wrong now. Its subject and name identify it, so its message may
+/// change.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub struct Symptom {
     /// The kind in the API and in metrics.
@@ -141,7 +143,8 @@ pub struct Symptom {
 }
 
 impl Symptom {
-    /// A symptom of the reporting host, with the usual severity of its kind. `name` tells it from the others of its subject.
+    /// A symptom of the reporting host, with the usual severity of its kind. `name` tells it from
+    /// the others of its subject.
     pub fn new(kind: ProblemKind, name: &str, message: impl Into<String>) -> Self {
         let mut short: String = name
             .chars()
@@ -215,7 +218,8 @@ impl Symptom {
         )
     }
 
-    /// Whether it is a notice. The lists and metrics of version 0.1.2 omit those, because programs take each entry for a fault.
+    /// Whether it is a notice. The lists and metrics of version 0.1.2 omit those, because programs
+    /// take each entry for a fault.
     pub fn is_notice(&self) -> bool {
         self.severity == ProblemSeverity::Notice
     }

@@ -21,8 +21,8 @@ use crate::wire::grants::Grants;
 use crate::wire::member_info::{RoleSpec, SignedJoin};
 use crate::wire::region::RegionName;
 
-/// The operations of the control plane that the first release had, as they are stored and sent. This enum cannot grow:
-/// [`ControlOperation`] has all operations.
+/// The operations of the control plane that the first release had, as they are stored and sent.
+/// This enum cannot grow: [`ControlOperation`] has all operations.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Command {
     /// Adds a member.
@@ -34,12 +34,13 @@ pub enum Command {
         /// The reason. [`LeaveReason::Failed`] is refused while the member is restarting.
         reason: LeaveReason,
     },
-    /// Keeps a member in the cluster although it is silent, because it restarts. The member proposes it. While it runs, it ends an
-    /// announcement that it did not make.
+    /// Keeps a member in the cluster although it is silent, because it restarts. The member
+    /// proposes it. While it runs, it ends an announcement that it did not make.
     AnnounceRestart {
         /// The member that restarts.
         node: NodeId,
-        /// The time that the restart may take, at most [`MAX_RESTART_GRACE`](crate::wire::command::MAX_RESTART_GRACE).
+        /// The time that the restart may take, at most
+        /// [`MAX_RESTART_GRACE`](crate::wire::command::MAX_RESTART_GRACE).
         grace: Duration,
     },
     /// Ends an announced restart: the member is back.
@@ -51,7 +52,8 @@ pub enum Command {
     UpdateAddresses {
         /// The member that changed its addresses.
         node: NodeId,
-        /// The version of the addresses. A command whose version is not higher than the current one is refused.
+        /// The version of the addresses. A command whose version is not higher than the current one
+        /// is refused.
         seq: u64,
         /// The addresses at which it listens for peers.
         addresses: Vec<SocketAddr>,
@@ -69,7 +71,8 @@ pub enum Command {
         label: Label,
         /// What a node may do that joins with this token.
         permissions: NodePermissions,
-        /// The lifetime by the log clock: above zero, at most [`MAX_TOKEN_TTL`](crate::wire::command::MAX_TOKEN_TTL).
+        /// The lifetime by the log clock: above zero, at most
+        /// [`MAX_TOKEN_TTL`](crate::wire::command::MAX_TOKEN_TTL).
         ttl: Duration,
         /// The number of keys that may enroll with it, at least 1.
         uses: u32,
@@ -81,7 +84,8 @@ pub enum Command {
     },
     /// Enrolls a key with a join token. The same key and token again do not count as a second use.
     Enroll(Box<SignedEnrollment>),
-    /// Revokes an enrolled key that is not the key of a member, and releases its name. To remove a member, evict it.
+    /// Revokes an enrolled key that is not the key of a member, and releases its name. To remove a
+    /// member, evict it.
     RevokeEnrollment {
         /// The enrolled key.
         key: PublicKey,
@@ -98,14 +102,14 @@ pub enum Command {
         /// The id of the credential.
         id: CredentialId,
     },
-    /// Enables an optional feature permanently. Refused if a member does not support it, or if it is held back. The same
-    /// command again changes nothing.
+    /// Enables an optional feature permanently. Refused if a member does not support it, or if it
+    /// is held back. The same command again changes nothing.
     EnableFeature {
         /// The feature to enable.
         feature: FeatureName,
     },
-    /// Replaces what a member does, because it was restarted with other settings or another version. Refused if the member was not
-    /// admitted for it.
+    /// Replaces what a member does, because it was restarted with other settings or another
+    /// version. Refused if the member was not admitted for it.
     UpdateMember {
         /// The member that was restarted.
         node: NodeId,
@@ -113,17 +117,20 @@ pub enum Command {
         roles: Vec<RoleSpec>,
         /// Whether it may become a voter.
         voter_eligible: bool,
-        /// All features that it supports, at most [`MAX_FEATURES`](crate::wire::feature::MAX_FEATURES).
+        /// All features that it supports, at most
+        /// [`MAX_FEATURES`](crate::wire::feature::MAX_FEATURES).
         features: BTreeSet<FeatureName>,
     },
-    /// Replaces what an enrolled host may do. Refused if the host, as a member, now does more than that.
+    /// Replaces what an enrolled host may do. Refused if the host, as a member, now does more than
+    /// that.
     SetPermissions {
         /// The key of the host.
         key: PublicKey,
         /// Everything that it may do from now on.
         permissions: NodePermissions,
     },
-    /// Takes the services of a host out of all answers, or back. This stays in effect if the host fails and joins again.
+    /// Takes the services of a host out of all answers, or back. This stays in effect if the host
+    /// fails and joins again.
     SetDrained {
         /// The key of the host, which is a member or enrolled.
         key: PublicKey,
@@ -132,27 +139,30 @@ pub enum Command {
         /// Why, for other operators. Ignored if the services are put back.
         reason: Option<Label>,
     },
-    /// Makes a member a voter regardless of the configured number of voters. It becomes a voter when it has caught up,
-    /// and stays one until [`Command::RemoveVoter`].
+    /// Makes a member a voter regardless of the configured number of voters. It becomes a voter
+    /// when it has caught up, and stays one until [`Command::RemoveVoter`].
     AddVoter {
         /// The member. It must have joined as eligible for voting.
         node: NodeId,
     },
-    /// Excludes a member from voting until [`Command::AddVoter`]. It is demoted as soon as the remaining voters can
-    /// form a quorum without it.
+    /// Excludes a member from voting until [`Command::AddVoter`]. It is demoted as soon as the
+    /// remaining voters can form a quorum without it.
     RemoveVoter {
         /// The voter or learner.
         node: NodeId,
     },
-    /// Transfers leadership to another voter. The leader handles this command itself; it never enters the log.
+    /// Transfers leadership to another voter. The leader handles this command itself; it never
+    /// enters the log.
     TransferLeadership {
         /// The new leader. `None`: the other voter with the longest log.
         target: Option<NodeId>,
     },
-    /// Announces the next certificate authority (CA). All nodes trust it from now on. It starts to issue certificates
-    /// when a majority of the voters hold its key. Refused while the former CA is still trusted.
+    /// Announces the next certificate authority (CA). All nodes trust it from now on. It starts to
+    /// issue certificates when a majority of the voters hold its key. Refused while the former CA
+    /// is still trusted.
     AnnounceCa {
-        /// The certificate of the current CA. If another CA is current, the command is refused as outdated.
+        /// The certificate of the current CA. If another CA is current, the command is refused as
+        /// outdated.
         present: CertificateBytes,
         /// The next CA. It replaces one that was announced before.
         next: NextCa,
@@ -166,11 +176,12 @@ pub enum Command {
     },
     /// Stops trusting the former CA.
     RetireCa {
-        /// Whether to do so before [`CA_OVERLAP`](crate::wire::command::CA_OVERLAP) is over, because its key was stolen or no node uses it any more.
+        /// Whether to do so before [`CA_OVERLAP`](crate::wire::command::CA_OVERLAP) is over,
+        /// because its key was stolen or no node uses it any more.
         early: bool,
     },
-    /// Ends an announced restart that took too long. The leader proposes it. It changes nothing if the member is back,
-    /// or announced another restart.
+    /// Ends an announced restart that took too long. The leader proposes it. It changes nothing if
+    /// the member is back, or announced another restart.
     ExpireRestart {
         /// The member that did not return.
         node: NodeId,
@@ -208,7 +219,8 @@ pub enum Command {
         /// All voters that it should have.
         voters: BTreeSet<NodeId>,
     },
-    /// Reports that the Raft group of a region has exactly the chosen voters. So it does not need the others any more.
+    /// Reports that the Raft group of a region has exactly the chosen voters. So it does not need
+    /// the others any more.
     ConfirmRegionVoters {
         /// The leader of the Raft group, which reports it.
         node: NodeId,
@@ -217,7 +229,8 @@ pub enum Command {
         /// The voters of the Raft group. If others were chosen since, the command changes nothing.
         voters: BTreeSet<NodeId>,
     },
-    /// Continues a region with the copy of one voter, because the majority of its voters is lost. The last changes may be lost.
+    /// Continues a region with the copy of one voter, because the majority of its voters is lost.
+    /// The last changes may be lost.
     RecoverRegion {
         /// The voter that has the copy.
         node: NodeId,
@@ -231,7 +244,8 @@ pub enum Command {
         /// See [`ClusterState::are_grants_on`].
         are_on: bool,
     },
-    /// Sets the log clock back, because the wall clocks of the voters were ahead. The leader proposes it. Refused while a member restarts.
+    /// Sets the log clock back, because the wall clocks of the voters were ahead. The leader
+    /// proposes it. Refused while a member restarts.
     SetClockBack {
         /// The correct time.
         to: Timestamp,

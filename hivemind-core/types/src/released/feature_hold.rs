@@ -1,7 +1,8 @@
-//! An operator's hold on a feature: the cluster does not enable the feature before the hold is released.
+//! An operator's hold on a feature: the cluster does not enable the feature before the hold is
+//! released.
 //!
-//! A hold matters while older versions share the log, so it cannot have a new encoding. It is stored as a credential without rights and
-//! without a secret, which every version keeps.
+//! A hold matters while older versions share the log, so it cannot have a new encoding. It is
+//! stored as a credential without rights and without a secret, which every version keeps.
 
 use crate::ids::Digest256;
 use crate::keys::hash;
@@ -36,7 +37,8 @@ pub fn credential(feature: &FeatureName) -> Credential {
     }
 }
 
-/// The command that holds a feature back. The same command again changes nothing. The leader refuses it if the feature is enabled.
+/// The command that holds a feature back. The same command again changes nothing. The leader
+/// refuses it if the feature is enabled.
 #[deprecated(since = "0.1.2", note = "use `ControlOperation::HoldFeature`")]
 pub fn hold(feature: &FeatureName) -> Command {
     Command::CreateCredential {

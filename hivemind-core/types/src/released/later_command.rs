@@ -1,4 +1,5 @@
-//! The names that version 0.1.1 has for two operations of the control plane. Use [`ControlOperation`] instead.
+//! The names that version 0.1.1 has for two operations of the control plane. Use
+//! [`ControlOperation`] instead.
 
 use std::collections::BTreeSet;
 
@@ -9,10 +10,12 @@ use crate::wire::command::Command;
 use crate::wire::control_operation::ControlOperation;
 use crate::wire::region::RegionName;
 
-/// The operations that version 0.1.1 added. This enum cannot grow: [`ControlOperation`] has all operations.
+/// The operations that version 0.1.1 added. This enum cannot grow: [`ControlOperation`] has all
+/// operations.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum LaterCommand {
-    /// Takes over a running Raft group that the cluster does not know since its recovery, or knows with other voters.
+    /// Takes over a running Raft group that the cluster does not know since its recovery, or knows
+    /// with other voters.
     AdoptRegion {
         /// The leader of the Raft group, which proposes this.
         node: NodeId,
@@ -25,8 +28,9 @@ pub enum LaterCommand {
         /// The voters of the Raft group.
         voters: BTreeSet<NodeId>,
     },
-    /// Continues a region with a copy that `node` has, as a new Raft group. Unlike in `Command::RecoverRegion`, the node does not have to be
-    /// a voter of the region, and the cluster does not have to know the region.
+    /// Continues a region with a copy that `node` has, as a new Raft group. Unlike in
+    /// `Command::RecoverRegion`, the node does not have to be a voter of the region, and the
+    /// cluster does not have to know the region.
     ContinueRegion {
         /// The host that has the copy.
         node: NodeId,
@@ -34,7 +38,8 @@ pub enum LaterCommand {
         name: RegionName,
         /// The number of voters that the region should have, if the cluster does not know it.
         size: u8,
-        /// The Raft group that the region has now. If it has another one, the command is refused as outdated.
+        /// The Raft group that the region has now. If it has another one, the command is refused as
+        /// outdated.
         replaces: Option<GroupId>,
     },
 }

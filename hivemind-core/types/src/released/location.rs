@@ -1,4 +1,5 @@
-//! A node declares its [`Location`] with reserved names among its features. Only this file knows these names.
+//! A node declares its [`Location`] with reserved names among its features. Only this file knows
+//! these names.
 
 use std::collections::BTreeSet;
 
@@ -54,7 +55,8 @@ impl Location {
 }
 
 impl FeatureName {
-    /// Whether this name is a part of a [`Location`]. Lists of features leave it out, and it cannot be enabled.
+    /// Whether this name is a part of a [`Location`]. Lists of features leave it out, and it cannot
+    /// be enabled.
     pub fn declares_location(&self) -> bool {
         self.as_str().starts_with(SITE_PREFIX) || self.as_str() == BEHIND_NAT
     }

@@ -1,4 +1,5 @@
-//! The types that releases have frozen, and the data that these releases store or send in the shape of other data.
+//! The types that releases have frozen, and the data that these releases store or send in the shape
+//! of other data.
 //!
 //! | data | its disguise | file |
 //! |---|---|---|
@@ -8,7 +9,8 @@
 //! | the refusal of another site | the text of an invalid request | `refusal` |
 //! | the rollout of a run | a variable with an invalid name | `run_spec` |
 //!
-//! These bytes never change, and only a field of a signed run may join the list. Other modules only export these items under their released paths.
+//! These bytes never change, and only a field of a signed run may join the list. Other modules only
+//! export these items under their released paths.
 
 pub(crate) mod command;
 pub mod feature_hold;

@@ -1,4 +1,5 @@
-//! The disguises of eighteen operations, and the conversions between [`ControlOperation`] and [`Command`].
+//! The disguises of eighteen operations, and the conversions between [`ControlOperation`] and
+//! [`Command`].
 //!
 //! | operation | is encoded as |
 //! |---|---|
@@ -543,7 +544,8 @@ fn decode_hold(id: CredentialId, credential: &Credential) -> Option<ControlOpera
         .then_some(ControlOperation::HoldFeature { feature })
 }
 
-/// The id is a hash, so this finds only the features of this version. For any other, the revocation has the same effect.
+/// The id is a hash, so this finds only the features of this version. For any other, the revocation
+/// has the same effect.
 fn decode_release(id: CredentialId) -> Option<ControlOperation> {
     let feature = feature::known()
         .into_iter()

@@ -1,4 +1,5 @@
-//! The outcomes and refusals that programs get from the control plane. The protocol has open enums, which convert to these.
+//! The outcomes and refusals that programs get from the control plane. The protocol has open enums,
+//! which convert to these.
 
 use std::time::Duration;
 
@@ -22,7 +23,8 @@ pub enum Outcome {
     },
     /// The command was not applied and never will be.
     Refused(Refusal),
-    /// It is not known whether the command was or will be applied: the leader changed, or there was no answer in time.
+    /// It is not known whether the command was or will be applied: the leader changed, or there was
+    /// no answer in time.
     OutcomeUnknown,
 }
 
@@ -48,8 +50,8 @@ pub enum Refusal {
     /// The signature is wrong, or a value exceeds its limit.
     #[error("invalid request: {reason}")]
     Invalid {
-        /// The violated rule. This text comes from another node: decoding replaces all characters except printable
-        /// ASCII, and truncates it to [`codec::MAX_TEXT`] characters.
+        /// The violated rule. This text comes from another node: decoding replaces all characters
+        /// except printable ASCII, and truncates it to [`codec::MAX_TEXT`] characters.
         #[serde(deserialize_with = "codec::printable")]
         reason: String,
     },
@@ -106,7 +108,8 @@ pub enum Refusal {
     /// The join token has no uses left.
     #[error("the join token has no uses left; ask for a new one")]
     TokenUsedUp,
-    /// The signature of the token or of the node is wrong, or the request was made for another cluster or connection.
+    /// The signature of the token or of the node is wrong, or the request was made for another
+    /// cluster or connection.
     #[error(
         "the enrollment is not correctly signed for this cluster; enroll again with the complete join token"
     )]
@@ -117,8 +120,8 @@ pub enum Refusal {
         /// The id that was named.
         id: CredentialId,
     },
-    /// The key belongs to a member. To revoke it, evict the member. A join request with this key must name the
-    /// membership that it replaces.
+    /// The key belongs to a member. To revoke it, evict the member. A join request with this key
+    /// must name the membership that it replaces.
     #[error("the key belongs to the member {node}; remove that member instead")]
     StillMember {
         /// The member with this key.
@@ -135,7 +138,8 @@ pub enum Refusal {
     /// Too many proposals are pending. The command was not proposed.
     #[error("the control plane is busy; try again")]
     Busy,
-    /// Only voters may propose this command: see [`ControlOperation::proposers`](crate::wire::control_operation::ControlOperation::proposers).
+    /// Only voters may propose this command: see
+    /// [`ControlOperation::proposers`](crate::wire::control_operation::ControlOperation::proposers).
     #[error("only voters may do this; run the command on a voter")]
     NotAVoter,
     /// Some members do not support the feature.
@@ -223,7 +227,8 @@ pub enum Refusal {
         /// The target of the transfer.
         node: NodeId,
     },
-    /// The join token or the enrollment does not permit a role to publish or subscribe to a section kind.
+    /// The join token or the enrollment does not permit a role to publish or subscribe to a section
+    /// kind.
     #[error(
         "the role {role} may not publish or subscribe to the section kind {kind}; use a join token that permits it"
     )]
@@ -277,8 +282,8 @@ impl Refusal {
         SiteName::new(reason.strip_prefix(FIXED_SITE_REASON)?).ok()
     }
 
-    /// Whether the refusal describes a temporary condition of the leader. The leader then did not look into the log,
-    /// which may contain an earlier copy of the proposal.
+    /// Whether the refusal describes a temporary condition of the leader. The leader then did not
+    /// look into the log, which may contain an earlier copy of the proposal.
     pub fn is_temporary(&self) -> bool {
         matches!(
             self,

@@ -1,8 +1,9 @@
 //! The encoding of a [`RunSpec`], which has the fields of 0.1.2.
 //!
-//! Signatures, snapshots and messages contain these bytes without a length or a variant, so they cannot get another field. The later
-//! fields are the first entries of the environment, under names that no variable can have. So the signature covers them, and an older
-//! host or root service refuses the command instead of running it without its drain or its file.
+//! Signatures, snapshots and messages contain these bytes without a length or a variant, so they
+//! cannot get another field. The later fields are the first entries of the environment, under names
+//! that no variable can have. So the signature covers them, and an older host or root service
+//! refuses the command instead of running it without its drain or its file.
 
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
@@ -77,7 +78,8 @@ impl<'de> Deserialize<'de> for RunSpec {
     }
 }
 
-/// Removes the first entry if it has this name. An entry that this version cannot read stays an invalid variable.
+/// Removes the first entry if it has this name. An entry that this version cannot read stays an
+/// invalid variable.
 fn take_field<T>(
     environment: &mut Vec<(String, String)>,
     name: &str,

@@ -18,40 +18,45 @@ use crate::ids::{NodeName, Seq};
 use crate::problem::ProblemKind;
 use crate::wire::host_config::Section;
 
-/// The half of a role that has effects outside the node: it applies the desired state, and may publish what it observes. Only
-/// [`apply`](Self::apply) is required. Simulations leave this half out.
+/// The half of a role that has effects outside the node: it applies the desired state, and may
+/// publish what it observes. Only [`apply`](Self::apply) is required. Simulations leave this half
+/// out.
 pub trait Apply<D>: Send + 'static {
     /// Why a call failed. The status reports it.
     type Error: Error + Send + Sync + 'static;
 
-    /// Prepares the role, for example binds its sockets. Called before the node starts. If it fails, an embedded node does not start. The
-    /// daemon runs without the role, and calls this again until it succeeds.
+    /// Prepares the role, for example binds its sockets. Called before the node starts. If it
+    /// fails, an embedded node does not start. The daemon runs without the role, and calls this
+    /// again until it succeeds.
     fn start(&mut self, node: RoleContext) -> impl Future<Output = Result<(), Self::Error>> + Send {
         drop(node);
         ready(Ok(()))
     }
 
-    /// Changes the outside world to match `desired`. It must be idempotent. After an error, the node retries with backoff.
+    /// Changes the outside world to match `desired`. It must be idempotent. After an error, the
+    /// node retries with backoff.
     fn apply(&mut self, desired: Arc<D>) -> impl Future<Output = Result<(), Self::Error>> + Send;
 
-    /// Ends what [`start`](Self::start) began. Called once, when the node stops, even if the role never started.
+    /// Ends what [`start`](Self::start) began. Called once, when the node stops, even if the role
+    /// never started.
     fn stop(&mut self) -> impl Future<Output = ()> + Send {
         ready(())
     }
 
-    /// Returns the function that reads the role's metrics. Called once, after [`start`](Self::start).
+    /// Returns the function that reads the role's metrics. Called once, after
+    /// [`start`](Self::start).
     fn metrics(&self) -> MetricsReader {
         MetricsReader::default()
     }
 
-    /// Returns an object through which the node's program uses the running role, for example to change what it publishes. Called once, after
-    /// [`start`](Self::start). Default: none.
+    /// Returns an object through which the node's program uses the running role, for example to
+    /// change what it publishes. Called once, after [`start`](Self::start). Default: none.
     fn handle(&self) -> Option<RoleHandle> {
         None
     }
 
-    /// Checks whether the role can work on this machine, for `hivemind doctor`. Called without [`start`](Self::start).
-    /// `is_running`: a daemon with this role is running.
+    /// Checks whether the role can work on this machine, for `hivemind doctor`. Called without
+    /// [`start`](Self::start). `is_running`: a daemon with this role is running.
     fn check(&self, is_running: bool) -> Vec<Check> {
         let _ = is_running;
         Vec::new()
@@ -66,7 +71,8 @@ pub type RoleHandle = Arc<dyn Any + Send + Sync>;
 pub struct RoleContext {
     /// The name of the node and its host.
     pub name: NodeName,
-    /// The node's data folder, where the role may keep files that start with its name. `None` if the node has none.
+    /// The node's data folder, where the role may keep files that start with its name. `None` if
+    /// the node has none.
     pub data_dir: Option<PathBuf>,
     /// The addresses at which other nodes reach this one.
     pub addresses: Vec<IpAddr>,
@@ -76,7 +82,8 @@ pub struct RoleContext {
     pub problems: ProblemReporter,
 }
 
-/// Shows lasting problems of a role to operators: in `hivemind problems`, the status and the metrics. Cheap to clone.
+/// Shows lasting problems of a role to operators: in `hivemind problems`, the status and the
+/// metrics. Cheap to clone.
 #[derive(Clone)]
 pub struct ProblemReporter(Arc<dyn Fn(Vec<Symptom>) + Send + Sync>);
 
@@ -99,7 +106,8 @@ impl ProblemReporter {
         ProblemReporter(Arc::new(report))
     }
 
-    /// Replaces the problems of the role. Each text says what is wrong and what to do, and stays the same while the problem lasts.
+    /// Replaces the problems of the role. Each text says what is wrong and what to do, and stays
+    /// the same while the problem lasts.
     pub fn set(&self, problems: Vec<String>) {
         self.report(
             problems
@@ -109,7 +117,8 @@ impl ProblemReporter {
         );
     }
 
-    /// Like [`ProblemReporter::set`], but all texts describe the one problem `name` of this host, so they may change.
+    /// Like [`ProblemReporter::set`], but all texts describe the one problem `name` of this host,
+    /// so they may change.
     pub fn set_named(&self, name: &str, texts: impl IntoIterator<Item = String>) {
         self.report(
             texts
@@ -159,8 +168,9 @@ impl Publisher {
         Publisher(Arc::new(move |sections| Box::pin(publish(sections))))
     }
 
-    /// Replaces the host's sections of these kinds, and returns the version of its config. A section with an empty body is removed. When
-    /// this returns, the config is stored on this node, and spreads to the subscribers. Waits until the node runs.
+    /// Replaces the host's sections of these kinds, and returns the version of its config. A
+    /// section with an empty body is removed. When this returns, the config is stored on this node,
+    /// and spreads to the subscribers. Waits until the node runs.
     ///
     /// # Errors
     /// [`PublishSectionsError`].
@@ -175,7 +185,8 @@ impl std::fmt::Debug for Publisher {
     }
 }
 
-/// A metric of a role, in the style of Prometheus. It is a counter if its name ends with `_total`, otherwise a gauge.
+/// A metric of a role, in the style of Prometheus. It is a counter if its name ends with `_total`,
+/// otherwise a gauge.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Metric {
     /// The name: `hivemind_<role>_…`.

@@ -2,16 +2,19 @@
 
 use super::{InstalledRole, RoleSettings, RoleSpec, Setting, SettingError, SettingValue};
 
-/// Describes a role. Its crate exports one constant of this type, and each program has a list of them.
+/// Describes a role. Its crate exports one constant of this type, and each program has a list of
+/// them.
 #[derive(Clone, Copy, Debug)]
 pub struct RoleDescriptor {
     /// What the role does, in a few words: `Publish the host files of this machine`.
     pub summary: &'static str,
-    /// Its name, section kinds and dependencies. The name is also that of its table in the settings.
+    /// Its name, section kinds and dependencies. The name is also that of its table in the
+    /// settings.
     pub spec: fn() -> RoleSpec,
     /// Its settings.
     pub settings: fn() -> Vec<Setting>,
-    /// Checks the settings and creates the role, without side effects. [`Apply::start`](super::Apply::start) has them.
+    /// Checks the settings and creates the role, without side effects.
+    /// [`Apply::start`](super::Apply::start) has them.
     pub create: fn(&RoleSettings) -> Result<InstalledRole, SettingError>,
 }
 

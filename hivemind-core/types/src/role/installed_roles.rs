@@ -1,8 +1,9 @@
 //! The installed roles of a node. They are updated when the view changes.
 //!
-//! If a role panics, the other roles continue, and its last desired state stays in force. The machine retries the role
-//! from scratch after a pause, which doubles with each further panic. Data that one role cannot handle thus stops only
-//! that role, not the node (compare the outage at Fly.io in September 2024).
+//! If a role panics, the other roles continue, and its last desired state stays in force. The
+//! machine retries the role from scratch after a pause, which doubles with each further panic. Data
+//! that one role cannot handle thus stops only that role, not the node (compare the outage at
+//! Fly.io in September 2024).
 
 use std::time::Duration;
 
@@ -106,7 +107,8 @@ impl InstalledRoles {
             .map(|slot| (slot.role.spec(), &slot.status))
     }
 
-    /// Adds changes of the view to the next update. Returns true if the caller must schedule that update.
+    /// Adds changes of the view to the next update. Returns true if the caller must schedule that
+    /// update.
     pub fn add_changes(&mut self, changed: ViewChanges) -> bool {
         self.pending.merge(changed);
         let must_schedule = !self.update_is_scheduled && !self.pending.is_empty();
@@ -148,8 +150,8 @@ impl InstalledRoles {
         states
     }
 
-    /// When the first pause ends, if the caller must schedule a retry for then: a call of [`InstalledRoles::update`],
-    /// even if the view did not change.
+    /// When the first pause ends, if the caller must schedule a retry for then: a call of
+    /// [`InstalledRoles::update`], even if the view did not change.
     pub fn next_retry(&mut self, now: Time) -> Option<Time> {
         let retry_at = self
             .installed

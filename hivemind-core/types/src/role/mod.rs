@@ -1,7 +1,8 @@
 //! Roles: what a role is, and how the machine updates the installed roles when the view changes.
 //!
-//! A role is level-triggered. Its pure half, [`Role`], computes a desired state from the view. Its outer half, [`Apply`], applies that
-//! state outside the node, and may publish sections. A [`RoleDescriptor`] offers both to the users of a program.
+//! A role is level-triggered. Its pure half, [`Role`], computes a desired state from the view. Its
+//! outer half, [`Apply`], applies that state outside the node, and may publish sections. A
+//! [`RoleDescriptor`] offers both to the users of a program.
 
 mod apply;
 mod descriptor;
@@ -31,15 +32,16 @@ pub use crate::wire::member_info::RoleSpec;
 
 /// The pure half of a role.
 pub trait Role: Send + 'static {
-    /// The desired state of the outside world, or `()` if the role only publishes. Cloning must be cheap, so large
-    /// parts should be shared.
+    /// The desired state of the outside world, or `()` if the role only publishes. Cloning must be
+    /// cheap, so large parts should be shared.
     type Desired: Clone + PartialEq + Send + Sync + 'static;
 
-    /// The role's name, and the kinds of sections that it publishes and subscribes to. Must always return
-    /// the same value.
+    /// The role's name, and the kinds of sections that it publishes and subscribes to. Must always
+    /// return the same value.
     fn spec(&self) -> RoleSpec;
 
-    /// The [built-in labels](crate::wire::host_selector::BUILT_IN_LABEL) that the role gives its host. Called once. Default: none.
+    /// The [built-in labels](crate::wire::host_selector::BUILT_IN_LABEL) that the role gives its
+    /// host. Called once. Default: none.
     fn host_labels(&self) -> Vec<String> {
         Vec::new()
     }
@@ -47,8 +49,8 @@ pub trait Role: Send + 'static {
     /// Computes the desired state for `view`, without side effects.
     fn desired(&self, view: &View) -> Self::Desired;
 
-    /// Computes the desired state from the last one. A large role can implement it to save time. The result must always
-    /// equal that of [`desired`](Self::desired).
+    /// Computes the desired state from the last one. A large role can implement it to save time.
+    /// The result must always equal that of [`desired`](Self::desired).
     ///
     /// `changed` names at least everything that changed since `last` was computed.
     fn update(&self, view: &View, changed: &ViewChanges, last: &Self::Desired) -> Self::Desired {
@@ -89,12 +91,14 @@ pub struct RoleRequests {
 }
 
 impl RoleRequests {
-    /// Replaces the host's sections of these kinds. They are stored on this node first, and then reach all subscribers.
+    /// Replaces the host's sections of these kinds. They are stored on this node first, and then
+    /// reach all subscribers.
     pub fn publish(&mut self, sections: impl IntoIterator<Item = Section>) {
         self.publish.extend(sections);
     }
 
-    /// Proposes a command. [`RoleEvent::Outcome`] returns the outcome under the same `request`, which the role chooses.
+    /// Proposes a command. [`RoleEvent::Outcome`] returns the outcome under the same `request`,
+    /// which the role chooses.
     pub fn propose(&mut self, request: RequestId, command: Command) {
         self.propose.push((request, command));
     }

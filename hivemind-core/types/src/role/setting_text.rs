@@ -1,10 +1,12 @@
-//! Reads the value of a setting from an option or a variable. People write it bare, or as in a settings file.
+//! Reads the value of a setting from an option or a variable. People write it bare, or as in a
+//! settings file.
 
 use std::net::Ipv6Addr;
 
 use crate::text_file::is_invisible;
 
-/// The marks that open and close a text. Word processors and web pages replace the plain ones with the others.
+/// The marks that open and close a text. Word processors and web pages replace the plain ones with
+/// the others.
 const QUOTES: [(char, char); 6] = [
     ('"', '"'),
     ('\'', '\''),

@@ -17,7 +17,8 @@ use crate::{duration_text, size_text};
 pub struct Setting {
     /// The name in the role's table of `node.toml`.
     pub name: &'static str,
-    /// The value if the setting is missing. `None`: the setting is required, or `help` explains the default.
+    /// The value if the setting is missing. `None`: the setting is required, or `help` explains the
+    /// default.
     pub default: Option<SettingValue>,
     /// The text for the settings file and for the manual, with unit and range.
     pub help: &'static str,
@@ -43,7 +44,8 @@ impl Setting {
     }
 }
 
-/// The value of a setting. The methods return an error text if the value does not have the requested type.
+/// The value of a setting. The methods return an error text if the value does not have the
+/// requested type.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum SettingValue {
     /// A string.
@@ -83,8 +85,8 @@ impl<const N: usize> From<[&str; N]> for SettingValue {
 }
 
 impl SettingValue {
-    /// Parses a value from a command line. Strings need no quotes there, and lists no brackets: `192.0.2.1,192.0.2.2`. The spelling of a
-    /// settings file works too. `default` tells the type.
+    /// Parses a value from a command line. Strings need no quotes there, and lists no brackets:
+    /// `192.0.2.1,192.0.2.2`. The spelling of a settings file works too. `default` tells the type.
     pub fn parse(text: &str, default: Option<&SettingValue>) -> Self {
         let single = unquoted(text);
         let parsed = match default {
@@ -188,7 +190,8 @@ impl SettingValue {
         ))
     }
 
-    /// The value as a size of at most `max` bytes, such as `"64M"`. A number without quotes counts in `unit` bytes.
+    /// The value as a size of at most `max` bytes, such as `"64M"`. A number without quotes counts
+    /// in `unit` bytes.
     ///
     /// # Errors
     /// The value has another type, is malformed, or too large.
@@ -358,7 +361,8 @@ impl RoleSettings {
         self.values.insert(name, value);
     }
 
-    /// Reads a setting with one of the methods of [`SettingValue`]: `settings.get("folder", SettingValue::path)`.
+    /// Reads a setting with one of the methods of [`SettingValue`]:
+    /// `settings.get("folder", SettingValue::path)`.
     ///
     /// # Errors
     /// The setting is missing and has no default, or `read` refuses the value.

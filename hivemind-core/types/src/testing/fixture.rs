@@ -60,7 +60,8 @@ pub fn role(name: &str, publishes: &[&str], subscribes: &[&str]) -> RoleSpec {
     }
 }
 
-/// A member. If it `is_subscriber`, it subscribes to the configs of hosts; otherwise it publishes its own.
+/// A member. If it `is_subscriber`, it subscribes to the configs of hosts; otherwise it publishes
+/// its own.
 pub fn member(counter: u64, is_subscriber: bool, joined: u64) -> MemberInfo {
     let role = if is_subscriber {
         role("dns_processor", &[], &["host"])
@@ -204,7 +205,8 @@ pub fn apply(cluster_state: &mut ClusterState, event: &Event) {
         .expect("the events of a test are valid");
 }
 
-/// Adds a member. If its neighborhood is full, half of the neighbors move to a new one first. Returns the events.
+/// Adds a member. If its neighborhood is full, half of the neighbors move to a new one first.
+/// Returns the events.
 pub fn join(cluster_state: &mut ClusterState, counter: u64, is_subscriber: bool) -> Vec<Event> {
     let mut events = Vec::new();
     let from = cluster_state.next_neighborhood();

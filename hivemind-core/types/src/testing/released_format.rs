@@ -94,8 +94,9 @@ impl<'a> Format<'a> {
         self
     }
 
-    /// Permits a variant that is newer than a release, such as `Command::Later`. The second argument says why a released version never
-    /// gets it, or why that does no harm: usually the name of a feature.
+    /// Permits a variant that is newer than a release, such as `Command::Later`. The second
+    /// argument says why a released version never gets it, or why that does no harm: usually the
+    /// name of a feature.
     pub fn with_added_variant(mut self, variant: &'static str, _reason: &str) -> Self {
         self.added_variants.push(variant);
         self
@@ -155,7 +156,8 @@ impl<'a> Format<'a> {
             .collect()
     }
 
-    /// Compares the format with all releases. With `FREEZE=COMMIT`, first creates its file for that release.
+    /// Compares the format with all releases. With `FREEZE=COMMIT`, first creates its file for that
+    /// release.
     #[allow(
         clippy::disallowed_methods,
         clippy::disallowed_types,

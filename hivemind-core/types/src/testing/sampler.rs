@@ -1,5 +1,5 @@
-//! Creates sample values of any type that implements `Deserialize`, until every enum variant in it has occurred. Also records the layout
-//! of each struct and variant.
+//! Creates sample values of any type that implements `Deserialize`, until every enum variant in it
+//! has occurred. Also records the layout of each struct and variant.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -11,12 +11,14 @@ use serde::de::{
 
 use crate::wire::codec::decode_seed;
 
-/// A deserializer without input: it invents each value. Numbers and texts depend on the name of their field, so that a sample
-/// changes if two fields change places.
+/// A deserializer without input: it invents each value. Numbers and texts depend on the name of
+/// their field, so that a sample changes if two fields change places.
 pub struct Sampler<'de> {
-    /// An encoded cluster state, since invented fields do not make a consistent one. Empty: they are invented nevertheless.
+    /// An encoded cluster state, since invented fields do not make a consistent one. Empty: they
+    /// are invented nevertheless.
     cluster_state: &'de [u8],
-    /// By enum: the variants that need no further sample, since all variants inside them have occurred too.
+    /// By enum: the variants that need no further sample, since all variants inside them have
+    /// occurred too.
     finished: BTreeMap<&'static str, BTreeSet<&'static str>>,
     /// The unfinished variants in the current sample, from the outside in.
     variants: Vec<&'static str>,
@@ -47,7 +49,8 @@ impl<'de> Sampler<'de> {
         &self.layouts
     }
 
-    /// Creates a value that contains others. `describe` gets their types, and returns the type of the value.
+    /// Creates a value that contains others. `describe` gets their types, and returns the type of
+    /// the value.
     fn nested<T>(
         &mut self,
         create: impl FnOnce(&mut Self) -> T,
@@ -61,8 +64,8 @@ impl<'de> Sampler<'de> {
         value
     }
 
-    /// Samples of a type that contain all enum variants that earlier samples did not contain. Each has the names of these
-    /// variants.
+    /// Samples of a type that contain all enum variants that earlier samples did not contain. Each
+    /// has the names of these variants.
     pub fn samples<T: DeserializeOwned>(&mut self) -> Vec<(String, T)> {
         let mut samples = Vec::new();
         loop {

@@ -1,6 +1,8 @@
-//! Decides how many seeds a test runs: the first third, or all of them if `./test long` has set `LONG_TESTS`.
+//! Decides how many seeds a test runs: the first third, or all of them if `./test long` has set
+//! `LONG_TESTS`.
 //!
-//! The search for an injected bug, and the seed of a former fault, do not use this. They always run.
+//! The search for an injected bug, and the seed of a former fault, do not use this. They always
+//! run.
 
 use std::ops::Range;
 

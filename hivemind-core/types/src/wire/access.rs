@@ -1,7 +1,8 @@
 //! Access control: join tokens, enrolled keys, and credentials for the HTTP API.
 //!
-//! These types contain no secrets. A join token is identified by its public key, and a credential by the hash of its
-//! secret. A node that forwards an enrollment therefore learns nothing that it could use.
+//! These types contain no secrets. A join token is identified by its public key, and a credential
+//! by the hash of its secret. A node that forwards an enrollment therefore learns nothing that it
+//! could use.
 
 use std::fmt;
 
@@ -27,14 +28,16 @@ pub const MAX_ENROLLED: usize = 1 << 16;
 /// Which nodes may join. Set when the cluster is bootstrapped; it never changes.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub enum AdmissionPolicy {
-    /// Every node with a certificate of the cluster's certificate authority, unless its key was revoked.
+    /// Every node with a certificate of the cluster's certificate authority, unless its key was
+    /// revoked.
     #[default]
     Open,
     /// Only nodes whose keys were enrolled with a join token.
     Enrolled,
 }
 
-/// A role that a node may perform, and the section kinds that this role may publish and subscribe to.
+/// A role that a node may perform, and the section kinds that this role may publish and subscribe
+/// to.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct RolePermissions {
     /// The name of the role.
@@ -67,10 +70,12 @@ impl From<&RoleSpec> for RolePermissions {
     }
 }
 
-/// What a node may do in the cluster. A join token grants these permissions to the keys that enroll with it.
+/// What a node may do in the cluster. A join token grants these permissions to the keys that enroll
+/// with it.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct NodePermissions {
-    /// The roles that it may perform, at most [`MAX_ROLES`]. A node without roles needs no permission.
+    /// The roles that it may perform, at most [`MAX_ROLES`]. A node without roles needs no
+    /// permission.
     pub roles: Vec<RolePermissions>,
     /// Whether it may become a voter. It may then also do everything with the records of regions.
     pub voter: bool,
@@ -148,13 +153,14 @@ pub struct Enrollment {
     pub roles: Vec<RoleSpec>,
     /// Whether the node wants to be eligible as a voter.
     pub voter: bool,
-    /// Binds the request to its connection (RFC 9266). A voter rejects it on any other connection, so a recorded
-    /// request cannot be replayed.
+    /// Binds the request to its connection (RFC 9266). A voter rejects it on any other connection,
+    /// so a recorded request cannot be replayed.
     pub channel: Digest256,
 }
 
-/// An enrollment request with two signatures. The signature of the token proves that the node has the token's secret.
-/// The signature of the node proves that it owns the key. Neither secret leaves the node.
+/// An enrollment request with two signatures. The signature of the token proves that the node has
+/// the token's secret. The signature of the node proves that it owns the key. Neither secret leaves
+/// the node.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct SignedEnrollment {
     /// The signed request.
@@ -191,12 +197,13 @@ pub struct EnrollmentInfo {
     pub name: NodeName,
     /// What the node may do.
     pub permissions: NodePermissions,
-    /// The public key of the join token that it enrolled with. `None` for the first member of the cluster,
-    /// which may do everything.
+    /// The public key of the join token that it enrolled with. `None` for the first member of the
+    /// cluster, which may do everything.
     pub token: Option<PublicKey>,
     /// The index of the event with which it joined first. `None` if it has not joined yet.
     pub first_joined: Option<Index>,
-    /// When it was enrolled, when its last membership ended, or when it was last seen before a recovery. By the log clock.
+    /// When it was enrolled, when its last membership ended, or when it was last seen before a
+    /// recovery. By the log clock.
     pub last_seen: Timestamp,
 }
 
@@ -232,7 +239,8 @@ impl fmt::Debug for CredentialId {
 pub struct Credential {
     /// The label for people.
     pub label: Label,
-    /// The SHA-256 hash of the secret. The secret has 256 random bits, so salt or slow hashing would add nothing.
+    /// The SHA-256 hash of the secret. The secret has 256 random bits, so salt or slow hashing
+    /// would add nothing.
     pub hash: Digest256,
     /// What the credential permits, except for records. `None`: nothing.
     pub right: Option<Right>,
@@ -240,7 +248,8 @@ pub struct Credential {
     pub grants: Grants,
 }
 
-/// The secret of a credential, with which a client proves that it has the credential. Nodes only send it to voters. `Debug` hides it.
+/// The secret of a credential, with which a client proves that it has the credential. Nodes only
+/// send it to voters. `Debug` hides it.
 #[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct PresentedSecret(Bytes);
 
@@ -289,7 +298,8 @@ pub enum CredentialChange {
     },
 }
 
-/// A change that an operator made to what only voters store. The event lets all members list it if a recovery discards it.
+/// A change that an operator made to what only voters store. The event lets all members list it if
+/// a recovery discards it.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum AdmissionChange {
     /// A join token was revoked.

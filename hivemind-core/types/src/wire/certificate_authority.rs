@@ -1,11 +1,13 @@
 //! The certificate authorities (CAs) of a cluster, and their rotation.
 //!
-//! The control plane stores CA certificates without interpreting them. The transport layer uses them to verify
-//! connections. Private keys are never part of the replicated state: voters exchange them directly.
+//! The control plane stores CA certificates without interpreting them. The transport layer uses
+//! them to verify connections. Private keys are never part of the replicated state: voters exchange
+//! them directly.
 //!
-//! A rotation has three steps. First, an operator announces the next CA. When a majority of the voters hold its private
-//! key, it becomes the current CA. Later, the former CA is retired. A node that missed the announcement can verify the
-//! new CA with a cross certificate, which the former CA signed.
+//! A rotation has three steps. First, an operator announces the next CA. When a majority of the
+//! voters hold its private key, it becomes the current CA. Later, the former CA is retired. A node
+//! that missed the announcement can verify the new CA with a cross certificate, which the former CA
+//! signed.
 
 use std::fmt;
 use std::sync::Arc;
@@ -90,8 +92,8 @@ pub struct NextCa {
 /// A change of the trusted CAs.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum CaChange {
-    /// The next CA was announced. All nodes trust it, and it becomes current when a majority of the voters hold its
-    /// key. It replaces an earlier announcement.
+    /// The next CA was announced. All nodes trust it, and it becomes current when a majority of the
+    /// voters hold its key. It replaces an earlier announcement.
     Announced {
         /// The certificate of the current CA.
         present: CertificateBytes,

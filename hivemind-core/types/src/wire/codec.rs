@@ -29,8 +29,8 @@ const fn config<const LIMIT: usize>() -> Configuration<LittleEndian, Varint, Lim
 /// Encodes a value.
 ///
 /// # Panics
-/// If the value is larger than 64 MiB or its `Serialize` fails. Both are bugs: all types of the protocol have smaller
-/// limits and derive `Serialize`.
+/// If the value is larger than 64 MiB or its `Serialize` fails. Both are bugs: all types of the
+/// protocol have smaller limits and derive `Serialize`.
 pub fn encode<T: Serialize + ?Sized>(value: &T) -> Vec<u8> {
     // An empty buffer would grow four times to this size.
     let mut bytes = Vec::with_capacity(64);
@@ -38,7 +38,8 @@ pub fn encode<T: Serialize + ?Sized>(value: &T) -> Vec<u8> {
     bytes
 }
 
-/// Like [`encode`], with one allocation of the exact size. For values that consist mostly of byte strings.
+/// Like [`encode`], with one allocation of the exact size. For values that consist mostly of byte
+/// strings.
 ///
 /// # Panics
 /// In the same cases as [`encode`].
@@ -109,7 +110,8 @@ pub fn decode_seed<'de, S: serde::de::DeserializeSeed<'de>>(
         .map_err(|_| WireError::Malformed)
 }
 
-/// Decodes a value of at most `LIMIT` bytes at the start of `bytes`. Also returns its length in bytes.
+/// Decodes a value of at most `LIMIT` bytes at the start of `bytes`. Also returns its length in
+/// bytes.
 ///
 /// # Errors
 /// [`WireError::Malformed`] if the input is not such a value.
@@ -119,7 +121,8 @@ pub fn decode_prefix<T: DeserializeOwned, const LIMIT: usize>(
     decode_with_limit(bytes, LIMIT)
 }
 
-/// Decodes a value of at most `LIMIT` bytes that may borrow from `bytes`, and advances these past it.
+/// Decodes a value of at most `LIMIT` bytes that may borrow from `bytes`, and advances these past
+/// it.
 ///
 /// # Errors
 /// [`WireError::Malformed`] if the input does not start with such a value.
@@ -133,8 +136,9 @@ pub fn take<'de, T: Deserialize<'de>, const LIMIT: usize>(
 
 /// Decodes the value at the start of `bytes`, and returns it with its length.
 ///
-/// bincode makes its limit a part of the decoder's type, so each `Deserialize` would be compiled again for each limit. Instead, all callers
-/// share the decoder with the highest limit, and it starts with all but `limit` bytes used up.
+/// bincode makes its limit a part of the decoder's type, so each `Deserialize` would be compiled
+/// again for each limit. Instead, all callers share the decoder with the highest limit, and it
+/// starts with all but `limit` bytes used up.
 fn decode_with_limit<'de, T: Deserialize<'de>>(
     bytes: &'de [u8],
     limit: usize,
@@ -183,8 +187,9 @@ impl Reader for Unread<'_> {
     }
 }
 
-/// Deserializes a free text from another node. Since the text may end up in logs and on terminals, characters other
-/// than printable ASCII become `?`, and the text is truncated to [`MAX_TEXT`] characters.
+/// Deserializes a free text from another node. Since the text may end up in logs and on terminals,
+/// characters other than printable ASCII become `?`, and the text is truncated to [`MAX_TEXT`]
+/// characters.
 ///
 /// # Errors
 /// The error of the deserializer.

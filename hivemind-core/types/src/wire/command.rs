@@ -1,4 +1,5 @@
-//! Commands that the control plane's Raft group replicates, and the reasons for which it refuses them.
+//! Commands that the control plane's Raft group replicates, and the reasons for which it refuses
+//! them.
 
 use std::time::Duration;
 
@@ -37,8 +38,8 @@ pub enum VoterOverride {
 
 /// The longest lifetime of a join token: 366 days.
 pub const MAX_TOKEN_TTL: Duration = Duration::from_secs(366 * 24 * 3600);
-/// The time during which a former CA stays trusted after its replacement, by the log clock. No certificate is valid for
-/// longer, so afterwards all running nodes have one of the new CA.
+/// The time during which a former CA stays trusted after its replacement, by the log clock. No
+/// certificate is valid for longer, so afterwards all running nodes have one of the new CA.
 pub const CA_OVERLAP: Duration = Duration::from_secs(24 * 3600);
 /// The longest grace period of [`Command::AnnounceRestart`]: one hour.
 pub const MAX_RESTART_GRACE: Duration = Duration::from_secs(3600);
@@ -48,7 +49,8 @@ pub const MAX_RESTART_GRACE: Duration = Duration::from_secs(3600);
 pub struct Proposal<C = Command> {
     /// Identifies the proposal, and the node that waits for the outcome.
     pub id: ProposalId,
-    /// The time at which the command is applied. The leader replaces the proposer's wall clock with the log clock.
+    /// The time at which the command is applied. The leader replaces the proposer's wall clock with
+    /// the log clock.
     pub time: Timestamp,
     /// The proposed command.
     pub command: C,

@@ -17,7 +17,8 @@ use super::timing::{Reboot, Timing};
 use crate::ids::{Digest256, GroupId, Index, NodeId, PublicKey};
 use crate::time::Timestamp;
 
-/// A change that a node asks the control plane for. A [`Command`](super::command::Command) converts to it with `From`.
+/// A change that a node asks the control plane for. A [`Command`](super::command::Command) converts
+/// to it with `From`.
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum ControlOperation {
@@ -30,12 +31,13 @@ pub enum ControlOperation {
         /// The reason. [`LeaveReason::Failed`] is refused while the member is restarting.
         reason: LeaveReason,
     },
-    /// Keeps a member in the cluster although it is silent, because it restarts. The member proposes it. While it runs, it ends an
-    /// announcement that it did not make.
+    /// Keeps a member in the cluster although it is silent, because it restarts. The member
+    /// proposes it. While it runs, it ends an announcement that it did not make.
     AnnounceRestart {
         /// The member that restarts.
         node: NodeId,
-        /// The time that the restart may take, at most [`MAX_RESTART_GRACE`](super::command::MAX_RESTART_GRACE).
+        /// The time that the restart may take, at most
+        /// [`MAX_RESTART_GRACE`](super::command::MAX_RESTART_GRACE).
         grace: Duration,
     },
     /// Ends an announced restart: the member is back.
@@ -47,7 +49,8 @@ pub enum ControlOperation {
     UpdateAddresses {
         /// The member that changed its addresses.
         node: NodeId,
-        /// The version of the addresses. An operation whose version is not higher than the current one is refused.
+        /// The version of the addresses. An operation whose version is not higher than the current
+        /// one is refused.
         seq: u64,
         /// The addresses at which it listens for peers.
         addresses: Vec<SocketAddr>,
@@ -65,7 +68,8 @@ pub enum ControlOperation {
         label: Label,
         /// What a node may do that joins with this token.
         permissions: NodePermissions,
-        /// The lifetime by the log clock: above zero, at most [`MAX_TOKEN_TTL`](super::command::MAX_TOKEN_TTL).
+        /// The lifetime by the log clock: above zero, at most
+        /// [`MAX_TOKEN_TTL`](super::command::MAX_TOKEN_TTL).
         ttl: Duration,
         /// The number of keys that may enroll with it, at least 1.
         uses: u32,
@@ -77,7 +81,8 @@ pub enum ControlOperation {
     },
     /// Enrolls a key with a join token. The same key and token again do not count as a second use.
     Enroll(Box<SignedEnrollment>),
-    /// Revokes an enrolled key that is not the key of a member, and releases its name. To remove a member, evict it.
+    /// Revokes an enrolled key that is not the key of a member, and releases its name. To remove a
+    /// member, evict it.
     RevokeEnrollment {
         /// The enrolled key.
         key: PublicKey,
@@ -94,14 +99,14 @@ pub enum ControlOperation {
         /// The id of the credential.
         id: CredentialId,
     },
-    /// Enables an optional feature permanently. Refused if a member does not support it, or if it is held back. The same
-    /// operation again changes nothing.
+    /// Enables an optional feature permanently. Refused if a member does not support it, or if it
+    /// is held back. The same operation again changes nothing.
     EnableFeature {
         /// The feature to enable.
         feature: FeatureName,
     },
-    /// Replaces what a member does, because it was restarted with other settings or another version. Refused if the member was not
-    /// admitted for it.
+    /// Replaces what a member does, because it was restarted with other settings or another
+    /// version. Refused if the member was not admitted for it.
     UpdateMember {
         /// The member that was restarted.
         node: NodeId,
@@ -112,14 +117,16 @@ pub enum ControlOperation {
         /// All features that it supports, at most [`MAX_FEATURES`](super::feature::MAX_FEATURES).
         features: BTreeSet<FeatureName>,
     },
-    /// Replaces what an enrolled host may do. Refused if the host, as a member, now does more than that.
+    /// Replaces what an enrolled host may do. Refused if the host, as a member, now does more than
+    /// that.
     SetPermissions {
         /// The key of the host.
         key: PublicKey,
         /// Everything that it may do from now on.
         permissions: NodePermissions,
     },
-    /// Takes the services of a host out of all answers, or back. This stays in effect if the host fails and joins again.
+    /// Takes the services of a host out of all answers, or back. This stays in effect if the host
+    /// fails and joins again.
     SetDrained {
         /// The key of the host, which is a member or enrolled.
         key: PublicKey,
@@ -128,27 +135,30 @@ pub enum ControlOperation {
         /// Why, for other operators. Ignored if the services are put back.
         reason: Option<Label>,
     },
-    /// Makes a member a voter regardless of the configured number of voters. It becomes a voter when it has caught up,
-    /// and stays one until [`Self::RemoveVoter`].
+    /// Makes a member a voter regardless of the configured number of voters. It becomes a voter
+    /// when it has caught up, and stays one until [`Self::RemoveVoter`].
     AddVoter {
         /// The member. It must have joined as eligible for voting.
         node: NodeId,
     },
-    /// Excludes a member from voting until [`Self::AddVoter`]. It is demoted as soon as the remaining voters can
-    /// form a quorum without it.
+    /// Excludes a member from voting until [`Self::AddVoter`]. It is demoted as soon as the
+    /// remaining voters can form a quorum without it.
     RemoveVoter {
         /// The voter or learner.
         node: NodeId,
     },
-    /// Transfers leadership to another voter. The leader handles this operation itself; it never enters the log.
+    /// Transfers leadership to another voter. The leader handles this operation itself; it never
+    /// enters the log.
     TransferLeadership {
         /// The new leader. `None`: the other voter with the longest log.
         target: Option<NodeId>,
     },
-    /// Announces the next certificate authority (CA). All nodes trust it from now on. It starts to issue certificates
-    /// when a majority of the voters hold its key. Refused while the former CA is still trusted.
+    /// Announces the next certificate authority (CA). All nodes trust it from now on. It starts to
+    /// issue certificates when a majority of the voters hold its key. Refused while the former CA
+    /// is still trusted.
     AnnounceCa {
-        /// The certificate of the current CA. If another CA is current, the operation is refused as outdated.
+        /// The certificate of the current CA. If another CA is current, the operation is refused as
+        /// outdated.
         present: CertificateBytes,
         /// The next CA. It replaces one that was announced before.
         next: NextCa,
@@ -162,11 +172,12 @@ pub enum ControlOperation {
     },
     /// Stops trusting the former CA.
     RetireCa {
-        /// Whether to do so before [`CA_OVERLAP`](super::command::CA_OVERLAP) is over, because its key was stolen or no node uses it any more.
+        /// Whether to do so before [`CA_OVERLAP`](super::command::CA_OVERLAP) is over, because its
+        /// key was stolen or no node uses it any more.
         early: bool,
     },
-    /// Ends an announced restart that took too long. The leader proposes it. It changes nothing if the member is back,
-    /// or announced another restart.
+    /// Ends an announced restart that took too long. The leader proposes it. It changes nothing if
+    /// the member is back, or announced another restart.
     ExpireRestart {
         /// The member that did not return.
         node: NodeId,
@@ -185,8 +196,8 @@ pub enum ControlOperation {
         /// See [`Credential::grants`].
         grants: Grants,
     },
-    /// Creates a region. It starts when enough members take part in it. If a host has installed a state machine with this name, that is
-    /// its content.
+    /// Creates a region. It starts when enough members take part in it. If a host has installed a
+    /// state machine with this name, that is its content.
     CreateRegion {
         /// The name, which no other region has.
         name: RegionName,
@@ -205,16 +216,19 @@ pub enum ControlOperation {
         /// All voters that it should have.
         voters: BTreeSet<NodeId>,
     },
-    /// Reports that the Raft group of a region has exactly the chosen voters. So it does not need the others any more.
+    /// Reports that the Raft group of a region has exactly the chosen voters. So it does not need
+    /// the others any more.
     ConfirmRegionVoters {
         /// The leader of the Raft group, which reports it.
         node: NodeId,
         /// The Raft group of the region.
         group: GroupId,
-        /// The voters of the Raft group. If others were chosen since, the operation changes nothing.
+        /// The voters of the Raft group. If others were chosen since, the operation changes
+        /// nothing.
         voters: BTreeSet<NodeId>,
     },
-    /// Continues a region with the copy of one voter, because the majority of its voters is lost. The last changes may be lost.
+    /// Continues a region with the copy of one voter, because the majority of its voters is lost.
+    /// The last changes may be lost.
     RecoverRegion {
         /// The voter that has the copy.
         node: NodeId,
@@ -228,12 +242,14 @@ pub enum ControlOperation {
         /// See [`ClusterState::are_grants_on`](crate::cluster_state::ClusterState::are_grants_on).
         are_on: bool,
     },
-    /// Sets the log clock back, because the wall clocks of the voters were ahead. The leader proposes it. Refused while a member restarts.
+    /// Sets the log clock back, because the wall clocks of the voters were ahead. The leader
+    /// proposes it. Refused while a member restarts.
     SetClockBack {
         /// The correct time.
         to: Timestamp,
     },
-    /// Takes over a running Raft group that the cluster does not know since its recovery, or knows with other voters.
+    /// Takes over a running Raft group that the cluster does not know since its recovery, or knows
+    /// with other voters.
     AdoptRegion {
         /// The leader of the Raft group, which proposes this.
         node: NodeId,
@@ -246,8 +262,9 @@ pub enum ControlOperation {
         /// The voters of the Raft group.
         voters: BTreeSet<NodeId>,
     },
-    /// Continues a region with a copy that `node` has, as a new Raft group. Unlike in `Self::RecoverRegion`, the node does not have to be
-    /// a voter of the region, and the cluster does not have to know the region.
+    /// Continues a region with a copy that `node` has, as a new Raft group. Unlike in
+    /// `Self::RecoverRegion`, the node does not have to be a voter of the region, and the cluster
+    /// does not have to know the region.
     ContinueRegion {
         /// The host that has the copy.
         node: NodeId,
@@ -255,16 +272,19 @@ pub enum ControlOperation {
         name: RegionName,
         /// The number of voters that the region should have, if the cluster does not know it.
         size: u8,
-        /// The Raft group that the region has now. If it has another one, the operation is refused as outdated. For a state
-        /// machine that the cluster does not know, it is the group of the copy.
+        /// The Raft group that the region has now. If it has another one, the operation is refused
+        /// as outdated. For a state machine that the cluster does not know, it is the group of the
+        /// copy.
         replaces: Option<GroupId>,
     },
-    /// Keeps the cluster from enabling a feature. Refused if the feature is enabled. The same operation again changes nothing.
+    /// Keeps the cluster from enabling a feature. Refused if the feature is enabled. The same
+    /// operation again changes nothing.
     HoldFeature {
         /// The feature to hold back.
         feature: FeatureName,
     },
-    /// Ends the hold on a feature. Without a hold, it is refused with [`NoSuchCredential`](super::command::Refusal::NoSuchCredential).
+    /// Ends the hold on a feature. Without a hold, it is refused with
+    /// [`NoSuchCredential`](super::command::Refusal::NoSuchCredential).
     ReleaseFeature {
         /// The feature that is held back.
         feature: FeatureName,
@@ -275,9 +295,11 @@ pub enum ControlOperation {
         id: CredentialId,
         /// The hash of the secret, and what it permits.
         credential: Credential,
-        /// Its lifetime, at most [`MAX_LIFETIME`](super::credential_terms::MAX_LIFETIME). `None`: it does not expire.
+        /// Its lifetime, at most [`MAX_LIFETIME`](super::credential_terms::MAX_LIFETIME). `None`:
+        /// it does not expire.
         ttl: Option<Duration>,
-        /// Whether it reads only metrics and lists of targets. It must have no right and no grants then.
+        /// Whether it reads only metrics and lists of targets. It must have no right and no grants
+        /// then.
         is_for_monitoring: bool,
     },
     /// Gives a credential a new lifetime, also if it has expired.
@@ -293,10 +315,12 @@ pub enum ControlOperation {
         id: CredentialId,
         /// The hash of the new secret.
         hash: Digest256,
-        /// The former secrets work for at most this long. None works longer than without the rotation.
+        /// The former secrets work for at most this long. None works longer than without the
+        /// rotation.
         overlap: Duration,
     },
-    /// Ends the lifetime or the overlaps of a credential, if their time has come. The leader proposes it.
+    /// Ends the lifetime or the overlaps of a credential, if their time has come. The leader
+    /// proposes it.
     ExpireCredential {
         /// The id of the credential.
         id: CredentialId,
@@ -306,21 +330,25 @@ pub enum ControlOperation {
         /// All times. They must pass [`Timing::check`].
         timing: Timing,
     },
-    /// Ends the sessions and bound entries of a host that has been down for too long. The leader proposes it.
+    /// Ends the sessions and bound entries of a host that has been down for too long. The leader
+    /// proposes it.
     ReleaseTies {
         /// The last id of the host.
         node: NodeId,
-        /// The event since which it is down. If it has returned since, the operation changes nothing.
+        /// The event since which it is down. If it has returned since, the operation changes
+        /// nothing.
         down_since: Index,
     },
-    /// Ends the sessions and bound entries of a member whose machine has rebooted. The same operation again changes nothing.
+    /// Ends the sessions and bound entries of a member whose machine has rebooted. The same
+    /// operation again changes nothing.
     ReportReboot {
         /// The member on that machine.
         node: NodeId,
         /// Its former and its current boot.
         reboot: Reboot,
     },
-    /// Like [`Self::CreateToken`], for ephemeral hosts. Its encoding has room for about 1,500 bytes of permissions.
+    /// Like [`Self::CreateToken`], for ephemeral hosts. Its encoding has room for about 1,500 bytes
+    /// of permissions.
     CreateEphemeralToken {
         /// The public key of the token. Its secret is the private key.
         id: PublicKey,
@@ -335,24 +363,29 @@ pub enum ControlOperation {
         /// A host that has been down for this time is forgotten.
         forget_after: Duration,
     },
-    /// Ends the admission of an ephemeral host that has been down for the time that its token names. The leader proposes it.
+    /// Ends the admission of an ephemeral host that has been down for the time that its token
+    /// names. The leader proposes it.
     ForgetHost {
         /// The key of the host.
         key: PublicKey,
-        /// The number of the absence that the leader has measured. If the host has returned since, the operation changes nothing.
+        /// The number of the absence that the leader has measured. If the host has returned since,
+        /// the operation changes nothing.
         absence: u64,
     },
-    /// Reports that the runs of ephemeral hosts that are gone have ended. The leader of the region `global` proposes it.
+    /// Reports that the runs of ephemeral hosts that are gone have ended. The leader of the region
+    /// `global` proposes it.
     ConfirmRunsEnded {
         /// The number of the last departure that the report covers.
         through: u64,
     },
-    /// Marks a member as [cut off](crate::cluster_state::ClusterState::is_cut_off). The leader proposes it, and `FinishRestart` ends it.
+    /// Marks a member as [cut off](crate::cluster_state::ClusterState::is_cut_off). The leader
+    /// proposes it, and `FinishRestart` ends it.
     MarkCutOff {
         /// A member with a site, which no voter has heard for some time.
         node: NodeId,
     },
-    /// Sets the site in which the leader of a region should be. Refused if no host of that site can vote in the region.
+    /// Sets the site in which the leader of a region should be. Refused if no host of that site can
+    /// vote in the region.
     SetLeaderSite {
         /// The region, which may be `global`.
         region: RegionName,
@@ -373,16 +406,19 @@ pub enum ControlOperation {
         /// `None`: its settings decide.
         site: Option<SiteName>,
     },
-    /// Creates a region whose content is the state machine of a program. It starts when enough of its hosts have installed that.
+    /// Creates a region whose content is the state machine of a program. It starts when enough of
+    /// its hosts have installed that.
     CreateStateMachine {
         /// The name of the state machine, which no other region has.
         name: RegionName,
         /// The number of voters that it should have, which is odd.
         voters: u8,
     },
-    /// Replaces the state machines that a member has installed. Those that it may not hold are ignored.
+    /// Replaces the state machines that a member has installed. Those that it may not hold are
+    /// ignored.
     ///
-    /// A member repeats its declaration to become the first voter of a state machine whose copy waits on a daemon.
+    /// A member repeats its declaration to become the first voter of a state machine whose copy
+    /// waits on a daemon.
     DeclareStateMachines {
         /// The member that runs the program.
         node: NodeId,
@@ -409,14 +445,16 @@ pub enum ControlOperation {
         /// Whether it reads only metrics and lists of targets.
         is_for_monitoring: bool,
     },
-    /// Changes the number of voters that a region should have. The leader of the control plane then chooses them.
+    /// Changes the number of voters that a region should have. The leader of the control plane then
+    /// chooses them.
     ResizeRegion {
         /// The name of the region.
         name: RegionName,
         /// The new number, which is odd.
         voters: u8,
     },
-    /// Sets how long a ship may be cut off before that is more than a notice. Refused for a site with hosts ashore.
+    /// Sets how long a ship may be cut off before that is more than a notice. Refused for a site
+    /// with hosts ashore.
     SetTimeAway {
         /// The name of the ship.
         site: SiteName,
@@ -448,10 +486,12 @@ impl ControlOperation {
         )
     }
 
-    /// The optional feature ([`feature::ALL`]) that must be enabled before this operation can be proposed.
+    /// The optional feature ([`feature::ALL`]) that must be enabled before this operation can be
+    /// proposed.
     ///
-    /// A voter stops at a committed operation that it does not know. Each operation that is added after a release therefore needs
-    /// a feature: the cluster can only enable it when all members know the operation. `None`: every release knows the operation.
+    /// A voter stops at a committed operation that it does not know. Each operation that is added
+    /// after a release therefore needs a feature: the cluster can only enable it when all members
+    /// know the operation. `None`: every release knows the operation.
     pub fn required_feature(&self) -> Option<&'static str> {
         match self {
             Self::CreateToken { permissions, .. } | Self::SetPermissions { permissions, .. } => {
@@ -527,8 +567,8 @@ impl ControlOperation {
 
     /// The nodes that may propose this operation.
     ///
-    /// Operations about other members or the whole cluster are reserved to voters. Voters hold the CA key and decide
-    /// everything anyway, so a compromised ordinary member gains nothing.
+    /// Operations about other members or the whole cluster are reserved to voters. Voters hold the
+    /// CA key and decide everything anyway, so a compromised ordinary member gains nothing.
     pub fn proposers(&self) -> AllowedProposers {
         match self {
             // Any member may forward the join request of a new node.

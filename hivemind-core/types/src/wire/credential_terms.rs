@@ -1,7 +1,8 @@
-//! The lifetime of a credential, its former secrets, and its purpose. They need the feature `credentials-2`.
+//! The lifetime of a credential, its former secrets, and its purpose. They need the feature
+//! `credentials-2`.
 //!
-//! Each end takes effect twice. Every node compares it with its own clock, which needs no quorum. The leader also writes it to the log,
-//! which holds on a node whose clock is behind.
+//! Each end takes effect twice. Every node compares it with its own clock, which needs no quorum.
+//! The leader also writes it to the log, which holds on a node whose clock is behind.
 
 use std::time::Duration;
 
@@ -14,7 +15,8 @@ use crate::time::Timestamp;
 pub const MAX_LIFETIME: Duration = Duration::from_hours(3660 * 24);
 /// The maximum number of former secrets of one credential that work at once.
 pub const MAX_FORMER_SECRETS: usize = 4;
-/// The maximum number of former secrets that a credential keeps with the feature `v0-1-3`. The queue of an absent host may hold any of them.
+/// The maximum number of former secrets that a credential keeps with the feature `v0-1-3`. The
+/// queue of an absent host may hold any of them.
 #[doc(hidden)]
 pub const MAX_KEPT_SECRETS: usize = 64;
 
@@ -52,7 +54,8 @@ pub struct FormerSecret {
     pub hash: Digest256,
     /// The time in which it works beside the new one.
     pub overlap: Period,
-    /// Whether the log has the end of the overlap. The secret stays known, for queued events and for the text of a refusal.
+    /// Whether the log has the end of the overlap. The secret stays known, for queued events and
+    /// for the text of a refusal.
     pub has_ended: bool,
 }
 
@@ -80,7 +83,8 @@ pub struct CredentialTerms {
     pub lifetime: Option<Period>,
     /// The oldest first. At most [`MAX_FORMER_SECRETS`] of them work.
     pub former_secrets: Vec<FormerSecret>,
-    /// Whether it reads metrics and lists of targets, and nothing else. It has no right and no grants.
+    /// Whether it reads metrics and lists of targets, and nothing else. It has no right and no
+    /// grants.
     pub is_for_monitoring: bool,
 }
 
@@ -97,7 +101,8 @@ impl CredentialTerms {
         self.lifetime.is_some_and(|lifetime| lifetime.end <= now)
     }
 
-    /// Whether this is a former secret, and each rotation since had an overlap. One without it is the answer to a theft.
+    /// Whether this is a former secret, and each rotation since had an overlap. One without it is
+    /// the answer to a theft.
     pub(crate) fn was_replaced_with_overlap(&self, hash: &Digest256) -> bool {
         let mut ordinary = self
             .former_secrets

@@ -1,4 +1,5 @@
-//! The limits of ephemeral hosts, which come and go without an operator. They need the feature `hosts-2`.
+//! The limits of ephemeral hosts, which come and go without an operator. They need the feature
+//! `hosts-2`.
 
 use std::time::Duration;
 
@@ -15,7 +16,8 @@ pub const MIN_FORGET_AFTER: Duration = Duration::from_secs(1);
 /// The longest such time: 30 days.
 pub const MAX_FORGET_AFTER: Duration = Duration::from_hours(30 * 24);
 
-/// Checks what a new join token for ephemeral hosts needs beyond [`check_token`](super::command::check_token).
+/// Checks what a new join token for ephemeral hosts needs beyond
+/// [`check_token`](super::command::check_token).
 ///
 /// # Errors
 /// [`Refusal::Invalid`]: the caller is at fault.

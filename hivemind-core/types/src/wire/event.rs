@@ -52,8 +52,9 @@ pub enum Event {
         /// Subscribers that replace the former member in the lists of subscribers.
         listed: Vec<MemberInfo>,
     },
-    /// A full neighborhood was split in two, or a member changes its site. Both parts count as newly created. If no member moves, the
-    /// new neighborhood is for the first host of a site, and the other one stays as it is.
+    /// A full neighborhood was split in two, or a member changes its site. Both parts count as
+    /// newly created. If no member moves, the new neighborhood is for the first host of a site, and
+    /// the other one stays as it is.
     Split {
         /// The neighborhood that was split.
         from: NeighborhoodId,
@@ -68,8 +69,8 @@ pub enum Event {
         from: NeighborhoodId,
         /// The neighborhood that received its members.
         into: NeighborhoodId,
-        /// All members of the merged neighborhood. The event contains them because the members of each half do not know
-        /// the other half.
+        /// All members of the merged neighborhood. The event contains them because the members of
+        /// each half do not know the other half.
         members: Vec<MemberInfo>,
     },
     /// A member became a learner or voter, or stopped being one.
@@ -79,7 +80,8 @@ pub enum Event {
         /// Its new voting status.
         status: VotingStatus,
     },
-    /// A member announced a restart. Until it returns or the time is over, it does not count as failed.
+    /// A member announced a restart. Until it returns or the time is over, it does not count as
+    /// failed.
     Restarting {
         /// The member that restarts.
         node: NodeId,
@@ -114,12 +116,13 @@ pub enum Event {
         /// The enabled feature.
         feature: FeatureName,
     },
-    /// The roles of a member, its eligibility to vote, or the features that it supports changed, because it was restarted with other
-    /// settings or another version.
+    /// The roles of a member, its eligibility to vote, or the features that it supports changed,
+    /// because it was restarted with other settings or another version.
     MemberUpdated {
         /// The member after the change.
         member: MemberInfo,
-        /// Members that replace it in the lists to which it no longer belongs. After a change of its site, also the subscribers there.
+        /// Members that replace it in the lists to which it no longer belongs. After a change of
+        /// its site, also the subscribers there.
         listed: Vec<MemberInfo>,
     },
     /// The services of a member were taken out of all answers, or back.
@@ -133,8 +136,9 @@ pub enum Event {
     },
     /// The trusted certificate authorities changed, or a voter received a CA key.
     CaChanged(CaChange),
-    /// A member did not return from an announced restart in time, so its silence counts as a failure from now on. Or a voter failed, and
-    /// stays a member until it is replaced. See also [`EventDetail::TiesReleased`].
+    /// A member did not return from an announced restart in time, so its silence counts as a
+    /// failure from now on. Or a voter failed, and stays a member until it is replaced. See also
+    /// [`EventDetail::TiesReleased`].
     RestartOverdue {
         /// The member that does not answer.
         node: NodeId,
@@ -157,7 +161,8 @@ pub enum Event {
         group: GroupId,
         /// The region after the change.
         region: RegionInfo,
-        /// The details of its members, with which every node reaches them, and of its former members.
+        /// The details of its members, with which every node reaches them, and of its former
+        /// members.
         members: Vec<MemberInfo>,
     },
     /// A region was deleted, with all its records.
@@ -169,7 +174,8 @@ pub enum Event {
         /// The nodes that were its members.
         members: Vec<NodeId>,
     },
-    /// An operator evicted an admitted host that was not a member. Its key is revoked. See also [`EventDetail::EphemeralHostGone`].
+    /// An operator evicted an admitted host that was not a member. Its key is revoked. See also
+    /// [`EventDetail::EphemeralHostGone`].
     AbsentHostEvicted {
         /// The key of the host.
         key: PublicKey,
@@ -183,7 +189,8 @@ pub enum Event {
         /// Whether grants limit the access to records from now on.
         are_on: bool,
     },
-    /// An operator revoked a join token, or changed an admitted host. The cluster state stays the same.
+    /// An operator revoked a join token, or changed an admitted host. The cluster state stays the
+    /// same.
     AdmissionChanged(AdmissionChange),
 }
 
@@ -198,7 +205,8 @@ impl Event {
     }
 }
 
-/// What an [`Event`] has no field for. It follows the event in the log, and needs a feature. Add variants at the end.
+/// What an [`Event`] has no field for. It follows the event in the log, and needs a feature. Add
+/// variants at the end.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[non_exhaustive]
 pub enum EventDetail {
@@ -211,28 +219,37 @@ pub enum EventDetail {
     },
     /// The credential was revoked because its lifetime is over.
     CredentialExpired,
-    /// With [`Event::FeatureEnabled`] for `timing`, which was enabled before: an operator set the times of the cluster.
+    /// With [`Event::FeatureEnabled`] for `timing`, which was enabled before: an operator set the
+    /// times of the cluster.
     TimingChanged(Timing),
-    /// With [`Event::RestartOverdue`]: the host has been down for so long that its sessions and bound entries end. It may not be a member.
+    /// With [`Event::RestartOverdue`]: the host has been down for so long that its sessions and
+    /// bound entries end. It may not be a member.
     TiesReleased,
-    /// With [`Event::Restarted`]: the machine of the member has rebooted, so its earlier sessions and bound entries end.
+    /// With [`Event::Restarted`]: the machine of the member has rebooted, so its earlier sessions
+    /// and bound entries end.
     Rebooted(Reboot),
-    /// With [`Event::Left`] or [`Event::AbsentHostEvicted`]: an ephemeral host has left, was forgotten, or has lost its name to a new one.
+    /// With [`Event::Left`] or [`Event::AbsentHostEvicted`]: an ephemeral host has left, was
+    /// forgotten, or has lost its name to a new one.
     EphemeralHostGone,
-    /// With [`Event::RestartOverdue`]: the member [is cut off](crate::cluster_state::ClusterState::is_cut_off).
+    /// With [`Event::RestartOverdue`]: the member
+    /// [is cut off](crate::cluster_state::ClusterState::is_cut_off).
     CutOff,
-    /// With [`Event::FeatureEnabled`] for `sites`, which was enabled before: an operator chose the site for the leader of a region.
+    /// With [`Event::FeatureEnabled`] for `sites`, which was enabled before: an operator chose the
+    /// site for the leader of a region.
     LeaderSiteChanged {
         /// The region, which may be `global`.
         region: RegionName,
         /// `None`: any site.
         site: Option<SiteName>,
     },
-    /// With [`Event::MemberUpdated`]: all state machines that the member has installed, and may hold.
+    /// With [`Event::MemberUpdated`]: all state machines that the member has installed, and may
+    /// hold.
     StateMachinesDeclared(BTreeSet<RegionName>),
-    /// With [`Event::RegionChanged`]: the group continues the log of a state machine that had the voters of the control plane.
+    /// With [`Event::RegionChanged`]: the group continues the log of a state machine that had the
+    /// voters of the control plane.
     StateMachineAdopted,
-    /// With [`Event::RestartOverdue`]: the member has failed, and [is dormant](crate::cluster_state::ClusterState::is_dormant).
+    /// With [`Event::RestartOverdue`]: the member has failed, and
+    /// [is dormant](crate::cluster_state::ClusterState::is_dormant).
     Dormant {
         /// The members whose probes failed.
         reporters: Vec<NodeId>,
@@ -244,7 +261,8 @@ pub enum EventDetail {
         /// The neighborhood in which it has stayed.
         neighborhood: NeighborhoodId,
     },
-    /// With [`Event::FeatureEnabled`] for `sites`, which was enabled before: an operator set how long a ship may be away.
+    /// With [`Event::FeatureEnabled`] for `sites`, which was enabled before: an operator set how
+    /// long a ship may be away.
     TimeAwayChanged {
         /// The name of the ship.
         site: SiteName,
@@ -386,8 +404,9 @@ impl LogEvent {
         ])
     }
 
-    /// A dormant host is not among the members of a view. So for roles and programs, it leaves and joins like any other host that fails.
-    /// Returns that event, or `None` if they see the event of the log.
+    /// A dormant host is not among the members of a view. So for roles and programs, it leaves and
+    /// joins like any other host that fails. Returns that event, or `None` if they see the event of
+    /// the log.
     #[doc(hidden)]
     pub fn change_of_view(&self) -> Option<Event> {
         match self.event_and_detail().ok()? {

@@ -1,16 +1,16 @@
 //! Optional features of the protocol, which the cluster enables when all members support them.
 //!
 //! A member that does not support an enabled feature would misunderstand other members.
-//! [`EnableFeature`](super::control_operation::ControlOperation::EnableFeature) therefore requires that all members support the
-//! feature. It stays enabled permanently, and nodes without it can no longer join. A new cluster starts with all features of
-//! its first node.
+//! [`EnableFeature`](super::control_operation::ControlOperation::EnableFeature) therefore requires
+//! that all members support the feature. It stays enabled permanently, and nodes without it can no
+//! longer join. A new cluster starts with all features of its first node.
 //!
-//! The leader enables a feature when every admitted host has supported it for [`AUTO_ENABLE_AFTER`], unless an operator
-//! [holds it back](super::feature_hold).
+//! The leader enables a feature when every admitted host has supported it for
+//! [`AUTO_ENABLE_AFTER`], unless an operator [holds it back](super::feature_hold).
 //!
 //! # Changing the protocol after a release
-//! All voters must give a command the same effect, whatever their versions. Two kinds of change therefore wait behind a feature.
-//! Each version has one for all its changes, such as [`V0_1_3`].
+//! All voters must give a command the same effect, whatever their versions. Two kinds of change
+//! therefore wait behind a feature. Each version has one for all its changes, such as [`V0_1_3`].
 //!
 //! - A new command, with its events: name the feature in
 //!   [`ControlOperation::required_feature`](super::control_operation::ControlOperation::required_feature).
@@ -32,29 +32,34 @@ pub const MAX_LACKING: usize = 16;
 /// The maximum number of features that a node supports, and that a cluster enables.
 pub const MAX_FEATURES: usize = 64;
 
-/// The time for which every admitted host must have supported a feature before the cluster enables it by itself: one day. Until
-/// then, the hosts can go back to the older version.
+/// The time for which every admitted host must have supported a feature before the cluster enables
+/// it by itself: one day. Until then, the hosts can go back to the older version.
 pub const AUTO_ENABLE_AFTER: Duration = Duration::from_hours(24);
 
-/// A region can continue from the copy of any host, and a recovered cluster takes over the regions that it does not know.
+/// A region can continue from the copy of any host, and a recovered cluster takes over the regions
+/// that it does not know.
 pub const REGION_COPIES: &str = "region-copies";
 
 /// Regions use their second format, and the rules and requests that came with it.
 pub const RECORDS_2: &str = "records-2";
 
-/// Voters repair damaged records from each other, and fetch only what they have missed. Limits work in small steps, and keys can be purged.
+/// Voters repair damaged records from each other, and fetch only what they have missed. Limits work
+/// in small steps, and keys can be purged.
 pub const RECORDS_3: &str = "records-3";
 
-/// Regions have sessions, transactions and protected keys. Grants can name a path, and services can have an id.
+/// Regions have sessions, transactions and protected keys. Grants can name a path, and services can
+/// have an id.
 pub const SESSIONS: &str = "sessions";
 
 /// Credentials can have a lifetime, can be rotated, and can be limited to monitoring.
 pub const CREDENTIALS_2: &str = "credentials-2";
 
-/// Sessions, bound entries and the votes in regions outlast a short failure, but ties end with a reboot. An operator can set the times.
+/// Sessions, bound entries and the votes in regions outlast a short failure, but ties end with a
+/// reboot. An operator can set the times.
 pub const TIMING: &str = "timing";
 
-/// Registered services can have all options, with or without an id, and a host can have 1,024 of them.
+/// Registered services can have all options, with or without an id, and a host can have 1,024 of
+/// them.
 pub const SERVICES_2: &str = "services-2";
 
 /// Hosts that are down stay listed with their services, and hosts can be ephemeral.
@@ -66,9 +71,11 @@ pub const SITES: &str = "sites";
 /// A cluster can admit 131,072 hosts instead of 65,536.
 pub const MANY_HOSTS: &str = "many-hosts";
 
-/// All formats, messages and rules that version 0.1.2 does not know. The name of a feature cannot have dots.
+/// All formats, messages and rules that version 0.1.2 does not know. The name of a feature cannot
+/// have dots.
 ///
-/// It does not imply the features of earlier versions: an operator can hold each of them separately.
+/// It does not imply the features of earlier versions: an operator can hold each of them
+/// separately.
 pub const V0_1_3: &str = "v0-1-3";
 
 /// The features up to version 0.1.2. The length is a part of the type, so this list cannot grow.
@@ -78,7 +85,8 @@ pub const V0_1_3: &str = "v0-1-3";
 )]
 pub const KNOWN: [(&str, &str); 10] = *ALL.first_chunk().expect("no feature is ever removed");
 
-/// The names of the optional features of this build, each with a description for people. New ones are added at the end.
+/// The names of the optional features of this build, each with a description for people. New ones
+/// are added at the end.
 pub const ALL: &[(&str, &str)] = &[
     (
         CREDENTIALS_2,
@@ -158,7 +166,8 @@ impl fmt::Debug for FeatureName {
 pub struct FeatureProgress {
     /// The admitted hosts, running or not, that are not known to support the feature. Sorted.
     pub lacking: Vec<NodeName>,
-    /// The time until all hosts have supported it for [`AUTO_ENABLE_AFTER`]. `None` while a host lacks it.
+    /// The time until all hosts have supported it for [`AUTO_ENABLE_AFTER`]. `None` while a host
+    /// lacks it.
     pub remaining: Option<Duration>,
 }
 

@@ -12,7 +12,8 @@ use thiserror::Error;
 pub enum Right {
     /// Read all data.
     Read,
-    /// Report the health of services, and make dry runs of changes. In a [`Grant`]: change records and consumers, and create streams.
+    /// Report the health of services, and make dry runs of changes. In a [`Grant`]: change records
+    /// and consumers, and create streams.
     Write,
     /// Manage members, voters, tokens and credentials. In a [`Grant`]: delete streams.
     Admin,
@@ -37,16 +38,19 @@ impl fmt::Display for Right {
     }
 }
 
-/// A right on the streams of regions: `write global/orders`. `*` stands for all regions, or all streams. A table is a stream too.
+/// A right on the streams of regions: `write global/orders`. `*` stands for all regions, or all
+/// streams. A table is a stream too.
 ///
-/// With the feature `sessions`, there are two more forms. `write global/kv/shop` is about the key `shop` and all below it. `register web`
-/// permits the registration of this service on any host.
+/// With the feature `sessions`, there are two more forms. `write global/kv/shop` is about the key
+/// `shop` and all below it. `register web` permits the registration of this service on any host.
 ///
-/// With the feature `v0-1-3`, `append global/engine/aurora` only permits new records in the log `engine`, with the subject `aurora` or one
-/// that begins with `aurora.`. Without the last part, it permits all subjects. `read global/kv/*` is about all keys outside protected
-/// paths, also if the table is closed. `register web-*` permits the services with this prefix, and `register service/*` all services.
-/// Unlike `register *`, these permit nothing that concerns a whole host. `write global/registry/srv/*` is about the instances of
-/// all services in the registry, without locks and web-hooks.
+/// With the feature `v0-1-3`, `append global/engine/aurora` only permits new records in the log
+/// `engine`, with the subject `aurora` or one that begins with `aurora.`. Without the last part, it
+/// permits all subjects. `read global/kv/*` is about all keys outside protected paths, also if the
+/// table is closed. `register web-*` permits the services with this prefix, and
+/// `register service/*` all services. Unlike `register *`, these permit nothing that concerns a
+/// whole host. `write global/registry/srv/*` is about the instances of all services in the
+/// registry, without locks and web-hooks.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub struct Grant {
     region: Pattern,
@@ -84,10 +88,12 @@ impl Pattern {
 
     /// Takes the place of the region in a grant to register a service. No region has this name.
     const REGISTER: &str = ":register";
-    /// Precedes the region in a grant to append. The result matches no region, so the grant gives none of the other rights.
+    /// Precedes the region in a grant to append. The result matches no region, so the grant gives
+    /// none of the other rights.
     const APPEND: &str = ":append:";
 
-    /// Takes the place of the service in a grant for all services. `*` alone includes the whole host.
+    /// Takes the place of the service in a grant for all services. `*` alone includes the whole
+    /// host.
     const ALL_SERVICES: &str = "service/*";
 
     /// The instances of all services in the registry.
@@ -439,7 +445,8 @@ impl Grants {
         })
     }
 
-    /// Whether any grant permits the registration of a service, which has this name as it was written, and this label in DNS.
+    /// Whether any grant permits the registration of a service, which has this name as it was
+    /// written, and this label in DNS.
     pub fn allow_service(&self, name: &str, label: &str) -> bool {
         // A prefix counts only for the label: the name `web-` is the service `web`.
         let has_prefix = self.iter().any(|grant| grant.has_prefix_of(label));
@@ -455,7 +462,8 @@ impl Grants {
             .filter_map(Grant::append_scope)
     }
 
-    /// Whether a grant of the form `append …` is about this log, and no other one permits writing to it.
+    /// Whether a grant of the form `append …` is about this log, and no other one permits writing
+    /// to it.
     pub fn only_append_to(&self, region: &str, log: &str) -> bool {
         self.append_scopes().any(|scope| scope.has_log(region, log))
             && !self.allow(Right::Write, region, log)

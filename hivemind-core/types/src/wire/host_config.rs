@@ -93,8 +93,8 @@ impl SignedConfig {
     }
 }
 
-/// A config that a subscriber or neighbor stores. If the host joined again and has not published since, the config
-/// contains the host's former node id.
+/// A config that a subscriber or neighbor stores. If the host joined again and has not published
+/// since, the config contains the host's former node id.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct HeldConfig {
     /// The host's current node id.
@@ -103,8 +103,9 @@ pub struct HeldConfig {
     pub config: SignedConfig,
 }
 
-/// The version of a config. The greatest version is in force. A host's later membership outranks an earlier one, since
-/// node ids grow with each join. If two configs have the same seq, the larger hash wins.
+/// The version of a config. The greatest version is in force. A host's later membership outranks an
+/// earlier one, since node ids grow with each join. If two configs have the same seq, the larger
+/// hash wins.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub struct ConfigVersion {
     /// The host's node id when it published the config.
@@ -124,7 +125,8 @@ pub struct CompactConfigVersion {
     pub former: Option<NodeId>,
     /// The sequence number.
     pub seq: Seq,
-    /// The first 64 bits of the content hash. They suffice to order almost all configs with the same seq.
+    /// The first 64 bits of the content hash. They suffice to order almost all configs with the
+    /// same seq.
     pub hash: u64,
 }
 

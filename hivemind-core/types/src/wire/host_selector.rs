@@ -13,13 +13,16 @@ pub const MAX_DESCRIPTION_BYTES: usize = 32 << 10;
 /// The maximum number of conditions in a [`HostSelector`]. Names without wildcards do not count.
 const MAX_CONDITIONS: usize = 64;
 
-/// The start of the labels that a node sets by itself. A label in a settings file cannot have this character.
+/// The start of the labels that a node sets by itself. A label in a settings file cannot have this
+/// character.
 pub const BUILT_IN_LABEL: char = '@';
-/// The start of the label with the version of a node. As a label, it also passes older voters, and ends if the host goes back to their version.
+/// The start of the label with the version of a node. As a label, it also passes older voters, and
+/// ends if the host goes back to their version.
 pub const VERSION_LABEL: &str = "@version=";
 /// The start of the label with the zone in which a DNS server has the names of the cluster.
 pub const DNS_ZONE_LABEL: &str = "@dns-zone=";
-/// The start of the label that selects a site. The voters set it. If a selector has several, a host needs only one of them.
+/// The start of the label that selects a site. The voters set it. If a selector has several, a host
+/// needs only one of them.
 pub const SITE_LABEL: &str = "@site=";
 
 /// What a host last said about itself. The cluster keeps it while the host is off.
@@ -58,7 +61,8 @@ impl HostDescription {
     }
 }
 
-/// Selects hosts. A host must match one entry of each list that is not empty, and must have all labels. Without conditions, all hosts match.
+/// Selects hosts. A host must match one entry of each list that is not empty, and must have all
+/// labels. Without conditions, all hosts match.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct HostSelector {
     /// Names of hosts. `*` stands for any text, and `?` for one character.

@@ -1,7 +1,7 @@
 //! Safe deserialization of imbl collections.
 //!
-//! imbl's own deserializer allocates memory for the number of entries that the sender states, so a few bytes could
-//! exhaust the memory. Serde's vectors grow only as entries are read.
+//! imbl's own deserializer allocates memory for the number of entries that the sender states, so a
+//! few bytes could exhaust the memory. Serde's vectors grow only as entries are read.
 
 /// Serializes an [`imbl::OrdMap`]. Use with `#[serde(with = "...")]`.
 pub mod map {

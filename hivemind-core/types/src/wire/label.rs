@@ -6,7 +6,8 @@ use std::sync::Arc;
 use serde::{Deserialize, Serialize};
 use thiserror::Error;
 
-/// A text that people give a join token, a credential, or a drained host: 1 to 64 characters, without control characters.
+/// A text that people give a join token, a credential, or a drained host: 1 to 64 characters,
+/// without control characters.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[serde(try_from = "String", into = "String")]
 pub struct Label(Arc<str>);

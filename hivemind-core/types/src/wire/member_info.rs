@@ -17,18 +17,22 @@ use crate::keys::Signature;
 pub const MAX_ADDRESSES: usize = 16;
 /// The maximum number of roles of a node, and of section kinds in each list of a role.
 ///
-/// With the feature `v0-1-3`, regions do not count as roles: a node can also take part in this many regions.
+/// With the feature `v0-1-3`, regions do not count as roles: a node can also take part in this many
+/// regions.
 pub const MAX_ROLES: usize = 16;
 
 /// The properties of a role that the cluster knows.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct RoleSpec {
-    /// The name of the role, for example `host` or `dns_processor`. It has the same alphabet as a section kind.
+    /// The name of the role, for example `host` or `dns_processor`. It has the same alphabet as a
+    /// section kind.
     pub name: SectionKind,
-    /// Roles that some member must perform for this one to work. The status reports those that are missing.
+    /// Roles that some member must perform for this one to work. The status reports those that are
+    /// missing.
     pub requires: Vec<SectionKind>,
-    /// Roles whose members provide the data with which this one starts. The first view of a new node contains up to
-    /// [`MAX_LISTED_MEMBERS`](crate::cluster_state::MAX_LISTED_MEMBERS) of each, and a subscriber copies the configs from them.
+    /// Roles whose members provide the data with which this one starts. The first view of a new
+    /// node contains up to [`MAX_LISTED_MEMBERS`](crate::cluster_state::MAX_LISTED_MEMBERS) of
+    /// each, and a subscriber copies the configs from them.
     pub bootstraps_from: Vec<SectionKind>,
     /// The section kinds that it publishes.
     pub publishes: Vec<SectionKind>,
@@ -108,35 +112,41 @@ pub struct MemberInfo {
     pub name: NodeName,
     /// The public key, which identifies the node permanently.
     pub key: PublicKey,
-    /// The addresses at which it listens for peers, in order of preference. At most [`MAX_ADDRESSES`], and none if it is
-    /// [behind NAT](Self::is_behind_nat) without a site.
+    /// The addresses at which it listens for peers, in order of preference. At most
+    /// [`MAX_ADDRESSES`], and none if it is [behind NAT](Self::is_behind_nat) without a site.
     pub addresses: Vec<SocketAddr>,
-    /// The version of `addresses`. It is 0 when the node joins, and the member increments it with each change.
+    /// The version of `addresses`. It is 0 when the node joins, and the member increments it with
+    /// each change.
     pub address_seq: u64,
     /// The roles that it performs, at most [`MAX_ROLES`].
     pub roles: Vec<RoleSpec>,
     /// Whether it may become a voter.
     pub voter_eligible: bool,
-    /// The optional features that it supports, at most [`MAX_FEATURES`](super::feature::MAX_FEATURES). The set also
+    /// The optional features that it supports, at most
+    /// [`MAX_FEATURES`](super::feature::MAX_FEATURES). The set also
     /// [declares](FeatureName::declares_location) its site.
     pub features: BTreeSet<FeatureName>,
     /// Whether an operator took its services out of all answers.
     pub is_drained: bool,
     /// Why they did that, if they said so.
     pub drain_reason: Option<Label>,
-    /// What it may do with the records of regions. A member that was admitted as a voter may do everything.
+    /// What it may do with the records of regions. A member that was admitted as a voter may do
+    /// everything.
     pub grants: Grants,
     /// The index of the event with which it joined.
     pub joined: Index,
-    /// The index of the event with which its key joined first. It stays the same if the member fails and joins again. If two members claim
-    /// the same thing, such as a DNS name, the one with the lower index has it.
+    /// The index of the event with which its key joined first. It stays the same if the member
+    /// fails and joins again. If two members claim the same thing, such as a DNS name, the one with
+    /// the lower index has it.
     pub first_joined: Index,
 }
 
 impl MemberInfo {
-    /// Whether no node outside its site can connect to it. Without a site, it has no addresses, and no node can.
+    /// Whether no node outside its site can connect to it. Without a site, it has no addresses, and
+    /// no node can.
     ///
-    /// It cannot vote in the cluster, and opens its connections itself. Do not let it pass messages on to other sites.
+    /// It cannot vote in the cluster, and opens its connections itself. Do not let it pass messages
+    /// on to other sites.
     pub fn is_behind_nat(&self) -> bool {
         (self.addresses.is_empty() || Location::declares_nat(&self.features))
             && !self.voter_eligible
@@ -180,7 +190,8 @@ impl MemberInfo {
         self.roles.iter().any(|role| !role.subscribes.is_empty())
     }
 
-    /// Whether it needs the details of all members: as a subscriber, or because it takes part in a region and checks the grants of requests.
+    /// Whether it needs the details of all members: as a subscriber, or because it takes part in a
+    /// region and checks the grants of requests.
     pub fn needs_all_members(&self) -> bool {
         self.is_subscriber()
             || self
@@ -202,24 +213,29 @@ pub(crate) fn fit_one_host<'a>(roles: impl Iterator<Item = &'a SectionKind>) -> 
     regions.len() <= MAX_ROLES && others.len() <= MAX_ROLES
 }
 
-/// Unverified information about a member of another neighborhood, which members pass on to each other.
+/// Unverified information about a member of another neighborhood, which members pass on to each
+/// other.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct PeerHint {
-    /// The member's id. Check with [`ClusterState::is_member`](crate::cluster_state::ClusterState::is_member) whether
-    /// it is still a member.
+    /// The member's id. Check with
+    /// [`ClusterState::is_member`](crate::cluster_state::ClusterState::is_member) whether it is
+    /// still a member.
     pub node: NodeId,
     /// The member's key. A connection fails if the key is wrong.
     pub key: PublicKey,
-    /// The addresses at which it listens for peers, in order of preference. At most [`MAX_ADDRESSES`].
+    /// The addresses at which it listens for peers, in order of preference. At most
+    /// [`MAX_ADDRESSES`].
     pub addresses: Vec<SocketAddr>,
-    /// The last known neighborhood. It only serves to choose remote peers from different neighborhoods.
+    /// The last known neighborhood. It only serves to choose remote peers from different
+    /// neighborhoods.
     pub neighborhood: NeighborhoodId,
 }
 
 /// A node's request to become a member.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct JoinRequest {
-    /// A random number for each attempt to join. A repeated request with the same nonce gets the same answer.
+    /// A random number for each attempt to join. A repeated request with the same nonce gets the
+    /// same answer.
     pub nonce: u64,
     /// The name that the node wants to use.
     pub name: NodeName,
@@ -233,7 +249,8 @@ pub struct JoinRequest {
     pub voter_eligible: bool,
     /// The optional features that it supports.
     pub features: BTreeSet<FeatureName>,
-    /// The current membership of the same key, which ends. Required if the key already belongs to a member.
+    /// The current membership of the same key, which ends. Required if the key already belongs to a
+    /// member.
     pub previous: Option<NodeId>,
 }
 

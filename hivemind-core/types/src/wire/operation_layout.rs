@@ -18,9 +18,11 @@ use super::site::{HostDatacenter, SiteName};
 use crate::ids::{Digest256, GroupId, Index, NodeId, PublicKey};
 use crate::time::Timestamp;
 
-/// The place of a variant is its number in the encoding. The compiler checks that the list is complete.
+/// The place of a variant is its number in the encoding. The compiler checks that the list is
+/// complete.
 ///
-/// The public enum cannot derive this itself: serde would give it public functions that bypass the disguises.
+/// The public enum cannot derive this itself: serde would give it public functions that bypass the
+/// disguises.
 #[derive(Serialize, Deserialize)]
 #[serde(remote = "ControlOperation", rename = "Command")]
 pub(crate) enum OperationLayout {

@@ -20,15 +20,15 @@ pub struct Recovery {
     pub epoch: Epoch,
     /// The last event of the former generation that is kept.
     pub last: Index,
-    /// The time of the last change that is kept in each Raft group, by the clock of its log. Members that follow report later ones as
-    /// discarded.
+    /// The time of the last change that is kept in each Raft group, by the clock of its log.
+    /// Members that follow report later ones as discarded.
     pub kept_until: BTreeMap<GroupId, Timestamp>,
     /// The key of the voter.
     pub voter: PublicKey,
     /// The addresses at which it listens for peers.
     pub addresses: Vec<SocketAddr>,
-    /// The keys of the lost voters, and where they listened. The new generation tells them that it began, in case they were only
-    /// cut off.
+    /// The keys of the lost voters, and where they listened. The new generation tells them that it
+    /// began, in case they were only cut off.
     pub lost_voters: Vec<(PublicKey, SocketAddr)>,
     /// The certificate of a new CA, if the key of the former one was lost.
     pub new_ca: Option<CertificateBytes>,
@@ -39,7 +39,8 @@ pub struct Recovery {
 pub struct SignedRecovery {
     /// What the operator signed.
     pub recovery: Recovery,
-    /// The signature with the cluster's recovery key. Without it, other members follow only if an operator tells them to.
+    /// The signature with the cluster's recovery key. Without it, other members follow only if an
+    /// operator tells them to.
     pub signature: Option<Signature>,
 }
 

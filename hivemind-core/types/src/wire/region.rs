@@ -1,7 +1,8 @@
 //! Regions: the groups of members that keep the records of streams and tables.
 //!
-//! Every cluster has the region [`RegionName::GLOBAL`], whose voters are those of the control plane. Operators create others. Members take part in a region by
-//! performing the role [`RegionName::role`], so that the same rules admit them as for any other role.
+//! Every cluster has the region [`RegionName::GLOBAL`], whose voters are those of the control
+//! plane. Operators create others. Members take part in a region by performing the role
+//! [`RegionName::role`], so that the same rules admit them as for any other role.
 
 use std::collections::BTreeSet;
 
@@ -10,11 +11,13 @@ use thiserror::Error;
 
 use crate::ids::{GroupId, NodeId, SectionKind};
 
-/// The maximum number of regions besides [`RegionName::GLOBAL`], until the feature `v0-1-3` raises it to 256.
+/// The maximum number of regions besides [`RegionName::GLOBAL`], until the feature `v0-1-3` raises
+/// it to 256.
 pub const MAX_REGIONS: usize = 15;
 /// The same with that feature. Every node knows all regions and their voters.
 pub(crate) const MAX_CLUSTER_REGIONS: usize = 256;
-/// The maximum number of state machines with voters of their own. They do not count for [`MAX_REGIONS`].
+/// The maximum number of state machines with voters of their own. They do not count for
+/// [`MAX_REGIONS`].
 pub const MAX_STATE_MACHINES: usize = 64;
 /// The maximum number of voters that a region can have.
 pub const MAX_REGION_VOTERS: u8 = 7;
@@ -84,18 +87,21 @@ pub struct RegionInfo {
     pub name: RegionName,
     /// The number of voters that it should have. It is odd.
     pub size: u8,
-    /// The members that should be its voters. The leader of its Raft group adds and removes voters until they are.
+    /// The members that should be its voters. The leader of its Raft group adds and removes voters
+    /// until they are.
     pub voters: BTreeSet<NodeId>,
     /// Other members whose votes the Raft group may still need.
     pub leaving: BTreeSet<NodeId>,
-    /// The voters that the Raft group has reported last. Before it has started: the voters that start it. Empty until
-    /// enough members take part. Some may have left the cluster since.
+    /// The voters that the Raft group has reported last. Before it has started: the voters that
+    /// start it. Empty until enough members take part. Some may have left the cluster since.
     pub reported: BTreeSet<NodeId>,
     /// Whether the Raft group has had a leader.
     pub has_started: bool,
-    /// The former Raft group of the region, if an operator recovered the region from the copy of one voter. That voter starts the new one.
+    /// The former Raft group of the region, if an operator recovered the region from the copy of
+    /// one voter. That voter starts the new one.
     pub recovered_from: Option<GroupId>,
-    /// Whether a region was deleted before this one was created. It may have had the same name, so this one starts with higher revisions.
+    /// Whether a region was deleted before this one was created. It may have had the same name, so
+    /// this one starts with higher revisions.
     pub follows_deletion: bool,
 }
 
@@ -131,7 +137,8 @@ impl RegionInfo {
     }
 }
 
-/// Whether a region can have this number of voters. An even number tolerates no more failures than one voter fewer.
+/// Whether a region can have this number of voters. An even number tolerates no more failures than
+/// one voter fewer.
 pub fn is_valid_size(voters: u8) -> bool {
     voters % 2 == 1 && voters <= MAX_REGION_VOTERS
 }

@@ -3,20 +3,24 @@
 /// The start of the built-in label with a service that a rollout has drained on a host.
 const DRAINED_LABEL: &str = "@rollout=";
 
-/// Each target drains a service, runs the command, waits for a fresh passing check, and resumes the service.
-/// After a failure, the service stays drained there. See [`RunSpec::with_rollout`](super::run::RunSpec::with_rollout).
+/// Each target drains a service, runs the command, waits for a fresh passing check, and resumes the
+/// service. After a failure, the service stays drained there. See
+/// [`RunSpec::with_rollout`](super::run::RunSpec::with_rollout).
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct Rollout {
     /// The name of the service as lists show it: `node-exporter`, and not `node_exporter`.
     pub service: String,
-    /// How long clients may still connect after DNS servers and proxies know of the drain, in milliseconds. Default: 10 seconds.
+    /// How long clients may still connect after DNS servers and proxies know of the drain, in
+    /// milliseconds. Default: 10 seconds.
     pub drain_time_ms: u64,
     /// How long the command then waits for open connections, in milliseconds. Default: 30 seconds.
     pub drain_timeout_ms: u64,
-    /// The checks must pass within this time after the command, in milliseconds. Default: one minute.
+    /// The checks must pass within this time after the command, in milliseconds. Default: one
+    /// minute.
     pub healthy_timeout_ms: u64,
-    /// They must pass once more after this time, in milliseconds. Default: 2 seconds. 0: one result is enough.
+    /// They must pass once more after this time, in milliseconds. Default: 2 seconds. 0: one result
+    /// is enough.
     pub min_healthy_ms: u64,
     /// Whether a target also drains the last healthy instances.
     pub allows_outage: bool,

@@ -39,7 +39,8 @@ const ROLLOUT_EXPIRY_MS: u64 = 24 * 3_600_000;
 /// The name of a method or domain: 1 to 32 characters of `a-z`, `0-9`, `-` and `_`.
 pub type MethodName = SectionKind;
 
-/// The id of a run: the revision of its record. As text, it is `1.4711`. The first number grows with each recovery of the cluster.
+/// The id of a run: the revision of its record. As text, it is `1.4711`. The first number grows
+/// with each recovery of the cluster.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub struct RunId(pub u64);
 
@@ -75,11 +76,14 @@ impl FromStr for RunId {
 pub struct RunSpec {
     /// The method that handles the command.
     pub method: MethodName,
-    /// What the command is about. A host handles the commands of one method and domain one after the other.
+    /// What the command is about. A host handles the commands of one method and domain one after
+    /// the other.
     pub domain: MethodName,
-    /// The arguments of the method. For [`SHELL_COMMAND`], the first one is the program. No shell interprets them.
+    /// The arguments of the method. For [`SHELL_COMMAND`], the first one is the program. No shell
+    /// interprets them.
     pub arguments: Vec<String>,
-    /// Only for [`SHELL_COMMAND`]: the user that runs the program. `None`: the user that runs commands on the host.
+    /// Only for [`SHELL_COMMAND`]: the user that runs the program. `None`: the user that runs
+    /// commands on the host.
     pub user: Option<String>,
     /// Only for [`SHELL_COMMAND`]: the absolute path of the folder in which it runs. `None`: `/`.
     pub folder: Option<String>,
@@ -89,13 +93,17 @@ pub struct RunSpec {
     pub timeout_ms: u64,
     /// The command is stopped if it prints more, in bytes. Default: 16 MiB.
     pub max_output: u64,
-    /// Only for [`SHELL_COMMAND`]: the memory that each process can allocate, in bytes. `None`: no limit.
+    /// Only for [`SHELL_COMMAND`]: the memory that each process can allocate, in bytes. `None`: no
+    /// limit.
     pub max_memory: Option<u64>,
-    /// Only for [`SHELL_COMMAND`]: the size of each file that it writes, in bytes. `None`: no limit.
+    /// Only for [`SHELL_COMMAND`]: the size of each file that it writes, in bytes. `None`: no
+    /// limit.
     pub max_file_size: Option<u64>,
-    /// Only for [`SHELL_COMMAND`]: the number of its processes and threads. The system does not limit those of root. `None`: no limit.
+    /// Only for [`SHELL_COMMAND`]: the number of its processes and threads. The system does not
+    /// limit those of root. `None`: no limit.
     pub max_processes: Option<u64>,
-    /// A target that has not started after this time never does, in milliseconds. Default: ten minutes.
+    /// A target that has not started after this time never does, in milliseconds. Default: ten
+    /// minutes.
     pub expires_ms: u64,
     /// The maximum number of targets that run the command at the same time. 0: no limit.
     pub at_once: u32,
@@ -107,7 +115,8 @@ pub struct RunSpec {
     pub rollout: Option<Rollout>,
     /// A file that each target fetches before it takes the command. It needs the feature `v0-1-3`.
     pub file: Option<RunFile>,
-    /// Whether the voters keep the last 64 KiB of each target's output. It needs the feature `v0-1-3`.
+    /// Whether the voters keep the last 64 KiB of each target's output. It needs the feature
+    /// `v0-1-3`.
     pub keeps_output: bool,
 }
 
@@ -182,7 +191,8 @@ impl RunSpec {
         )
     }
 
-    /// The same command as a rollout: on one host after the other, until the first failure, and with an expiry of one day.
+    /// The same command as a rollout: on one host after the other, until the first failure, and
+    /// with an expiry of one day.
     #[must_use]
     pub fn with_rollout(self, rollout: Rollout) -> Self {
         RunSpec {
@@ -372,7 +382,8 @@ impl TargetState {
 /// How a run ended on one target.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum End {
-    /// The command ended with this exit status. After a signal, that is 128 plus its number. After the timeout or too much output, it is 124.
+    /// The command ended with this exit status. After a signal, that is 128 plus its number. After
+    /// the timeout or too much output, it is 124.
     Done(i32),
     /// The target did not start the command.
     Refused,

@@ -15,7 +15,8 @@ use crate::keys::Signature;
 /// The maximum size of an [`OutputChunk`] in bytes.
 pub const MAX_CHUNK_BYTES: usize = 256 << 10;
 
-/// What a target must do next. It answers each step with its progress, so a voter can repeat a step at any time.
+/// What a target must do next. It answers each step with its progress, so a voter can repeat a step
+/// at any time.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Step {
     /// Take the command or decline it, but do not start it.
@@ -47,7 +48,8 @@ pub struct Order {
     pub step: Step,
 }
 
-/// The part of an [`Order`] that differs between the targets. The voter signs it, because another member may pass it on.
+/// The part of an [`Order`] that differs between the targets. The voter signs it, because another
+/// member may pass it on.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct SignedStep {
     /// The member that must do it.

@@ -1,4 +1,5 @@
-//! Sites: sets of hosts with a fast network between them, such as a data centre or a ship. They need the feature `sites`.
+//! Sites: sets of hosts with a fast network between them, such as a data centre or a ship. They
+//! need the feature `sites`.
 
 use std::str::FromStr;
 
@@ -90,7 +91,8 @@ pub struct HostDatacenter {
 }
 
 impl HostDatacenter {
-    /// The setting takes any text. This shortens it, and replaces other characters with hyphens. `None` if it is empty.
+    /// The setting takes any text. This shortens it, and replaces other characters with hyphens.
+    /// `None` if it is empty.
     pub fn new(name: &str, region: RegionName) -> Option<Self> {
         let valid = |letter: char| {
             if letter.is_ascii_alphanumeric() || letter == '_' {

@@ -1,6 +1,7 @@
 //! A hash tree (Merkle tree) over the names of the targets of a run.
 //!
-//! The sender signs the root. A target gets only the hashes on the path from its own name to the root, and not 10,000 names.
+//! The sender signs the root. A target gets only the hashes on the path from its own name to the
+//! root, and not 10,000 names.
 
 use serde::{Deserialize, Serialize};
 

@@ -1,7 +1,7 @@
 //! Request and response bodies of the HTTP API, for servers and clients.
 //!
-//! Member ids are strings such as `1.3` (generation and counter). Positions are strings such as `1.0-7` (epoch and index). Optional fields
-//! without a value are omitted.
+//! Member ids are strings such as `1.3` (generation and counter). Positions are strings such as
+//! `1.0-7` (epoch and index). Optional fields without a value are omitted.
 
 mod access;
 mod actions;

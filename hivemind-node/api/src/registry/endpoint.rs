@@ -64,7 +64,8 @@ impl Endpoint {
 /// The endpoint without the user name and password that its URL may contain, for lists and logs.
 pub fn hide_password(endpoint: &str) -> String {
     let (start, at) = credentials_of(endpoint);
-    // `amqp://user:12/34@host` looks like a port and a path. Only the paths of HTTP are likely to have an `@`.
+    // `amqp://user:12/34@host` looks like a port and a path. Only the paths of HTTP are likely to
+    // have an `@`.
     let is_web = Url::split(endpoint).default_port().is_some();
     let path = endpoint[start..]
         .split(['?', ';'])

@@ -1,7 +1,8 @@
 //! The registry: the configuration of applications, and the hosts of services.
 //!
-//! It is the table [`TABLE`] of the region `global`. The key of an entry is its URL path without the first slash: `app/dm`, `srv/dm/host1`. The
-//! value is the JSON object that the client has sent, with all its fields. [`Entry`] checks it, and turns records into answers.
+//! It is the table [`TABLE`] of the region `global`. The key of an entry is its URL path without
+//! the first slash: `app/dm`, `srv/dm/host1`. The value is the JSON object that the client has
+//! sent, with all its fields. [`Entry`] checks it, and turns records into answers.
 
 mod endpoint;
 pub mod entry;

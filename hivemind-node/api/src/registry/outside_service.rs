@@ -1,7 +1,8 @@
 //! The entries for services on named machines outside the cluster, as Consul's catalog has them.
 //!
-//! Such an entry is an ordinary host of a service, with one endpoint, `tags`, `meta` and `weight`. The field `outside` has the rest. Each
-//! entry has a copy of its node, so a grant for one service is enough to write it.
+//! Such an entry is an ordinary host of a service, with one endpoint, `tags`, `meta` and `weight`.
+//! The field `outside` has the rest. Each entry has a copy of its node, so a grant for one service
+//! is enough to write it.
 
 use std::collections::BTreeMap;
 use std::net::{IpAddr, Ipv6Addr};
@@ -186,7 +187,8 @@ impl OutsideService {
     pub fn path(&self) -> EntryPath {
         let node = self.node.name.to_lowercase();
         let id = self.id().unwrap_or_default();
-        // Labels are for people. Different names can have the same label, so a hash tells them apart.
+        // Labels are for people. Different names can have the same label, so a hash tells them
+        // apart.
         let digest = hash(&[self.node.identity().as_bytes(), b"\0", id.as_bytes()]);
         let suffix: String = digest.0[..6]
             .iter()

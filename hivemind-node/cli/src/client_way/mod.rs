@@ -1,6 +1,8 @@
-//! Follows the way of a client to a name: the resolver of this machine, the DNS servers, the proxies, and the ports of the instances.
+//! Follows the way of a client to a name: the resolver of this machine, the DNS servers, the
+//! proxies, and the ports of the instances.
 //!
-//! It connects only to that resolver, and to addresses that it has from the cluster. It never follows an answer of DNS, or a redirect.
+//! It connects only to that resolver, and to addresses that it has from the cluster. It never
+//! follows an answer of DNS, or a redirect.
 
 mod dns_query;
 mod name_steps;

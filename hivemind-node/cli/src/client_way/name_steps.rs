@@ -1,4 +1,5 @@
-//! Asks the resolver and the DNS servers for a name, and compares their answers with what the hosts publish.
+//! Asks the resolver and the DNS servers for a name, and compares their answers with what the hosts
+//! publish.
 
 use std::collections::BTreeSet;
 use std::net::IpAddr;
@@ -93,7 +94,8 @@ pub(super) async fn ask(question: &Question, resolver: Resolver, servers: &Serve
     steps
 }
 
-/// Whether the resolver knows the cluster's zone, and a message. `None` if no DNS server runs, or the resolver is off.
+/// Whether the resolver knows the cluster's zone, and a message. `None` if no DNS server runs, or
+/// the resolver is off.
 pub(crate) async fn check_resolver(
     resolver: Resolver,
     servers: &Servers,

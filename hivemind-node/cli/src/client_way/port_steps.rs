@@ -196,7 +196,10 @@ async fn try_port(address: SocketAddr, needs_tcp: bool) -> Observation {
                         .to_owned(),
                 );
             }
-            (Outcome::Fail, "refuses TCP connections; check that the program runs, and listens not only on loopback".to_owned())
+            (
+                Outcome::Fail,
+                "refuses TCP connections; check that the program runs, and listens not only on loopback".to_owned(),
+            )
         }
         Ok(Err(error)) => (Outcome::Fail, format!("cannot connect: {error}")),
         Err(_) => (

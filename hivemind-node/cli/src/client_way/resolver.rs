@@ -46,7 +46,8 @@ impl Resolver {
     pub(super) async fn ask(self, name: &str, rtype: Rtype) -> Option<Result<Records, String>> {
         match self {
             Resolver::System if rtype == Rtype::A => Some(look_up(name.to_owned()).await),
-            // The C library looks up only addresses. For other types, programs read resolv.conf themselves.
+            // The C library looks up only addresses. For other types, programs read resolv.conf
+            // themselves.
             Resolver::System => {
                 Some(dns_query::ask((first_name_server(), PORT).into(), name, rtype).await)
             }

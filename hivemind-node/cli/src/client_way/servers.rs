@@ -1,4 +1,5 @@
-//! Finds the DNS servers and proxies of the cluster, and the addresses at which this machine reaches them.
+//! Finds the DNS servers and proxies of the cluster, and the addresses at which this machine
+//! reaches them.
 
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
 
@@ -86,7 +87,8 @@ impl Servers {
         self.own_host.as_deref() == Some(host) || self.member(host).is_some_and(has_own_address)
     }
 
-    /// The hosts with a role that have said where they listen. Notes why the others are not tried. `what` is a server of that role.
+    /// The hosts with a role that have said where they listen. Notes why the others are not tried.
+    /// `what` is a server of that role.
     pub(super) fn to_try(
         &self,
         role: &str,

@@ -6,7 +6,8 @@ use hivemind_api::text_table::table;
 use serde::Serialize;
 use tokio::task::JoinSet;
 
-/// The time that each step has. It is longer than the 5 s after which a resolver asks its second server.
+/// The time that each step has. It is longer than the 5 s after which a resolver asks its second
+/// server.
 pub(super) const TIMEOUT: Duration = Duration::from_secs(6);
 
 pub(super) fn no_answer() -> String {

@@ -22,7 +22,8 @@ use crate::connection::server_address::{ServerArgs, node_ca_certificates};
 use crate::error::CliError;
 use crate::terminal::printer::Printer;
 
-/// The timeout for a new CA to become active. The voters copy its key from each other, and retry after some seconds.
+/// The timeout for a new CA to become active. The voters copy its key from each other, and retry
+/// after some seconds.
 const ACTIVATION_TIMEOUT: Duration = Duration::from_secs(60);
 /// After this time without an answer from the node, the command no longer waits.
 const MAX_SILENCE: Duration = Duration::from_secs(3);
@@ -106,7 +107,9 @@ pub(crate) async fn show(client: &ApiClient, printer: &Printer) -> Result<(), Cl
         } else {
             holders.join(", ")
         };
-        printer.note(&format!("the next CA becomes active when a majority of the voters have its key; so far: {holders}"));
+        printer.note(&format!(
+            "the next CA becomes active when a majority of the voters have its key; so far: {holders}"
+        ));
     }
     Ok(())
 }
@@ -180,10 +183,8 @@ pub(crate) async fn rotate(
             result.fingerprint.as_deref().unwrap_or_default()
         )
     })?;
-    printer.note(
-        "all nodes get new certificates soon. Export the CA certificate again for other programs (`hivemind ca`), and create new join tokens. Then \
-         stop trusting the former CA with `hivemind ca retire`",
-    );
+    printer.note("all nodes get new certificates soon. Export the CA certificate again for other programs (`hivemind ca`), and create new join tokens. Then \
+         stop trusting the former CA with `hivemind ca retire`");
     Ok(())
 }
 

@@ -25,7 +25,8 @@ const COMPARE_PATH: &str = "/api/v1/voters/compare";
 const POLL_INTERVAL: Duration = Duration::from_millis(250);
 /// A new leader does not know the request. It is repeated if no leader has had it for this time.
 const REPEAT_DELAY: Duration = Duration::from_secs(2);
-/// The tool gives up if no comparison runs for this time. The leader itself ends one that makes no progress.
+/// The tool gives up if no comparison runs for this time. The leader itself ends one that makes no
+/// progress.
 const PATIENCE: Duration = Duration::from_secs(30);
 
 /// Arguments of `hivemind region verify`.
@@ -37,7 +38,8 @@ pub struct VerifyArgs {
     /// Compare the copies of the control plane instead
     #[arg(long, conflicts_with_all = ["name", "trust"])]
     control_plane: bool,
-    /// If the copies differ and no majority agrees, continue with the copy of this voter. The others are set aside. For a state machine, this also overrules a majority
+    /// If the copies differ and no majority agrees, continue with the copy of this voter. The
+    /// others are set aside. For a state machine, this also overrules a majority
     #[arg(long, value_name = "HOST", value_parser = NodeName::new)]
     trust: Option<NodeName>,
     /// Do not ask for confirmation
@@ -85,7 +87,8 @@ impl Comparisons {
     }
 }
 
-/// The titles of the groups that have a wrong copy on some voter. With a region, it asks only about that one.
+/// The titles of the groups that have a wrong copy on some voter. With a region, it asks only about
+/// that one.
 pub(crate) async fn disputed_groups(
     client: &ApiClient,
     region: Option<&RegionName>,
@@ -193,7 +196,8 @@ async fn wait_for_checks(
     }
 }
 
-/// Withdraws the confirmation of the voters that have found damage, or have failed during their checks.
+/// Withdraws the confirmation of the voters that have found damage, or have failed during their
+/// checks.
 fn keep_intact(report: &mut ComparisonReport, intact: &[String]) {
     report.unchecked.extend(
         report
@@ -205,7 +209,8 @@ fn keep_intact(report: &mut ComparisonReport, intact: &[String]) {
     }
 }
 
-/// Whether a comparison has found the same again, without the choice. It has begun before the choice arrived, or under a new leader.
+/// Whether a comparison has found the same again, without the choice. It has begun before the
+/// choice arrived, or under a new leader.
 fn has_missed_choice(
     report: &ComparisonReport,
     body: &CompareBody,
@@ -266,7 +271,11 @@ async fn wait_for_report(
 fn outcome(report: &ComparisonReport, trusted: Option<&String>) -> Result<(), CliError> {
     match report.result {
         ComparisonResult::Equal | ComparisonResult::Alone => Ok(()),
-        ComparisonResult::Outvoted if trusted.is_some_and(|host| report.agreeing.contains(host)) => Ok(()),
+        ComparisonResult::Outvoted
+            if trusted.is_some_and(|host| report.agreeing.contains(host)) =>
+        {
+            Ok(())
+        }
         ComparisonResult::Incomplete => Err(CliError::NoAnswer(
             "some voters are down, or are repairing their copies; see `hivemind problems`, and try again".to_owned(),
         )),

@@ -72,7 +72,8 @@ fn expects_voters(region: &Region) -> bool {
     voters < region.size.min(running)
 }
 
-/// After a recovery, shows how the other hosts fetch the region. The region works meanwhile, so this waits only on a terminal.
+/// After a recovery, shows how the other hosts fetch the region. The region works meanwhile, so
+/// this waits only on a terminal.
 pub(crate) async fn follow_new_voters(client: &ApiClient, name: &RegionName, printer: &Printer) {
     let (text, shown) = watch::channel(String::new());
     let line = ProgressLine::changing(move || {

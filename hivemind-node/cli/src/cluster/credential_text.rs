@@ -160,9 +160,11 @@ fn grant_in_words(grant: &str) -> Option<String> {
     };
     if right == "append" {
         return Some(match stream.split_once('/') {
-            Some((log, prefix)) => format!(
-                "{verbs} the log {log} in {region}, with the subject {prefix} or those below it"
-            ),
+            Some((log, prefix)) => {
+                format!(
+                    "{verbs} the log {log} in {region}, with the subject {prefix} or those below it"
+                )
+            }
             None if stream == "*" => format!("{verbs} all logs in {region}"),
             None => format!("{verbs} the log {stream} in {region}"),
         });

@@ -51,14 +51,16 @@ pub enum CredentialSubcommand {
         #[arg(long, value_name = "TIME", value_parser = parse_lifetime, conflicts_with_all = ["right", "added", "removed"])]
         ttl: Option<Lifetime>,
     },
-    /// Print a new secret for a credential. It keeps its id and rights, and its lifetime begins again
+    /// Print a new secret for a credential. It keeps its id and rights, and its lifetime begins
+    /// again
     #[command(
         after_help = "Example:\n  hivemind credential rotate shop --overlap 2h > credential.new"
     )]
     Rotate {
         /// Label or id of the credential, or at least 4 characters of the id
         id: String,
-        /// How long the former secret still works. Afterwards it only delivers queued events. After a theft, use 0s, which ends that too
+        /// How long the former secret still works. Afterwards it only delivers queued events. After
+        /// a theft, use 0s, which ends that too
         #[arg(long, value_name = "TIME", default_value = "1d", value_parser = parse_seconds)]
         overlap: u64,
     },
@@ -85,13 +87,16 @@ pub enum CredentialSubcommand {
 /// Arguments of `hivemind credential create`.
 #[derive(Clone, Debug, Args)]
 pub struct CreateArgs {
-    /// Label for lists, logs and the records that it writes. Default: the access level, or the first grant
+    /// Label for lists, logs and the records that it writes. Default: the access level, or the
+    /// first grant
     #[arg(value_parser = Label::new)]
     pub label: Option<Label>,
-    /// Access to the cluster: read, write or admin. Without --grant or --no-grants, also to all records
+    /// Access to the cluster: read, write or admin. Without --grant or --no-grants, also to all
+    /// records
     #[arg(long, value_parser = parse_right, required_unless_present_any = ["grants", "monitoring", "ensure"])]
     right: Option<Right>,
-    /// Access to the records of a stream or table: read, write or admin, and REGION/STREAM. `*` stands for all
+    /// Access to the records of a stream or table: read, write or admin, and REGION/STREAM. `*`
+    /// stands for all
     #[arg(long = "grant", value_name = "GRANT")]
     grants: Vec<Grant>,
     /// No access to records
@@ -106,7 +111,8 @@ pub struct CreateArgs {
     /// Use the secret in this file, which programs have already, instead of a new one
     #[arg(long, value_name = "FILE")]
     secret_file: Option<PathBuf>,
-    /// With --ensure: write a new secret to this file instead of printing it. An interrupted run does not lose it
+    /// With --ensure: write a new secret to this file instead of printing it. An interrupted run
+    /// does not lose it
     #[arg(
         long,
         value_name = "FILE",
@@ -125,7 +131,8 @@ pub struct Lifetime(Option<u64>);
 /// Changes of the grants of a credential or host.
 #[derive(Clone, Debug, Args)]
 pub struct GrantChanges {
-    /// Add access to the records of a stream or table, such as 'write global/orders' or 'append global/engine/aurora'
+    /// Add access to the records of a stream or table, such as 'write global/orders' or 'append
+    /// global/engine/aurora'
     #[arg(long = "grant", value_name = "GRANT")]
     pub added: Vec<Grant>,
     /// Remove a grant. It must be written as in the list
@@ -199,8 +206,9 @@ async fn create(client: &ApiClient, args: &CreateArgs, printer: &Printer) -> Res
         .find(|other| !other.expired && other.credential.id != new.result.id)
     {
         let Credential { id, label, .. } = &other.credential;
-        printer
-            .note(&format!("warning: the credential {id} already has the label {label}, and stays valid. --ensure creates no second one"));
+        printer.note(&format!(
+            "warning: the credential {id} already has the label {label}, and stays valid. --ensure creates no second one"
+        ));
     }
     Ok(())
 }
@@ -237,7 +245,8 @@ async fn ensure(
         Some(path) if !args.ensure.dry_run => Some(SecretFile::lock(path)?),
         _ => None,
     };
-    // The shell empties the file before this program starts, so only a refusal of the first run comes in time.
+    // The shell empties the file before this program starts, so only a refusal of the first run
+    // comes in time.
     let prints_secret = args.save_secret.is_none()
         && args.secret_file.is_none()
         && !args.ensure.dry_run
@@ -246,7 +255,9 @@ async fn ensure(
         && is_output_overwritten().unwrap_or(false)
         && with_label(client, &body.label).await?.is_empty()
     {
-        return Err(CliError::Usage("a second run with `>` would empty the file, and lose the secret; use --save-secret FILE".to_owned()));
+        return Err(CliError::Usage(
+            "a second run with `>` would empty the file, and lose the secret; use --save-secret FILE".to_owned(),
+        ));
     }
     let mut report = args
         .ensure
@@ -269,9 +280,7 @@ async fn ensure(
     if !printer.json {
         printer.note(&report.line());
         if is_output_overwritten().unwrap_or(false) {
-            printer.note(
-                "warning: only a new secret is printed, so a second run with `>` empties the file; --save-secret FILE keeps a secret",
-            );
+            printer.note("warning: only a new secret is printed, so a second run with `>` empties the file; --save-secret FILE keeps a secret");
         }
     }
     match &report.secret {
@@ -293,17 +302,23 @@ async fn plan(
             return Err(plan.refusal("it does not exist. Pass --right, --grant or --monitoring"));
         }
         [] => {
-            // The file may have the only copy of that secret, and its readers would get the rights of the new credential.
+            // The file may have the only copy of that secret, and its readers would get the rights
+            // of the new credential.
             if let Some(path) = &args.save_secret
                 && let Some(owner) = owner_of_secret(client, path).await?
             {
-                return Err(plan.refusal(&format!("{} has the secret of {owner}. Choose another file, or delete this one", path.display())));
+                return Err(plan.refusal(&format!(
+                    "{} has the secret of {owner}. Choose another file, or delete this one",
+                    path.display()
+                )));
             }
             let mut body = body.clone();
             if let Some(file) = file {
                 body.secret = Some(file.propose()?);
             }
-            plan.create(ApiRequest::new(Method::POST, "/api/v1/credentials".to_owned()).json(&body));
+            plan.create(
+                ApiRequest::new(Method::POST, "/api/v1/credentials".to_owned()).json(&body),
+            );
         }
         [found] => {
             plan_changes(&mut plan, found, body, args.ttl)?;
@@ -316,7 +331,9 @@ async fn plan(
                 ));
             }
         }
-        _ => return Err(plan.refusal("several have this label. Delete all but one: `hivemind credential list` shows their last uses")),
+        _ => {
+            return Err(plan.refusal("several have this label. Delete all but one: `hivemind credential list` shows their last uses"));
+        }
     }
     Ok(plan)
 }
@@ -338,7 +355,8 @@ async fn owner_of_secret(client: &ApiClient, file: &Path) -> Result<Option<Strin
     Ok(owner.map(|found| found.credential.label))
 }
 
-/// `--right` alone has given the credential that right on all records. A lower right must take that back.
+/// `--right` alone has given the credential that right on all records. A lower right must take that
+/// back.
 fn lowered_grants(found: &Credential, wanted: Right) -> Option<Vec<String>> {
     let on_everything = |right| vec![format!("{} */*", right_name(right))];
     let present = found.right?;
@@ -402,7 +420,9 @@ fn plan_changes(
             ));
         }
         if body.right.is_none() && *right == Some(Right::Admin) {
-            plan.warn(format!("warning: {label} still has the right admin, so it can give itself any grant; --right changes that"));
+            plan.warn(format!(
+                "warning: {label} still has the right admin, so it can give itself any grant; --right changes that"
+            ));
         }
         plan.post(
             format!("/api/v1/credentials/{id}/permissions"),
@@ -415,7 +435,9 @@ fn plan_changes(
     // Version 0.1.2 does not tell the length of a lifetime.
     let is_comparable = found.ttl_s.is_some() || found.expires_ms.is_none() || body.ttl_s.is_none();
     if !is_comparable || (body.secret.is_some() && found.fingerprint.is_none()) {
-        plan.warn(format!("warning: the node is too old to compare the lifetime and the secret of {label}; upgrade it"));
+        plan.warn(format!(
+            "warning: the node is too old to compare the lifetime and the secret of {label}; upgrade it"
+        ));
     }
     let lifetime = found.ttl_s.or(found
         .expires_ms

@@ -1,4 +1,5 @@
-//! The option `--wait` of a drain. Scripts stop the service next, so it fails if clients may still be sent there.
+//! The option `--wait` of a drain. Scripts stop the service next, so it fails if clients may still
+//! be sent there.
 
 use std::time::Duration;
 
@@ -11,13 +12,16 @@ use crate::connection::client::ApiClient;
 use crate::error::CliError;
 use crate::terminal::printer::Printer;
 
-/// Clients may cache DNS answers for 5 s, and proxies need some time to load their new configuration.
+/// Clients may cache DNS answers for 5 s, and proxies need some time to load their new
+/// configuration.
 const DRAIN_TIME: Duration = Duration::from_secs(10);
-/// A proxy also lacks changes during each reload, or while its daemon restarts. So it is asked this often.
+/// A proxy also lacks changes during each reload, or while its daemon restarts. So it is asked this
+/// often.
 const ATTEMPTS: u32 = 10;
 const PAUSE: Duration = Duration::from_secs(1);
 
-/// Waits until clients have noticed the drain of these services, or says how long that takes. `None` stands for any service.
+/// Waits until clients have noticed the drain of these services, or says how long that takes.
+/// `None` stands for any service.
 pub(crate) async fn wait_for_clients(
     client: &ApiClient,
     wait: bool,
@@ -26,7 +30,9 @@ pub(crate) async fn wait_for_clients(
 ) -> Result<(), CliError> {
     if !wait {
         let seconds = DRAIN_TIME.as_secs();
-        printer.note(&format!("clients may send new requests for up to {seconds} s; with --wait, the command waits for that"));
+        printer.note(&format!(
+            "clients may send new requests for up to {seconds} s; with --wait, the command waits for that"
+        ));
         return Ok(());
     }
     sleep(DRAIN_TIME).await;

@@ -15,7 +15,8 @@ use crate::terminal::printer::Printer;
 /// The path for pages of past events, and for the stream of new ones.
 const PATH: &str = "/api/v1/events";
 
-/// Prints the past events. With `follow`, also prints new events until Ctrl-C, or until the reader of the output is gone.
+/// Prints the past events. With `follow`, also prints new events until Ctrl-C, or until the reader
+/// of the output is gone.
 pub(crate) async fn events(
     client: &ApiClient,
     follow: bool,
@@ -30,7 +31,8 @@ pub(crate) async fn events(
     }
 }
 
-/// Prints the past events after the position `after`, and updates it. It stays `None` until the first event.
+/// Prints the past events after the position `after`, and updates it. It stays `None` until the
+/// first event.
 async fn print_past(
     client: &ApiClient,
     printer: &Printer,
@@ -175,7 +177,8 @@ mod tests {
         let silent_server = async {
             let (head, mut stream) = accept_request(&server).await;
             assert!(head.contains("last-event-id: 1.1-1\r\n"), "{head}");
-            // Sends keep-alives, an unknown event and a position update, and then nothing. The connection stays open.
+            // Sends keep-alives, an unknown event and a position update, and then nothing. The
+            // connection stays open.
             stream
                 .write_all(b"HTTP/1.1 200 OK\r\nContent-Type: text/event-stream\r\n\r\n")
                 .await

@@ -26,8 +26,8 @@ pub enum FeaturesSubcommand {
     List,
     /// Enable a feature now, and permanently. All members must support it
     ///
-    /// The cluster does this by itself when all hosts have supported the feature for a day. Afterwards, no host can go back to an older
-    /// version.
+    /// The cluster does this by itself when all hosts have supported the feature for a day.
+    /// Afterwards, no host can go back to an older version.
     #[command(
         after_help = "Example:\n  hivemind features enable --all\n  hivemind features enable NAME"
     )]
@@ -40,12 +40,14 @@ pub enum FeaturesSubcommand {
     },
     /// Keep the cluster from enabling features, so that hosts can still go back to an older version
     ///
-    /// Run it when the first host has the new version. A hold does not cover the features of later versions.
+    /// Run it when the first host has the new version. A hold does not cover the features of later
+    /// versions.
     #[command(
         after_help = "Example:\n  hivemind features hold --all\n  hivemind features hold NAME"
     )]
     Hold(FeatureChoice),
-    /// Release the hold on a feature. If all hosts have supported it for a day, the cluster enables it at once
+    /// Release the hold on a feature. If all hosts have supported it for a day, the cluster enables
+    /// it at once
     #[command(
         after_help = "Example:\n  hivemind features release --all\n  hivemind features release NAME"
     )]
@@ -83,15 +85,19 @@ impl Action {
     fn describe(self, result: &FeatureResult) -> String {
         let name = &result.feature;
         match self {
-            Action::Enable => format!(
-                "enabled {name}; new members, and hosts that are stopped now, must support it\n"
-            ),
+            Action::Enable => {
+                format!(
+                    "enabled {name}; new members, and hosts that are stopped now, must support it\n"
+                )
+            }
             Action::Hold => {
                 format!("{name} is held back until you run `hivemind features release {name}`\n")
             }
-            Action::Release => format!(
-                "{name} is not held back; the cluster enables it when all hosts have supported it for a day\n"
-            ),
+            Action::Release => {
+                format!(
+                    "{name} is not held back; the cluster enables it when all hosts have supported it for a day\n"
+                )
+            }
         }
     }
 }
@@ -111,7 +117,8 @@ pub(crate) async fn run(
     }
 }
 
-/// Names all absent hosts, because each may have gone back to an older version since it last named its features.
+/// Names all absent hosts, because each may have gone back to an older version since it last named
+/// its features.
 async fn enable(
     client: &ApiClient,
     choice: &FeatureChoice,
@@ -322,7 +329,8 @@ async fn check_enabling(client: &ApiClient, pending: &[&FeatureState]) -> Result
     Ok(())
 }
 
-/// An operator takes success to mean that the hosts can go back. So this refuses a hold that comes too early or too late.
+/// An operator takes success to mean that the hosts can go back. So this refuses a hold that comes
+/// too early or too late.
 fn check_holding(listed: &FeatureStates) -> Result<(), CliError> {
     let names: BTreeSet<&str> = listed
         .features

@@ -70,9 +70,10 @@ fn print_notes(history: &LocatedHistory, printer: &Printer) {
         .is_some_and(|member| member.item.state == MemberState::Unreachable);
     match &history.leader {
         _ if history.is_leader || !is_unreachable => {}
-        Some(leader) => {
-            printer.note(&format!("to see which members reported the failure, run this command on the leader, {}", member_name(leader)))
-        }
+        Some(leader) => printer.note(&format!(
+            "to see which members reported the failure, run this command on the leader, {}",
+            member_name(leader)
+        )),
         None => printer.note("to see which members reported the failure, run this command on the leader; `hivemind voters list` names it"),
     }
 }

@@ -32,7 +32,8 @@ impl HostVersions {
                         .collect(),
                 );
             }
-            // The refusal advises to add the grant. One column is not a reason to show all commands to a client.
+            // The refusal advises to add the grant. One column is not a reason to show all commands
+            // to a client.
             Ok(Err(CliError::Denied(_))) => "they need the grant `read global/runs`".to_owned(),
             Ok(Err(CliError::Refused(reason))) => reason,
             Ok(Err(_)) | Err(_) => "the voters have not answered in time".to_owned(),

@@ -19,8 +19,8 @@ pub(crate) enum Purpose {
     Change,
 }
 
-/// Finds the only item with the label `prefix`, or else the only one whose id starts with it. Returns its id and label. `kind` is `token` or
-/// `credential`.
+/// Finds the only item with the label `prefix`, or else the only one whose id starts with it.
+/// Returns its id and label. `kind` is `token` or `credential`.
 pub(crate) fn find_by_prefix(
     items: impl Iterator<Item = (String, String)>,
     prefix: &str,

@@ -22,7 +22,8 @@ pub enum LeaderSubcommand {
         /// New leader. Default: a voter that is up to date
         #[arg(value_parser = NodeName::new)]
         name: Option<NodeName>,
-        /// Move the leader of this region, which may be `global`. Default: the leader of the control plane
+        /// Move the leader of this region, which may be `global`. Default: the leader of the
+        /// control plane
         #[arg(long, value_name = "NAME", value_parser = RegionName::new)]
         region: Option<RegionName>,
     },

@@ -18,7 +18,8 @@ use crate::terminal::printer::Printer;
 const SESSION_PAUSES: u32 = 4;
 const SESSION_PAUSE: Duration = Duration::from_millis(500);
 
-/// Prints a note for each web-hook, registered host, lease, session and active run. The revocation counts even if they cannot be read.
+/// Prints a note for each web-hook, registered host, lease, session and active run. The revocation
+/// counts even if they cannot be read.
 pub(super) async fn note(client: &ApiClient, id: &str, label: &str, printer: &Printer) {
     let searches = [
         (
@@ -152,8 +153,10 @@ async fn runs(client: &ApiClient, label: &str) -> Result<Vec<String>, CliError> 
         for run in page.runs {
             // The voters let no further target start.
             if run.author == label && run.active > 0 {
-                lines
-                    .push(format!("commands of the run {0} of {label} have started; to stop them, run `hivemind runs cancel {0}`", run.id));
+                lines.push(format!(
+                    "commands of the run {0} of {label} have started; to stop them, run `hivemind runs cancel {0}`",
+                    run.id
+                ));
             }
         }
         next = page.next;

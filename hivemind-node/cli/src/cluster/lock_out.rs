@@ -27,7 +27,8 @@ pub(crate) fn warn(effect: &str, hosts: &BTreeSet<String>, printer: &Printer) {
     printer.note(&format!("warning: {effect}: {}{more}", named.join(", ")));
 }
 
-/// Whether to look for the hosts before the change. A script sends only the change, as it always has, and gets the warning afterwards.
+/// Whether to look for the hosts before the change. A script sends only the change, as it always
+/// has, and gets the warning afterwards.
 pub(crate) fn asks_first(yes: bool) -> bool {
     !yes && is_at_terminal()
 }

@@ -56,7 +56,8 @@ pub enum MemberSubcommand {
         #[arg(long)]
         yes: bool,
     },
-    /// Change what a host may do: its roles, its site, whether it may vote, and its access to records. Its settings decide what it does of that
+    /// Change what a host may do: its roles, its site, whether it may vote, and its access to
+    /// records. Its settings decide what it does of that
     #[command(
         after_help = "Example:\n  hivemind member set web1 --roles host,dns_processor\n  hivemind member set web1 --grant 'write global/orders'"
     )]
@@ -148,13 +149,25 @@ pub(crate) async fn run(
             let changes_permissions =
                 roles.is_some() || regions.is_some() || voter.is_some() || !grants.is_empty();
             match (changes_permissions, site.is_some() || *any_site) {
-                (true, false) => set(client, name, (roles.as_deref(), regions), *voter, grants, printer).await,
+                (true, false) => {
+                    set(
+                        client,
+                        name,
+                        (roles.as_deref(), regions),
+                        *voter,
+                        grants,
+                        printer,
+                    )
+                    .await
+                }
                 (false, true) => set_site(client, name, site.as_ref(), printer).await,
                 // These are two changes, and one could fail after the other.
-                (true, true) => Err(CliError::Usage("change the site in a command of its own".to_owned())),
-                (false, false) => {
-                    Err(CliError::Usage("nothing to change: pass --roles, --regions, --voter, --grant, --revoke or --site".to_owned()))
-                }
+                (true, true) => Err(CliError::Usage(
+                    "change the site in a command of its own".to_owned(),
+                )),
+                (false, false) => Err(CliError::Usage(
+                    "nothing to change: pass --roles, --regions, --voter, --grant, --revoke or --site".to_owned(),
+                )),
             }
         }
     }
@@ -679,7 +692,8 @@ async fn set_site(
     Ok(())
 }
 
-/// The list of roles for the API, which contains the regions too. What is not given stays as it is in `known`.
+/// The list of roles for the API, which contains the regions too. What is not given stays as it is
+/// in `known`.
 fn merge_roles(
     known: Vec<String>,
     given: Option<Vec<String>>,
@@ -784,7 +798,9 @@ pub(crate) async fn evict(
     })?;
     note_queued_secrets(client, name, printer).await;
     if !keep_token {
-        printer.note(&format!("if {name} was stolen, replace all credentials of its programs; without a link, it could not report them"));
+        printer.note(&format!(
+            "if {name} was stolen, replace all credentials of its programs; without a link, it could not report them"
+        ));
     }
     let Some(EvictedToken {
         id,

@@ -53,7 +53,8 @@ pub(crate) fn describe_roles(list: &[String]) -> String {
     }
 }
 
-/// A table without its columns [`REGIONS`], [`SITE`] and [`EPHEMERAL`] if they are empty, as in most clusters.
+/// A table without its columns [`REGIONS`], [`SITE`] and [`EPHEMERAL`] if they are empty, as in
+/// most clusters.
 pub(crate) fn table_with_regions(headers: &[&str], mut rows: Vec<Vec<String>>) -> String {
     let mut headers = headers.to_vec();
     for optional in [REGIONS, SITE, EPHEMERAL] {

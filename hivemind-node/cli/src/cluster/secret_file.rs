@@ -1,7 +1,8 @@
 //! The files of `--secret-file` and `--save-secret`.
 //!
-//! A new secret is first only *proposed*, in a hidden file. It is on the disk before the cluster gets it, so an interrupted run loses nothing.
-//! It replaces the real file when the credential exists. The content of the real file is never proposed, because it may be revoked.
+//! A new secret is first only *proposed*, in a hidden file. It is on the disk before the cluster
+//! gets it, so an interrupted run loses nothing. It replaces the real file when the credential
+//! exists. The content of the real file is never proposed, because it may be revoked.
 
 use std::fs::{self, File};
 use std::io;
@@ -34,7 +35,8 @@ pub(super) fn has_secret(detail: &CredentialDetail, secret: &AdoptedSecret) -> O
     Some(*detail.fingerprint.as_ref()? == fingerprint)
 }
 
-/// Whether standard output looks like `> FILE`. A log is appended to or also has the errors, and a file that captures output has no name.
+/// Whether standard output looks like `> FILE`. A log is appended to or also has the errors, and a
+/// file that captures output has no name.
 pub(super) fn is_output_overwritten() -> io::Result<bool> {
     let output = fs::metadata("/dev/stdout")?;
     let has_errors = fs::metadata("/dev/stderr")
@@ -69,7 +71,8 @@ impl SecretFile {
         lock().map_err(|error| unwritable(path, &error))
     }
 
-    /// The secret for a new credential. The request of an interrupted run may still arrive, so its secret stays the same.
+    /// The secret for a new credential. The request of an interrupted run may still arrive, so its
+    /// secret stays the same.
     pub(super) fn propose(&self) -> Result<AdoptedSecret, CliError> {
         // In a shared folder, another user could have put a secret there.
         let is_own = |found: fs::Metadata| {
@@ -95,7 +98,8 @@ impl SecretFile {
         moved.map_err(|error| unwritable(&self.path, &error))
     }
 
-    /// Completes an interrupted run. Returns what is wrong if the file then lacks the secret of the existing credential.
+    /// Completes an interrupted run. Returns what is wrong if the file then lacks the secret of the
+    /// existing credential.
     pub(super) fn check(&self, existing: &CredentialDetail) -> Result<Option<String>, CliError> {
         if self.proposal.exists() {
             match has_secret(existing, &read_secret(&self.proposal)?) {

@@ -22,7 +22,8 @@ pub enum SiteSubcommand {
     List,
     /// Set how long a ship may be away without an alarm
     ///
-    /// Within that time, the lost link and all that follows from it are only a notice. You can also set it while the ship is away.
+    /// Within that time, the lost link and all that follows from it are only a notice. You can also
+    /// set it while the ship is away.
     #[command(after_help = "Example:\n  hivemind site set aurora --away 30d")]
     Set {
         /// The name of the ship
@@ -56,7 +57,9 @@ pub(crate) async fn run(
                 .post(PATH, &TimeAway::new(site.to_string(), seconds))
                 .await?;
             if result.hosts == 0 && seconds > 0 {
-                printer.note(&format!("no host is in the site {site} yet; `hivemind members` shows the names of the sites"));
+                printer.note(&format!(
+                    "no host is in the site {site} yet; `hivemind members` shows the names of the sites"
+                ));
             }
             let change = if result.changed {
                 "changed"

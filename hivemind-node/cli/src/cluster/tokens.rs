@@ -65,7 +65,8 @@ pub enum TokenSubcommand {
 /// Arguments of `hivemind token create`.
 #[derive(Clone, Debug, Args)]
 pub struct TokenArgs {
-    /// Roles that nodes may have, separated by commas. Default: host and observer, or observer with --voter
+    /// Roles that nodes may have, separated by commas. Default: host and observer, or observer with
+    /// --voter
     #[arg(long, value_name = "ROLE", value_delimiter = ',', value_parser = SectionKind::new)]
     pub roles: Vec<SectionKind>,
     /// Regions in which nodes may take part, separated by commas. Default: only `global`
@@ -89,13 +90,15 @@ pub struct TokenArgs {
     /// Allow the nodes to become voters
     #[arg(long)]
     pub voter: bool,
-    /// For short-lived hosts: they leave when they shut down, are forgotten if they stay down, and cannot vote
+    /// For short-lived hosts: they leave when they shut down, are forgotten if they stay down, and
+    /// cannot vote
     #[arg(long)]
     pub ephemeral: bool,
     /// Time after which an ephemeral host that is down is forgotten, from 1s to 30d. Default: 5min
     #[arg(long, value_name = "TIME", requires = "ephemeral", value_parser = parse_forget_after)]
     pub forget_after: Option<Duration>,
-    /// Access of the nodes to the records of a stream or table, such as 'write global/orders'. Default: 'read */*', and all for voters
+    /// Access of the nodes to the records of a stream or table, such as 'write global/orders'.
+    /// Default: 'read */*', and all for voters
     #[arg(long = "grant", value_name = "GRANT")]
     pub grants: Vec<Grant>,
     /// Label for lists and logs
@@ -224,7 +227,8 @@ async fn duplicate_warning(client: &ApiClient, label: &str, new_id: &str) -> Opt
     ))
 }
 
-/// The command that joins a host with these roles, or with the default roles if there are none. `TOKEN` stands for the token.
+/// The command that joins a host with these roles, or with the default roles if there are none.
+/// `TOKEN` stands for the token.
 pub(crate) fn join_command(roles: &[String], voter: bool) -> String {
     let mut command = "hivemind join TOKEN".to_owned();
     if voter {
@@ -249,7 +253,8 @@ pub(crate) fn join_command(roles: &[String], voter: bool) -> String {
     command
 }
 
-/// Warnings for roles that neither `hivemind-node` nor any member has. They may be typing errors, or roles of a new program.
+/// Warnings for roles that neither `hivemind-node` nor any member has. They may be typing errors,
+/// or roles of a new program.
 pub(crate) async fn unknown_role_warnings(
     client: &ApiClient,
     roles: &[String],

@@ -1,7 +1,9 @@
-//! `hivemind ui`: a proxy on loopback through which a browser uses the console with the rights of the tool.
+//! `hivemind ui`: a proxy on loopback through which a browser uses the console with the rights of
+//! the tool.
 //!
-//! The printed link has a secret that works once. The console exchanges it for a pass, which it sends with each request. So other users of
-//! the machine get nothing, and the browser never sees the credential.
+//! The printed link has a secret that works once. The console exchanges it for a pass, which it
+//! sends with each request. So other users of the machine get nothing, and the browser never sees
+//! the credential.
 
 use std::convert::Infallible;
 use std::net::{Ipv4Addr, SocketAddr};
@@ -124,7 +126,8 @@ pub(crate) async fn ui(
     }
 }
 
-/// Opens a private file that leads to the link, because all users can read the arguments of a program.
+/// Opens a private file that leads to the link, because all users can read the arguments of a
+/// program.
 fn open_browser(link: &str) -> Option<tempfile::NamedTempFile> {
     std::env::var_os("DISPLAY").or_else(|| std::env::var_os("WAYLAND_DISPLAY"))?;
     let page = tempfile::NamedTempFile::with_suffix(".html").ok()?;

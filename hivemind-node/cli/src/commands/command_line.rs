@@ -1,4 +1,5 @@
-//! The arguments of a run, and how they were typed. With `--script`, they contain a file, so hosts of every version can run it.
+//! The arguments of a run, and how they were typed. With `--script`, they contain a file, so hosts
+//! of every version can run it.
 
 use std::path::Path;
 
@@ -7,8 +8,9 @@ use hivemind_core::wire::run::SHELL_COMMAND;
 use crate::error::CliError;
 use crate::terminal::input::read_file;
 
-/// Saves the script in a private folder, runs it, and removes it. Its arguments: the name, the text, the interpreter and its option.
-/// Calling the interpreter also works where temporary files cannot be executed.
+/// Saves the script in a private folder, runs it, and removes it. Its arguments: the name, the
+/// text, the interpreter and its option. Calling the interpreter also works where temporary files
+/// cannot be executed.
 const LAUNCHER: [&str; 3] = [
     "/bin/sh",
     "-c",

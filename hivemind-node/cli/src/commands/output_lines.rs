@@ -15,7 +15,8 @@ impl OutputLines {
         self.0.len()
     }
 
-    /// Adds a piece, and returns the lines that it completes, each after `prefix`. At most `room` bytes wait for the end of their line.
+    /// Adds a piece, and returns the lines that it completes, each after `prefix`. At most `room`
+    /// bytes wait for the end of their line.
     pub(super) fn add(&mut self, piece: &[u8], room: usize, prefix: &str) -> String {
         let (complete, rest) = piece.split_at(
             piece

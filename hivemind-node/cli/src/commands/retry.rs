@@ -159,7 +159,8 @@ pub(crate) async fn retry(
     .await
 }
 
-/// The signed run and its hosts. The node must not get a signature for another command, or for other hosts.
+/// The signed run and its hosts. The node must not get a signature for another command, or for
+/// other hosts.
 async fn verified(
     client: &ApiClient,
     state: &RunState,

@@ -1,4 +1,5 @@
-//! `hivemind run --rollout`: its options, and what the tool can tell before a host is touched. Each host decides again in its turn.
+//! `hivemind run --rollout`: its options, and what the tool can tell before a host is touched. Each
+//! host decides again in its turn.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -19,7 +20,8 @@ use crate::time_options::milliseconds;
 /// The options of a rollout.
 #[derive(Clone, Debug, Args)]
 pub struct RolloutArgs {
-    /// On one host of this service after the other: drain it, run the command, wait for a passing check, and resume. Stop at the first failure
+    /// On one host of this service after the other: drain it, run the command, wait for a passing
+    /// check, and resume. Stop at the first failure
     #[arg(long, value_name = "SERVICE", value_parser = parse_service, conflicts_with = "service", help_heading = "Rollout")]
     pub rollout: Option<String>,
     /// Time between the drain and the command, for DNS caches and proxies. Default: 10s
@@ -96,7 +98,8 @@ impl Instances {
         Ok(Instances(instances))
     }
 
-    /// Refuses a rollout to these hosts that would stop halfway, or take all healthy instances at once. `targets` is sorted.
+    /// Refuses a rollout to these hosts that would stop halfway, or take all healthy instances at
+    /// once. `targets` is sorted.
     pub(super) fn check(
         &self,
         targets: &[String],
@@ -124,7 +127,8 @@ impl Instances {
             .filter(is_healthy)
             .map(|listed| &listed.detail.instance.host)
             .collect();
-        // Hosts that start together would each count on the others. A single one notices that it is the last.
+        // Hosts that start together would each count on the others. A single one notices that it is
+        // the last.
         if !allows_outage
             && (2..=at_once as usize).contains(&hosts.len())
             && self.0.iter().filter(is_healthy).all(is_target)

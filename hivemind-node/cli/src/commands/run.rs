@@ -89,13 +89,15 @@ pub struct RunArgs {
     /// Start on no further host after this many have failed
     #[arg(long, value_name = "N|N%", value_parser = Share::parse, help_heading = "Run")]
     pub stop_after: Option<Share>,
-    /// A host that has not started after this time never does. Default: 10m, or 1d with --at-once, --rollout or --file
+    /// A host that has not started after this time never does. Default: 10m, or 1d with --at-once,
+    /// --rollout or --file
     #[arg(long, value_name = "TIME", value_parser = parse_duration, help_heading = "Run")]
     pub expires: Option<Duration>,
     /// Start the command again, up to N times, if a crash of its host interrupts it
     #[arg(long, value_name = "N", num_args = 0..=1, default_value_t = 0, default_missing_value = "1", help_heading = "Run")]
     pub retry: u8,
-    /// Let the voters keep the last 64 KiB of each host's output, so that it can be read while the host is away
+    /// Let the voters keep the last 64 KiB of each host's output, so that it can be read while the
+    /// host is away
     #[arg(long, help_heading = "Run")]
     pub keep_output: bool,
     /// The service to drain for the command.
@@ -110,10 +112,12 @@ pub struct RunArgs {
     /// Method that handles the command. `hivemind runs hosts` lists those of each host
     #[arg(long, value_name = "NAME", default_value = SHELL_COMMAND, value_parser = parse_method_name, help_heading = "Command")]
     pub method: MethodName,
-    /// What the command is about. A host runs the commands of one method and domain one after the other
+    /// What the command is about. A host runs the commands of one method and domain one after the
+    /// other
     #[arg(long, value_name = "NAME", default_value = DEFAULT_DOMAIN, value_parser = parse_method_name, help_heading = "Command")]
     pub domain: MethodName,
-    /// Run this file of this machine, up to 63 KiB, with the interpreter in its first line or else sh. Other members can read it
+    /// Run this file of this machine, up to 63 KiB, with the interpreter in its first line or else
+    /// sh. Other members can read it
     #[arg(
         long,
         value_name = "FILE",
@@ -133,7 +137,8 @@ pub struct RunArgs {
     /// An environment variable. Other members can read it
     #[arg(long, value_name = "NAME=VALUE", value_parser = parse_variable, help_heading = "Command")]
     pub env: Vec<(String, String)>,
-    /// Send the standard input, up to 32 KiB, to the program on each host. Other members can read it
+    /// Send the standard input, up to 32 KiB, to the program on each host. Other members can read
+    /// it
     #[arg(long, help_heading = "Command")]
     pub stdin: bool,
     /// Stop the command after this time
@@ -151,7 +156,8 @@ pub struct RunArgs {
     /// Number of its processes and threads. The system does not limit those of root
     #[arg(long, value_name = "N", help_heading = "Command")]
     pub max_processes: Option<u64>,
-    /// The program and its arguments, or the arguments of the script or method. No shell interprets them
+    /// The program and its arguments, or the arguments of the script or method. No shell interprets
+    /// them
     #[arg(last = true)]
     pub command: Vec<String>,
 }
@@ -225,7 +231,8 @@ pub(crate) async fn run(
         admitted,
     } = select(&client, args, printer).await?;
     let is_named = !args.on.is_empty() && args.on.iter().all(|name| !name.contains(['*', '?']));
-    // A small cluster runs its service on all hosts. With its default limits, a rollout stops at the first that fails.
+    // A small cluster runs its service on all hosts. With its default limits, a rollout stops at
+    // the first that fails.
     let is_careful =
         args.rollout.rollout.is_some() && args.at_once.is_none() && args.stop_after.is_none();
     if targets.len() == admitted as usize && !is_named && !is_careful && !args.all {

@@ -21,7 +21,8 @@ use crate::stop_signals::StopSignals;
 use crate::system_clock::format_time;
 use crate::terminal::printer::Printer;
 
-/// How long a request waits for a change. It is also the time between two reads of the output of a command that runs.
+/// How long a request waits for a change. It is also the time between two reads of the output of a
+/// command that runs.
 pub(crate) const POLL_INTERVAL: Duration = Duration::from_millis(250);
 /// How long to go on trying while the node does not answer.
 const NODE_RETRIES: RetryPolicy = RetryPolicy::lasting(Duration::from_secs(60)).waiting_for_node();
@@ -31,7 +32,8 @@ const ABSENCE_TIMEOUT: Duration = Duration::from_secs(5);
 const MAX_READS: usize = 16;
 /// How often a read of the output of an ended command may fail in a row.
 const MAX_FAILURES: u32 = 4;
-/// The maximum size of the unfinished lines of all hosts, in bytes. Beyond it, a line is printed in parts.
+/// The maximum size of the unfinished lines of all hosts, in bytes. Beyond it, a line is printed in
+/// parts.
 pub(super) const MAX_WAITING_BYTES: usize = 64 << 20;
 /// How long to wait for the end of the run after the reader of the output is gone.
 const UNREAD_TIMEOUT: Duration = Duration::from_secs(2);
@@ -216,7 +218,8 @@ struct Follower<'a> {
     unread: &'a Notify,
 }
 
-/// Returns when all hosts have ended, or if the rest depends on unreachable ones and `waits_for_all` is not set. Fails unless all ended with 0.
+/// Returns when all hosts have ended, or if the rest depends on unreachable ones and
+/// `waits_for_all` is not set. Fails unless all ended with 0.
 pub(crate) async fn follow_run(
     client: ApiClient,
     id: &str,
@@ -347,7 +350,8 @@ impl Follower<'_> {
         }
     }
 
-    /// Reads and prints the next output of the hosts whose turn it is. Returns whether any has more.
+    /// Reads and prints the next output of the hosts whose turn it is. Returns whether any has
+    /// more.
     async fn read_outputs(&mut self) -> Result<bool, CliError> {
         let now = Instant::now();
         let is_wanted = |(host, output): &(&String, &HostOutput)| {
@@ -469,7 +473,8 @@ impl Follower<'_> {
         Ok(())
     }
 
-    /// A host on which a rollout fails gives the next step itself. After a cancellation or a crash, it cannot.
+    /// A host on which a rollout fails gives the next step itself. After a cancellation or a crash,
+    /// it cannot.
     fn note_unfinished_turns(&self) {
         let Some(service) = &self.state.described.rollout else {
             return;

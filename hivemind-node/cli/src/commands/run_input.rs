@@ -1,4 +1,5 @@
-//! The standard input of `hivemind run`. Only `--stdin` reads it, because it may belong to a script that runs the tool in a loop.
+//! The standard input of `hivemind run`. Only `--stdin` reads it, because it may belong to a script
+//! that runs the tool in a loop.
 
 use std::fs::{self, File};
 use std::io::{self, BufRead as _, BufReader, IsTerminal as _, Read as _};
@@ -11,7 +12,8 @@ use rustix::termios::tcgetpgrp;
 use crate::error::CliError;
 use crate::terminal::printer::Printer;
 
-/// The maximum size of the input. In base64, it leaves a third of the size of a run for the command.
+/// The maximum size of the input. In base64, it leaves a third of the size of a run for the
+/// command.
 const MAX_INPUT_BYTES: usize = 32 << 10;
 const WARNING: &str = "warning: the command does not get the standard input of this tool; pass --stdin to send it, or add `< /dev/null` \
                        if it is not meant for the command";
@@ -45,8 +47,8 @@ pub(crate) fn warn_if_waiting(printer: &Printer) -> bool {
     is_waiting
 }
 
-/// Warns of input that the command does not get. On a terminal, asks first if the input was meant for this tool.
-/// Returns whether it has printed the warning.
+/// Warns of input that the command does not get. On a terminal, asks first if the input was meant
+/// for this tool. Returns whether it has printed the warning.
 pub(crate) fn confirm_unread(printer: &Printer) -> Result<bool, CliError> {
     let Some(terminal) = terminal().filter(|_| is_meant_for_this_tool()) else {
         return Ok(warn_if_waiting(printer));
@@ -68,7 +70,8 @@ fn terminal() -> Option<File> {
     .then_some(terminal)
 }
 
-/// Whether the input is a file that no program has begun to read, or a pipe that no script shares with this tool.
+/// Whether the input is a file that no program has begun to read, or a pipe that no script shares
+/// with this tool.
 fn is_meant_for_this_tool() -> bool {
     let Ok(input) = fs::metadata("/dev/stdin") else {
         return false;
@@ -83,7 +86,8 @@ fn is_meant_for_this_tool() -> bool {
     input.file_type().is_fifo() && caller().is_some_and(|caller| !has_same_input(caller))
 }
 
-/// The process that has started this tool. Programs such as `sudo`, whose arguments end with those of the tool, are skipped.
+/// The process that has started this tool. Programs such as `sudo`, whose arguments end with those
+/// of the tool, are skipped.
 fn caller() -> Option<u32> {
     let own = fs::read("/proc/self/cmdline").ok()?;
     let arguments = &own[own.iter().position(|byte| *byte == 0)?..];

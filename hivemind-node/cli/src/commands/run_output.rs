@@ -18,7 +18,8 @@ pub(super) struct OutputPart {
     pub(super) has_more: bool,
 }
 
-/// Reads from an offset. If the host cannot answer and the end of its output `is_kept`, the part begins later.
+/// Reads from an offset. If the host cannot answer and the end of its output `is_kept`, the part
+/// begins later.
 pub(super) async fn read_output(
     client: &ApiClient,
     id: &str,
@@ -64,14 +65,17 @@ impl ReadPosition {
     pub(super) fn advance(&mut self, part: &OutputPart, host: &str, printer: &Printer) {
         if part.offset > self.offset {
             let missing = part.offset - self.offset;
-            printer.note(&format!("{host}: cannot read {missing} bytes from the host; the end that the voters have kept follows"));
+            printer.note(&format!(
+                "{host}: cannot read {missing} bytes from the host; the end that the voters have kept follows"
+            ));
             self.has_gap = true;
         }
         self.offset = part.offset + part.bytes.len() as u64;
         self.hasher.update(&part.bytes);
     }
 
-    /// Whether the result of the target describes other output than was read. Its hash says nothing about a part.
+    /// Whether the result of the target describes other output than was read. Its hash says nothing
+    /// about a part.
     pub(super) fn differs_from(&self, target: &RunTarget) -> bool {
         !self.has_gap
             && target

@@ -61,7 +61,8 @@ pub enum RunsSubcommand {
         /// Id of the run
         id: String,
     },
-    /// Print the output of one host until its command ends. Without a host: of all hosts, as `hivemind run` does
+    /// Print the output of one host until its command ends. Without a host: of all hosts, as
+    /// `hivemind run` does
     #[command(after_help = "Example:\n  hivemind runs logs 1.4711 web3")]
     Logs {
         /// Id of the run
@@ -74,7 +75,8 @@ pub enum RunsSubcommand {
     Cancel {
         /// Id of the run
         id: String,
-        /// Do not wait for hosts that are not reachable. They count as interrupted, although their command may go on
+        /// Do not wait for hosts that are not reachable. They count as interrupted, although their
+        /// command may go on
         #[arg(long)]
         force: bool,
     },
@@ -333,10 +335,17 @@ async fn cancel(
         )
         .await?;
     let state = RunState::load(client, &run.id).await.ok();
-    printer.result(&run, |RunRef { id }| match state.as_ref().map(|state| (&state.run().cancelled, state.run().active)) {
-        Some((None, _)) => format!("run {id} had ended already\n"),
-        Some((Some(_), 1..)) => format!("cancelled run {id}; `hivemind runs show {id}` shows when its commands have stopped\n"),
-        Some((Some(_), 0)) | None => format!("cancelled run {id}\n"),
+    printer.result(&run, |RunRef { id }| {
+        match state
+            .as_ref()
+            .map(|state| (&state.run().cancelled, state.run().active))
+        {
+            Some((None, _)) => format!("run {id} had ended already\n"),
+            Some((Some(_), 1..)) => {
+                format!("cancelled run {id}; `hivemind runs show {id}` shows when its commands have stopped\n")
+            }
+            Some((Some(_), 0)) | None => format!("cancelled run {id}\n"),
+        }
     })
 }
 

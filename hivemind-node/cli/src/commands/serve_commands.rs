@@ -1,4 +1,5 @@
-//! `hivemind serve-commands`: the root service that runs commands outside the sandbox of the daemon.
+//! `hivemind serve-commands`: the root service that runs commands outside the sandbox of the
+//! daemon.
 
 use std::io;
 use std::os::fd::AsFd as _;
@@ -16,7 +17,8 @@ use crate::error::CliError;
 /// The options of `hivemind serve-commands`.
 #[derive(Clone, Debug, Args)]
 pub struct ServeCommandsArgs {
-    /// File with the table `commands`, and `name` if that is not the host name of the machine. No other user may be able to change it
+    /// File with the table `commands`, and `name` if that is not the host name of the machine. No
+    /// other user may be able to change it
     #[arg(
         long,
         value_name = "FILE",
@@ -26,7 +28,8 @@ pub struct ServeCommandsArgs {
     /// Folder for the journal and the output
     #[arg(long, value_name = "DIR", default_value = "/var/lib/hivemind-commands")]
     pub data_dir: PathBuf,
-    /// Listen on this Unix socket. Default: standard input is the listening socket, as systemd passes it
+    /// Listen on this Unix socket. Default: standard input is the listening socket, as systemd
+    /// passes it
     #[arg(long, value_name = "PATH")]
     pub socket: Option<PathBuf>,
 }

@@ -17,7 +17,8 @@ use crate::value_parsers::is_standard_output;
 /// Where the signing key is.
 #[derive(Clone, Debug, Args)]
 pub struct SigningKeyArgs {
-    /// File with the signing key. Default: ~/.config/hivemind/signing-key [env: HIVEMIND_SIGNING_KEY_FILE]
+    /// File with the signing key. Default: ~/.config/hivemind/signing-key [env:
+    /// HIVEMIND_SIGNING_KEY_FILE]
     #[arg(long, value_name = "FILE")]
     pub signing_key_file: Option<PathBuf>,
 }

@@ -27,7 +27,8 @@ use crate::legacy_names::{decline_former_names, note_former_names};
 use crate::terminal::printer::{Printer, write_stderr};
 use crate::terminal::progress::ProgressLine;
 
-/// Each request has a new connection. On one that the node has just closed, the outcome of a change would be unknown.
+/// Each request has a new connection. On one that the node has just closed, the outcome of a change
+/// would be unknown.
 const LIMITS: Limits = Limits {
     connect: TIMEOUT,
     response: TIMEOUT,
@@ -72,7 +73,8 @@ pub(crate) struct ApiClient {
 }
 
 impl ApiClient {
-    /// A client for the node that the arguments, the environment or the settings file name, in this order.
+    /// A client for the node that the arguments, the environment or the settings file name, in this
+    /// order.
     pub(crate) fn new(args: &ServerArgs, printer: &Printer) -> Result<Self, CliError> {
         let file = args
             .credential_file
@@ -178,7 +180,8 @@ impl ApiClient {
         self.read(get_request(path, JSON)).await
     }
 
-    /// Gets an object as a majority of the voters has it, even from a node that is behind. `None` if it does not exist.
+    /// Gets an object as a majority of the voters has it, even from a node that is behind. `None`
+    /// if it does not exist.
     pub(crate) async fn find_latest<T: DeserializeOwned + Send>(
         &self,
         path: &str,
@@ -211,7 +214,8 @@ impl ApiClient {
             .map_err(|error| self.read_error(error))
     }
 
-    /// Gets what the node knows itself, without a request to another one. `None` if it does not know the object.
+    /// Gets what the node knows itself, without a request to another one. `None` if it does not
+    /// know the object.
     pub(crate) async fn find_locally<T: DeserializeOwned + Send>(
         &self,
         path: &str,
@@ -269,7 +273,8 @@ impl ApiClient {
             .await
     }
 
-    /// Sends a change of records, again if its response is lost. The node must recognize it by the header `Idempotency-Key`.
+    /// Sends a change of records, again if its response is lost. The node must recognize it by the
+    /// header `Idempotency-Key`.
     pub(crate) async fn write<T: DeserializeOwned + Send>(
         &self,
         request: ApiRequest,
@@ -277,8 +282,9 @@ impl ApiClient {
         self.change(as_write(request)?, REPEATED).await
     }
 
-    /// Like [`write`](Self::write), but after a lost response it waits for the node to restart. Only that node knows what it has received.
-    /// If the node `has_answered` before, it also waits if there is no connection.
+    /// Like [`write`](Self::write), but after a lost response it waits for the node to restart.
+    /// Only that node knows what it has received. If the node `has_answered` before, it also waits
+    /// if there is no connection.
     pub(crate) async fn write_across_restart<T: DeserializeOwned + Send>(
         &self,
         request: ApiRequest,
@@ -338,7 +344,8 @@ impl ApiClient {
             .map_err(|error| self.invalid_response(&error))
     }
 
-    /// Like [`get_exact_records`](Self::get_exact_records), but never from a copy that may be old: a change depends on the answer.
+    /// Like [`get_exact_records`](Self::get_exact_records), but never from a copy that may be old:
+    /// a change depends on the answer.
     pub(crate) async fn get_current_records<T: DeserializeOwned + Send>(
         &self,
         path: &str,
@@ -354,7 +361,8 @@ impl ApiClient {
             .map_err(|error| self.invalid_response(&error))
     }
 
-    /// Gets records in this media type. If no voter answers, gets those that the node has copied, and says so.
+    /// Gets records in this media type. If no voter answers, gets those that the node has copied,
+    /// and says so.
     pub(crate) async fn get_content(
         &self,
         path: &str,
@@ -417,7 +425,8 @@ impl ApiClient {
         self.expect_ok(response).await
     }
 
-    /// Opens a stream of server-sent events. It starts after the event with the id `last_id`, or with the next event.
+    /// Opens a stream of server-sent events. It starts after the event with the id `last_id`, or
+    /// with the next event.
     pub(crate) async fn stream(
         &self,
         path: &str,
@@ -553,7 +562,8 @@ impl ApiClient {
             .map_err(|error| self.read_error(error))
     }
 
-    /// Like [`open`](Self::open). `None` if the node says that the path has nothing. The status 404 of a proxy is an error.
+    /// Like [`open`](Self::open). `None` if the node says that the path has nothing. The status 404
+    /// of a proxy is an error.
     async fn open_if_present(&self, request: ApiRequest) -> Result<Option<Response<'_>>, CliError> {
         let response = self.open(request, LIMITS).await?;
         if response.status != StatusCode::NOT_FOUND {

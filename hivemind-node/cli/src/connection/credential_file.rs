@@ -17,7 +17,8 @@ impl CredentialFile {
         Ok(CredentialFile { path, last_secret })
     }
 
-    /// The secret that the file has now. The last one stays while the file is missing or empty, because a program may be replacing it.
+    /// The secret that the file has now. The last one stays while the file is missing or empty,
+    /// because a program may be replacing it.
     pub(super) fn secret(&self) -> String {
         let mut last = self
             .last_secret

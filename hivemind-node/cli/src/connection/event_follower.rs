@@ -49,7 +49,8 @@ impl<'a> Reconnection<'a> {
     }
 }
 
-/// Takes a lost answer for an outage. Only for reads, and for the requests of a worker: their records come again after a timeout.
+/// Takes a lost answer for an outage. Only for reads, and for the requests of a worker: their
+/// records come again after a timeout.
 pub(crate) fn as_outage(error: CliError) -> CliError {
     match error {
         CliError::ResultUnknown(reason) => CliError::NoAnswer(reason),
@@ -112,8 +113,8 @@ pub(crate) struct LostEvent {
     pub(crate) reason: String,
 }
 
-/// Passes each event to `handle`, until it breaks, the node refuses the stream, or the reader of the output is gone. `open` opens the stream
-/// after the event with this id.
+/// Passes each event to `handle`, until it breaks, the node refuses the stream, or the reader of
+/// the output is gone. `open` opens the stream after the event with this id.
 pub(crate) async fn follow(
     client: &ApiClient,
     printer: &Printer,

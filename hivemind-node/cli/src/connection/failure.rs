@@ -8,7 +8,8 @@ use hivemind_core::printable::Printable;
 use super::server_address::explain;
 use crate::error::CliError;
 
-/// The error of a request to this node. `changed_path` is the path of the request, or `None` if it only reads.
+/// The error of a request to this node. `changed_path` is the path of the request, or `None` if it
+/// only reads.
 pub(super) fn describe(
     error: SendError,
     node: &ServerAddress,

@@ -4,7 +4,8 @@ use hivemind_core::printable::{Printable, is_control};
 use serde::de::DeserializeOwned;
 use serde_json::Value;
 
-/// Parses JSON, and stores the result. Code that takes this instead of a type parameter is compiled only once.
+/// Parses JSON, and stores the result. Code that takes this instead of a type parameter is compiled
+/// only once.
 type Parser<'a> = &'a mut (dyn FnMut(&[u8]) -> serde_json::Result<()> + Send);
 
 fn store_in<T: DeserializeOwned + Send>(
@@ -25,8 +26,8 @@ pub(super) fn parse<T: DeserializeOwned + Send>(
     Ok(value.expect("the parser has succeeded"))
 }
 
-/// Parses JSON from a node. Any member may have written the texts in it. Control characters are escaped for text output, so that they
-/// can neither forge lines nor control the terminal.
+/// Parses JSON from a node. Any member may have written the texts in it. Control characters are
+/// escaped for text output, so that they can neither forge lines nor control the terminal.
 fn parse_with(json: &[u8], keeps_controls: bool, parser: Parser<'_>) -> Result<(), String> {
     if keeps_controls {
         return parser(json).map_err(|error| error.to_string());

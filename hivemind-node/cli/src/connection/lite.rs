@@ -1,4 +1,5 @@
-//! Finds a running `hivemind-lite` of this user. Each has a private folder with its socket and its signing key.
+//! Finds a running `hivemind-lite` of this user. Each has a private folder with its socket and its
+//! signing key.
 
 use std::fs::{self, File, TryLockError};
 use std::os::unix::fs::MetadataExt as _;

@@ -21,16 +21,19 @@ const CERTIFICATE_FILE: &str = "certificate.pem";
 /// Options for the connection to a node.
 #[derive(Clone, Debug, Args)]
 pub struct ServerArgs {
-    /// Settings file. `init` and `join` create it if it is missing; other commands connect to the Unix socket that it names
+    /// Settings file. `init` and `join` create it if it is missing; other commands connect to the
+    /// Unix socket that it names
     #[arg(long, global = true, help_heading = "Connection", value_name = "FILE", default_value = DEFAULT_CONFIG)]
     pub config: PathBuf,
     /// URL of a node's HTTP API, instead of the Unix socket [env: HIVEMIND_ADDR]
     #[arg(long, global = true, help_heading = "Connection", value_name = "URL")]
     pub endpoint: Option<String>,
-    /// CA certificate of the cluster, for https. Default: the one in the data folder [env: HIVEMIND_CA_FILE]
+    /// CA certificate of the cluster, for https. Default: the one in the data folder [env:
+    /// HIVEMIND_CA_FILE]
     #[arg(long, global = true, help_heading = "Connection", value_name = "FILE")]
     pub ca_file: Option<PathBuf>,
-    /// Expected node name in the https certificate. Default: the first label of the URL's host name, or its IP address
+    /// Expected node name in the https certificate. Default: the first label of the URL's host
+    /// name, or its IP address
     #[arg(long, global = true, help_heading = "Connection", value_name = "NAME", value_parser = NodeName::new)]
     pub node: Option<NodeName>,
     /// File with a credential for the HTTP API [env: HIVEMIND_CREDENTIAL_FILE]
@@ -72,8 +75,8 @@ impl ServerArgs {
     }
 }
 
-/// Takes the address from the arguments, the environment or the settings, in this order. Without any, it is that of a running lite, or the
-/// default HTTP port on this machine.
+/// Takes the address from the arguments, the environment or the settings, in this order. Without
+/// any, it is that of a running lite, or the default HTTP port on this machine.
 pub(crate) fn find_address(
     args: &ServerArgs,
     printer: &Printer,
@@ -91,7 +94,9 @@ pub(crate) fn find_address(
         }
         Err(error) if error.is_missing() => Ok(match lite::running() {
             Some((folder, process)) => {
-                printer.note(&format!("this machine has no daemon, so this goes to your hivemind-lite, process {process}"));
+                printer.note(&format!(
+                    "this machine has no daemon, so this goes to your hivemind-lite, process {process}"
+                ));
                 ServerAddress::Socket(folder.join(SOCKET_FILE))
             }
             None => ServerAddress::Http(format!("127.0.0.1:{DEFAULT_HTTP_PORT}")),
@@ -158,7 +163,8 @@ pub(crate) fn explain(address: &ServerAddress, error: &ConnectError) -> CliError
     })
 }
 
-/// Loads the CA certificates from the file in the arguments or the environment, or from the data folder, in this order.
+/// Loads the CA certificates from the file in the arguments or the environment, or from the data
+/// folder, in this order.
 fn load_ca_certificates(args: &ServerArgs) -> Result<Vec<CertificateDer<'static>>, CliError> {
     let file = args
         .ca_file
@@ -168,8 +174,7 @@ fn load_ca_certificates(args: &ServerArgs) -> Result<Vec<CertificateDer<'static>
         (Some(file), _) => Ok(read_ca_certificates(&file)?),
         (None, Ok(settings)) => node_ca_certificates(&settings),
         (None, Err(_)) => Err(CliError::Usage(
-            "https needs the cluster's CA certificate: export it with `hivemind ca` on a member, and pass it with --ca-file or HIVEMIND_CA_FILE"
-                .to_owned(),
+            "https needs the cluster's CA certificate: export it with `hivemind ca` on a member, and pass it with --ca-file or HIVEMIND_CA_FILE".to_owned(),
         )),
     }
 }

@@ -81,10 +81,13 @@ pub struct ConsumerArgs {
     /// Name of the consumer
     #[arg(value_parser = StreamName::new)]
     pub consumer: StreamName,
-    /// Only these subjects. `*` stands for one part, and a final `>` for all remaining ones. Default: all
+    /// Only these subjects. `*` stands for one part, and a final `>` for all remaining ones.
+    /// Default: all
     #[arg(long, value_name = "FILTER")]
     pub filter: Option<String>,
-    /// Where to start or continue: start, new, after a revision, or at a time such as 10min or 2026-12-24T18:00Z. Default: start, or the current position. With --ensure, only for a new consumer
+    /// Where to start or continue: start, new, after a revision, or at a time such as 10min or
+    /// 2026-12-24T18:00Z. Default: start, or the current position. With --ensure, only for a new
+    /// consumer
     #[arg(long, value_name = "start|new|REVISION|TIME")]
     pub from: Option<String>,
     /// Deliver a record again if its reader has not acknowledged it after this time. Default: 30s
@@ -345,7 +348,8 @@ async fn plan(
     Ok(plan)
 }
 
-/// Whether a new filter leaves out a record that waits for the consumer. Also true if they are too many to read, or protected.
+/// Whether a new filter leaves out a record that waits for the consumer. Also true if they are too
+/// many to read, or protected.
 async fn may_skip_records(
     client: &ApiClient,
     stream: &StreamName,

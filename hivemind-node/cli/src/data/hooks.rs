@@ -66,9 +66,11 @@ pub enum HookSubcommand {
         /// Only those for problems, app/NAME or srv/NAME
         resource: Option<Resource>,
     },
-    /// Send an HTTP request to a URL when problems begin and end, or after each change of an entry in the registry
+    /// Send an HTTP request to a URL when problems begin and end, or after each change of an entry
+    /// in the registry
     ///
-    /// A hook for problems needs the right `admin`, and suits the incoming web-hooks of chats. A hook of srv/NAME reports registrations, not health.
+    /// A hook for problems needs the right `admin`, and suits the incoming web-hooks of chats. A
+    /// hook of srv/NAME reports registrations, not health.
     ///
     /// The node that receives this command delivers, so localhost is its machine.
     #[command(
@@ -118,7 +120,8 @@ pub enum HookSubcommand {
 pub struct HookAddArgs {
     /// What it reports: problems, app/NAME or srv/NAME
     pub resource: Resource,
-    /// The name of the receiver. Each notification repeats it. For problems, the default is the host in the URL
+    /// The name of the receiver. Each notification repeats it. For problems, the default is the
+    /// host in the URL
     #[arg(value_name = "NAME")]
     pub name_or_url: String,
     /// The URL that gets the requests
@@ -340,17 +343,13 @@ impl HookAddArgs {
     /// Says what the new hook does not report.
     fn note_limits(&self, printer: &Printer) {
         if self.resource.0.starts_with("srv/") {
-            printer.note(
-                "it reports only changes in the registry: neither health, nor instances from host files. To hear when a service is lost, \
-                 run `hivemind hook create problems URL`",
-            );
+            printer.note("it reports only changes in the registry: neither health, nor instances from host files. To hear when a service is lost, \
+                 run `hivemind hook create problems URL`");
         }
         if self.resource.is_problems()
             && Endpoint::parse(self.url()).is_some_and(|endpoint| endpoint.is_local())
         {
-            printer.note(
-                "only this node reaches a loopback address, so its own failure is not reported. Prefer an address that all voters reach",
-            );
+            printer.note("only this node reaches a loopback address, so its own failure is not reported. Prefer an address that all voters reach");
         }
     }
 }
@@ -399,7 +398,8 @@ fn duplicate_warning(name: &str) -> String {
     )
 }
 
-/// The hooks with this name, by their ids. A hook that calls `localhost` on another host belongs to another program.
+/// The hooks with this name, by their ids. A hook that calls `localhost` on another host belongs to
+/// another program.
 async fn with_name(
     client: &ApiClient,
     resource: &Resource,
@@ -431,7 +431,8 @@ async fn plan(client: &ApiClient, args: &HookAddArgs, wanted: &WebHook) -> Resul
     let namesakes = with_name(client, resource, &wanted.name).await?;
     let endpoint = hide_password(&wanted.endpoint);
     let mut found = namesakes.iter().find(|(_, hook)| hook.endpoint == endpoint);
-    // Two channels of one chat have the same default name. So only a name that the user gave lets the URL change.
+    // Two channels of one chat have the same default name. So only a name that the user gave lets
+    // the URL change.
     if found.is_none() && args.url.is_some() {
         if namesakes.len() > 1 {
             return Err(plan.refusal(

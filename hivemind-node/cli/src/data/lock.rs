@@ -1,4 +1,5 @@
-//! `hivemind lock`: runs a command while this machine holds a lock, which is the lease of the leader of a service.
+//! `hivemind lock`: runs a command while this machine holds a lock, which is the lease of the
+//! leader of a service.
 
 use std::ffi::OsString;
 use std::io;
@@ -33,7 +34,8 @@ use crate::error::CliError;
 use crate::stop_signals::StopSignals;
 use crate::terminal::printer::{Printer, write_stderr};
 
-/// The supervisor looks at the clock this often, because timers do not run while the machine sleeps.
+/// The supervisor looks at the clock this often, because timers do not run while the machine
+/// sleeps.
 const CLOCK_INTERVAL: Duration = Duration::from_millis(50);
 /// The time between SIGTERM and SIGKILL for programs that the command has left behind.
 const STOP_TIME: Duration = Duration::from_secs(5);
@@ -58,7 +60,8 @@ pub struct LockArgs {
     /// Name of the holder, as registered with `hivemind srv set`. Default: the name of the node
     #[arg(long = "as", value_name = "HOST", value_parser = EntryName::new)]
     pub holder: Option<EntryName>,
-    /// Command to run, with its arguments. $HIVEMIND_LOCK_TOKEN is a number that grows with each holder
+    /// Command to run, with its arguments. $HIVEMIND_LOCK_TOKEN is a number that grows with each
+    /// holder
     #[arg(last = true, required = true, value_name = "COMMAND")]
     pub command: Vec<OsString>,
 }
@@ -105,7 +108,8 @@ pub(crate) async fn lock(
     result
 }
 
-/// `None` without the right `read`, which a lock does not need. The holder then has the name of this machine.
+/// `None` without the right `read`, which a lock does not need. The holder then has the name of
+/// this machine.
 async fn name_of_node(client: &ApiClient) -> Result<Option<String>, CliError> {
     match client.get::<Status>(&routes::status()).await {
         Err(CliError::Refused(_) | CliError::Denied(_)) => Ok(None),
@@ -236,7 +240,8 @@ fn result_of(status: std::io::Result<ExitStatus>) -> Result<(), CliError> {
     }
 }
 
-/// This program with the hidden subcommand `run-locked`: the supervisor if it gets `deadlines`, or else the command itself.
+/// This program with the hidden subcommand `run-locked`: the supervisor if it gets `deadlines`, or
+/// else the command itself.
 fn locked_command(deadlines: Option<&DeadlinePipe>, command: &[OsString]) -> io::Result<Command> {
     let mut own = Command::new(std::env::current_exe()?);
     let deadlines =
@@ -263,9 +268,10 @@ fn follow_parent(parent: u32, signal: Signal) -> Result<(), CliError> {
     }
 }
 
-/// Runs the command of `hivemind lock`, whose process id is `parent`. When `hivemind lock` ends for any reason, even by SIGKILL, this kills all
-/// processes of the command, because another machine can have the lock soon after. It also kills them when the lease ends while
-/// `hivemind lock` is suspended. `deadlines` is the parent's file descriptor of the [`DeadlinePipe`].
+/// Runs the command of `hivemind lock`, whose process id is `parent`. When `hivemind lock` ends for
+/// any reason, even by SIGKILL, this kills all processes of the command, because another machine
+/// can have the lock soon after. It also kills them when the lease ends while `hivemind lock` is
+/// suspended. `deadlines` is the parent's file descriptor of the [`DeadlinePipe`].
 pub(crate) async fn supervise(
     parent: u32,
     deadlines: u32,
@@ -283,8 +289,9 @@ pub(crate) async fn supervise(
     let mut child = locked_command(None, command)
         .and_then(|mut command| command.spawn())
         .map_err(cannot_start)?;
-    // The command stays in the job of the terminal. Signals to that job must not suspend or end this process. A new process group in the same
-    // session is not enough: when the command ends, the kernel could see a newly orphaned job, and send SIGHUP to it.
+    // The command stays in the job of the terminal. Signals to that job must not suspend or end
+    // this process. A new process group in the same session is not enough: when the command ends,
+    // the kernel could see a newly orphaned job, and send SIGHUP to it.
     setsid().map_err(|error| cannot_start(error.into()))?;
     loop {
         let id = child.id();
@@ -316,7 +323,8 @@ pub(crate) async fn supervise(
     }
 }
 
-/// Becomes the command. The kernel kills it when its parent ends, even if somebody kills all processes of this program.
+/// Becomes the command. The kernel kills it when its parent ends, even if somebody kills all
+/// processes of this program.
 pub(crate) fn become_command(parent: u32, command: &[OsString]) -> Result<(), CliError> {
     follow_parent(parent, Signal::KILL)?;
     let [program, arguments @ ..] = command else {

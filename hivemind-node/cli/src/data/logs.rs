@@ -37,10 +37,12 @@ pub struct LogsArgs {
     /// Only these programs, with the same wildcards
     #[arg(long, value_name = "NAME", value_delimiter = ',')]
     pub program: Vec<String>,
-    /// Only this level and more severe ones: emerg, alert, crit, err, warning, notice, info or debug
+    /// Only this level and more severe ones: emerg, alert, crit, err, warning, notice, info or
+    /// debug
     #[arg(long, value_name = "LEVEL", value_parser = parse_level)]
     pub level: Option<usize>,
-    /// Only messages since an age such as 10min, a time in UTC such as 18:00, yesterday or 2026-12-24T18:00, or 18:00+02:00
+    /// Only messages since an age such as 10min, a time in UTC such as 18:00, yesterday or
+    /// 2026-12-24T18:00, or 18:00+02:00
     #[arg(long, value_name = "TIME", value_parser = parse_since)]
     pub since: Option<String>,
     /// Only messages that contain this text. Letter case counts only if the text has a capital
@@ -200,7 +202,8 @@ struct Log<'a> {
 }
 
 impl Log<'_> {
-    /// Reads the selected messages of one page, and advances `position`. Also returns whether the stream has more.
+    /// Reads the selected messages of one page, and advances `position`. Also returns whether the
+    /// stream has more.
     async fn page(
         &self,
         position: &mut String,
@@ -212,8 +215,9 @@ impl Log<'_> {
             .with("wait", wait);
         let page: RecordPage = self.client.get_exact_records(&path).await?;
         if page.gap.is_some() {
-            self.printer
-                .note(&format!("the limits of the stream have removed earlier messages; `hivemind stream show {EVENTS}` shows them"));
+            self.printer.note(&format!(
+                "the limits of the stream have removed earlier messages; `hivemind stream show {EVENTS}` shows them"
+            ));
         }
         *position = page.next.to_string();
         Ok((

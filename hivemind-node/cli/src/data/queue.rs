@@ -19,7 +19,8 @@ pub enum QueueSubcommand {
     /// List the length that each host has last reported
     #[command(after_help = "Example:\n  hivemind queue list")]
     List,
-    /// Show this host's queue, and the events that it has set aside. With --json also their whole content
+    /// Show this host's queue, and the events that it has set aside. With --json also their whole
+    /// content
     #[command(after_help = "Example:\n  hivemind queue show")]
     Show,
     /// Queue the events again that this host has set aside

@@ -49,7 +49,8 @@ pub enum RegionSubcommand {
         /// Number of voters, which keep its records: 1, 3, 5 or 7. Default: 3
         #[arg(long, value_name = "N", value_parser = parse_region_size)]
         voters: Option<u8>,
-        /// Keep the state machine with this name instead of records. Only hosts that run its program take part
+        /// Keep the state machine with this name instead of records. Only hosts that run its
+        /// program take part
         #[arg(long)]
         state_machine: bool,
         #[command(flatten)]
@@ -65,7 +66,8 @@ pub enum RegionSubcommand {
         #[arg(value_parser = RegionName::new)]
         name: RegionName,
     },
-    /// Compare the copies of the voters now. Exit status 1 if they differ, and 3 if one could not be compared
+    /// Compare the copies of the voters now. Exit status 1 if they differ, and 3 if one could not
+    /// be compared
     #[command(
         after_help = "Example:\n  hivemind region verify global\n  hivemind region verify --control-plane"
     )]
@@ -97,7 +99,8 @@ pub enum RegionSubcommand {
         #[arg(long)]
         yes: bool,
     },
-    /// Continue a region with a copy of this host or a backup, after the majority of its voters was lost for good
+    /// Continue a region with a copy of this host or a backup, after the majority of its voters was
+    /// lost for good
     #[command(
         after_help = "Example:\n  hivemind region recover eu\n  hivemind region recover eu --from eu.backup"
     )]
@@ -306,7 +309,8 @@ async fn plan(
     Ok(plan)
 }
 
-/// Waits some seconds until a region has all its voters, and up to `start_timeout` while it is about to start.
+/// Waits some seconds until a region has all its voters, and up to `start_timeout` while it is
+/// about to start.
 async fn wait_for_voters(
     client: &ApiClient,
     name: &RegionName,
@@ -402,7 +406,9 @@ fn note_missing_hosts(found: &WithProgress<RegionReport>, printer: &Printer) {
         hosts.len()
     ));
     if is_new {
-        printer.note(&format!("if it will never have so many hosts, delete the {kind}, and create it again with --voters 1"));
+        printer.note(&format!(
+            "if it will never have so many hosts, delete the {kind}, and create it again with --voters 1"
+        ));
     }
 }
 
@@ -423,7 +429,8 @@ async fn delete(
 ) -> Result<(), CliError> {
     let title = fetch_title(client, name).await;
     if !is_confirmed {
-        // A region without a majority does not answer, but can be deleted. A state machine has no streams.
+        // A region without a majority does not answer, but can be deleted. A state machine has no
+        // streams.
         let streams: Option<Streams> = client
             .get(&routes::streams().in_region(name.as_str()))
             .await

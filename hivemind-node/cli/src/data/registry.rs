@@ -27,7 +27,8 @@ use crate::terminal::printer::{Printer, shortened};
 /// Subcommands of `hivemind app`.
 #[derive(Clone, Debug, Subcommand)]
 pub enum AppSubcommand {
-    /// Print the configuration of an application. With --json also its other fields. Exit status 1 if it does not exist
+    /// Print the configuration of an application. With --json also its other fields. Exit status 1
+    /// if it does not exist
     #[command(
         name = "show",
         visible_alias = "get",
@@ -48,7 +49,8 @@ pub enum AppSubcommand {
     /// Set the configuration of a new application. Exit status 1 if it exists
     #[command(after_help = "Example:\n  hivemind app create dm '{\"port\": 5432}'")]
     Create(AppArgs),
-    /// Change the configuration of an application with your editor: $VISUAL, $EDITOR, or else `editor`
+    /// Change the configuration of an application with your editor: $VISUAL, $EDITOR, or else
+    /// `editor`
     #[command(after_help = "Example:\n  hivemind app edit dm")]
     Edit {
         /// Application
@@ -94,7 +96,8 @@ pub enum SrvSubcommand {
     /// Register a new host of a service. Exit status 1 if it exists
     #[command(after_help = "Example:\n  hivemind srv create dm host1 http=http://localhost:5432/")]
     Create(SrvArgs),
-    /// Change the endpoints of a host with your editor: $VISUAL, $EDITOR, or else `editor`. Other fields stay as they are
+    /// Change the endpoints of a host with your editor: $VISUAL, $EDITOR, or else `editor`. Other
+    /// fields stay as they are
     #[command(after_help = "Example:\n  hivemind srv edit dm host1")]
     Edit {
         /// Service
@@ -243,7 +246,8 @@ impl Edited {
             .await
     }
 
-    /// Lets the user change a field in an editor, and writes the entry, unless it has changed meanwhile. Returns `None` if nothing was changed.
+    /// Lets the user change a field in an editor, and writes the entry, unless it has changed
+    /// meanwhile. Returns `None` if nothing was changed.
     async fn edit(
         mut self,
         field: &str,
@@ -537,7 +541,8 @@ async fn put_host(
     } = args;
     let path = host_path(service, host);
     let mut edited = match Edited::read(client, path.clone()).await {
-        // In a site that is cut off, the host can announce the instance although it has no copy of the registry.
+        // In a site that is cut off, the host can announce the instance although it has no copy of
+        // the registry.
         Err(CliError::NoAnswer(_))
             if ttl.is_some() && expected.is_none() && has_site(client).await =>
         {

@@ -29,7 +29,8 @@ pub struct StreamLimits {
     /// Remove the oldest records above this size, such as 64MiB
     #[arg(long, value_name = "SIZE", value_parser = size_text::parse)]
     pub max_size: Option<u64>,
-    /// In a table: keep this many former values of each key beyond the limits. Default: 10, or 0 in a table that is created with a limit
+    /// In a table: keep this many former values of each key beyond the limits. Default: 10, or 0 in
+    /// a table that is created with a limit
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u32).range(..=1_000))]
     pub versions: Option<u32>,
 }
@@ -123,7 +124,8 @@ impl StreamLimits {
             size_text::format(*bytes)
         });
         if plan.has_changes() {
-            // A table loses its default number of versions with its default limits. No step may keep less than the first and last one.
+            // A table loses its default number of versions with its default limits. No step may
+            // keep less than the first and last one.
             if let Some(most) = versions.max(self.versions) {
                 plan.send(keep_versions(name, most));
             }
@@ -145,7 +147,8 @@ impl StreamLimits {
         Ok(plan)
     }
 
-    /// What these limits would delete at once. The figures of a table do not show which versions stay, so there it may be less.
+    /// What these limits would delete at once. The figures of a table do not show which versions
+    /// stay, so there it may be less.
     pub(super) async fn loss(
         &self,
         client: &ApiClient,

@@ -28,7 +28,8 @@ use crate::terminal::printer::{Printer, counted};
 
 /// The maximum number of lines in one request.
 const MAX_LINES: usize = 500;
-/// Each line has the subject in a request. So a request has fewer lines if their subjects would exceed this size.
+/// Each line has the subject in a request. So a request has fewer lines if their subjects would
+/// exceed this size.
 const SUBJECT_BYTES: usize = 256 << 10;
 /// Lines that have already arrived are sent together, up to this size. A longer line is sent alone.
 const BATCH_BYTES: usize = 32 << 10;
@@ -42,7 +43,8 @@ pub enum StreamSubcommand {
         /// Name: a-z, 0-9, - and _
         #[arg(value_parser = StreamName::new)]
         name: StreamName,
-        /// Create a key-value table, for `hivemind kv --table`. The limits then apply only to former values
+        /// Create a key-value table, for `hivemind kv --table`. The limits then apply only to
+        /// former values
         #[arg(long)]
         table: bool,
         /// What the stream keeps.
@@ -106,7 +108,8 @@ pub enum StreamSubcommand {
         stream: StreamName,
         /// What the records are about: parts with dots between them, without spaces
         subject: String,
-        /// Return when the records are on this host's disk. The host delivers them exactly once, as soon as the region answers
+        /// Return when the records are on this host's disk. The host delivers them exactly once, as
+        /// soon as the region answers
         #[arg(long)]
         queue: bool,
     },
@@ -214,7 +217,8 @@ async fn set(
         printer.note(&format!("stream {name}: {loss}"));
         confirm(false, printer)?;
     }
-    // A table would lose its default number of versions with its default limits, even if these are raised.
+    // A table would lose its default number of versions with its default limits, even if these are
+    // raised.
     let limits = StreamLimits {
         versions: limits.versions.or(versions),
         ..limits.clone()
@@ -244,10 +248,13 @@ async fn protect(
     let request = routes::protection(name)
         .put()
         .json(&LogProtection::new(is_protected));
-    printer.result(&client.write::<LogProtection>(request).await?, |_| match is_protected {
-        true => format!("protected {name}; its readers now need a credential with a grant such as 'read */{name}'\n"),
-        false => format!("ended the protection of {name}\n"),
-    })
+    printer.result(
+        &client.write::<LogProtection>(request).await?,
+        |_| match is_protected {
+            true => format!("protected {name}; its readers now need a credential with a grant such as 'read */{name}'\n"),
+            false => format!("ended the protection of {name}\n"),
+        },
+    )
 }
 
 async fn plan_protection(

@@ -180,7 +180,8 @@ impl Check {
             }
         }
         self.table.texts("check", &command);
-        self.remark = Some("Its program runs as the user of the daemon, in its sandbox, without the variables of the agent".to_owned());
+        self.remark =
+            Some("Its program runs as the user of the daemon, in its sandbox, without the variables of the agent".to_owned());
         Ok(true)
     }
 
@@ -208,7 +209,8 @@ impl Check {
 
     fn add_ttl(&mut self, fields: &mut Fields, first_status: Option<&str>) -> Result<(), String> {
         let Some(ttl) = fields.duration("ttl")? else {
-            self.obstacle = Some("it has none of `http`, `tcp`, `grpc`, `args` and `ttl`; write it with one of these".to_owned());
+            self.obstacle =
+                Some("it has none of `http`, `tcp`, `grpc`, `args` and `ttl`; write it with one of these".to_owned());
             return Ok(());
         };
         self.has_ttl = true;

@@ -1,7 +1,9 @@
-//! Compares what both systems allow each client: with each token and without one, at each address and name of the agent.
+//! Compares what both systems allow each client: with each token and without one, at each address
+//! and name of the agent.
 //!
-//! A trial of a write would change Consul, and a role on standby has no port. So the policies answer for Consul. For hivemind, the tool
-//! presents each secret to the node, which says what that client may do.
+//! A trial of a write would change Consul, and a role on standby has no port. So the policies
+//! answer for Consul. For hivemind, the tool presents each secret to the node, which says what that
+//! client may do.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -51,7 +53,8 @@ struct Comparison<'a> {
     site: &'a Site,
     region: &'a str,
     protected: &'a BTreeSet<String>,
-    /// The endpoints that answer, grouped by what they allow without a token. Nothing else differs between them.
+    /// The endpoints that answer, grouped by what they allow without a token. Nothing else differs
+    /// between them.
     groups: BTreeMap<Option<Right>, Vec<String>>,
 }
 
@@ -172,7 +175,8 @@ fn verify_endpoints(
             ),
         }
     }
-    // The operator may give up the addresses of the agent. Its clients then need their rights at those of this host.
+    // The operator may give up the addresses of the agent. Its clients then need their rights at
+    // those of this host.
     if groups.is_empty() {
         groups.insert(endpoints.on_loopback().right(), vec!["loopback".to_owned()]);
     }
@@ -250,7 +254,8 @@ impl Comparison<'_> {
         }
     }
 
-    /// Requests that together meet each rule, each grant and each protected path. All others get the answer of one of these.
+    /// Requests that together meet each rule, each grant and each protected path. All others get
+    /// the answer of one of these.
     fn requests(&self, rules: &Rules, client: &Client) -> Vec<Request> {
         let mut keys: BTreeSet<String> =
             rules.keys.samples().filter(|key| !key.is_empty()).collect();

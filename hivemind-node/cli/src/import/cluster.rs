@@ -120,8 +120,8 @@ impl Cluster {
             .ok()
     }
 
-    /// The name of a host is one DNS label. So `web1.example.org` is `web1-example-org` or `web1`. Two datacenters can have nodes of the
-    /// same name, so there the address comes first.
+    /// The name of a host is one DNS label. So `web1.example.org` is `web1-example-org` or `web1`.
+    /// Two datacenters can have nodes of the same name, so there the address comes first.
     async fn find_hosts(&mut self, site: &Site) -> Result<(), CliError> {
         let members = fetch_members(&self.client).await?.members;
         let mut by_address: BTreeMap<String, BTreeSet<String>> = BTreeMap::new();
@@ -192,7 +192,8 @@ impl Cluster {
             .unwrap_or_default())
     }
 
-    /// The instances here by the host and the id, or by their entry in the registry with an empty host.
+    /// The instances here by the host and the id, or by their entry in the registry with an empty
+    /// host.
     pub(super) fn instances_by_origin(&self) -> BTreeMap<(String, String), &ListedInstance> {
         let origin = |listed: &ListedInstance| match (
             &listed.detail.instance.registered,
@@ -211,7 +212,8 @@ impl Cluster {
             .collect()
     }
 
-    /// The paths that are protected now. A client without any grant on the table sees none, and reaches no key either.
+    /// The paths that are protected now. A client without any grant on the table sees none, and
+    /// reaches no key either.
     pub(super) async fn protected_paths(&self) -> Result<BTreeSet<String>, CliError> {
         let marks = match fetch_all::<KeyPage>(
             &self.key_client,
@@ -258,7 +260,8 @@ impl Cluster {
     }
 }
 
-/// Reads all keys with a prefix from the voters. Fails if any is closed to the client, because that would look like a deletion.
+/// Reads all keys with a prefix from the voters. Fails if any is closed to the client, because that
+/// would look like a deletion.
 pub(super) async fn read_entries(
     client: &ApiClient,
     table: &str,

@@ -1,4 +1,5 @@
-//! Keeps the datacenters apart. The import of the shared data leaves a record of its datacenter, which all hosts can read.
+//! Keeps the datacenters apart. The import of the shared data leaves a record of its datacenter,
+//! which all hosts can read.
 
 use std::collections::BTreeMap;
 
@@ -66,7 +67,8 @@ impl Datacenters {
             .map(|(name, _)| name.as_str())
     }
 
-    /// Why the keys must not go to the region of this host. Version 0.1.2 has left no record, so the ledger counts too.
+    /// Why the keys must not go to the region of this host. Version 0.1.2 has left no record, so
+    /// the ledger counts too.
     pub(super) fn merger(&self, site: &Site, cluster: &Cluster, ledger: &Ledger) -> Option<String> {
         // Without keys, its tokens would still get grants on those of the other datacenter.
         if site.keys.is_empty() && !site.acl.is_enabled {

@@ -1,4 +1,5 @@
-//! Lists the DNS names of Consul's catalog, and compares the present answer to each with a forecast of hivemind's.
+//! Lists the DNS names of Consul's catalog, and compares the present answer to each with a forecast
+//! of hivemind's.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
@@ -120,7 +121,8 @@ impl Forecast {
             answer_text(of_consul),
             answer_text(here)
         );
-        // A missing instance does not explain a further one, which may be the primary of another datacenter.
+        // A missing instance does not explain a further one, which may be the primary of another
+        // datacenter.
         if self.reasons.is_empty() || (self.losses.is_empty() && !here.is_subset(of_consul)) {
             plan.add_about(&answers, Kind::Dns, name, Verdict::Differs, &answers);
             return;
@@ -233,8 +235,10 @@ pub(super) fn forecasts(site: &Site, cluster: &Cluster, gaps: &Gaps) -> BTreeMap
                 .iter()
                 .any(|record| record.starts_with("CNAME"))
         {
-            forecast
-                .add_loss("Some instances have only a host name; hivemind prefers IP addresses, and Consul takes turns".to_owned(), true);
+            forecast.add_loss(
+                "Some instances have only a host name; hivemind prefers IP addresses, and Consul takes turns".to_owned(),
+                true,
+            );
         }
     }
     for node in &site.nodes {

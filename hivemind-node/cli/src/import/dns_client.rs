@@ -1,4 +1,5 @@
-//! Asks a DNS server, and reduces its answers to what clients use. It asks over TCP, because UDP has only some of the records.
+//! Asks a DNS server, and reduces its answers to what clients use. It asks over TCP, because UDP
+//! has only some of the records.
 
 use std::collections::BTreeSet;
 use std::error::Error;
@@ -23,7 +24,8 @@ pub(super) fn alias(target: &str) -> String {
     format!("CNAME {}", target.trim_end_matches('.').to_lowercase())
 }
 
-/// How an answer has an SRV record. The target is an address if the server knows it, and otherwise a name.
+/// How an answer has an SRV record. The target is an address if the server knows it, and otherwise
+/// a name.
 pub(super) fn service(target: &str, port: u16, weight: u16) -> String {
     format!(
         "SRV {} port {port} weight {weight}",
@@ -73,12 +75,15 @@ impl DnsClient {
         let mut answer = Answer::new();
         for rtype in types {
             let (records, additional) = self.query(name, *rtype).await.map_err(|error| {
-                let DnsClient { address, option, .. } = self;
+                let DnsClient {
+                    address, option, ..
+                } = self;
                 CliError::NoAnswer(format!(
                     "cannot ask the DNS server at {address} for {name}: {error}; check {option}; nothing was changed"
                 ))
             })?;
-            // Consul can add the addresses behind a CNAME. The resolver of a client finds the same ones.
+            // Consul can add the addresses behind a CNAME. The resolver of a client finds the same
+            // ones.
             for (_, data) in records.iter().filter(|(owner, _)| owner == name) {
                 match data {
                     Data::Address(address) => answer.extend([address.clone()]),
@@ -162,7 +167,8 @@ fn text(name: impl std::fmt::Display) -> String {
     name.to_string().to_lowercase()
 }
 
-/// What the additional records say about the target of an SRV record. Both systems name their targets differently.
+/// What the additional records say about the target of an SRV record. Both systems name their
+/// targets differently.
 fn resolve<'a>(target: &'a str, additional: &'a [Record]) -> Vec<&'a str> {
     let of_target = additional.iter().filter(|(owner, _)| owner == target);
     let found: Vec<&str> = of_target

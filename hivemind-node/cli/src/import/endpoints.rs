@@ -1,4 +1,5 @@
-//! The addresses and names at which programs reach the agent, and what this host answers there after the switch.
+//! The addresses and names at which programs reach the agent, and what this host answers there
+//! after the switch.
 
 use std::collections::BTreeSet;
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
@@ -57,7 +58,8 @@ fn covers(listener: SocketAddr, address: SocketAddr) -> bool {
         || (listener.ip().is_unspecified() && has_family && listener.port() == address.port())
 }
 
-/// A value of the setting `listen` with these addresses, and with the present ones that do not conflict with them.
+/// A value of the setting `listen` with these addresses, and with the present ones that do not
+/// conflict with them.
 fn listen_with(present: &[SocketAddr], wanted: &[SocketAddr]) -> Vec<SocketAddr> {
     let is_free = |own: &&SocketAddr| {
         !wanted
@@ -200,7 +202,8 @@ impl<'a> Endpoints<'a> {
             .any(|allowed| allowed.eq_ignore_ascii_case(name))
     }
 
-    /// Each advice is the whole value of a setting. `anonymous` is what requests without a token need, with its name.
+    /// Each advice is the whole value of a setting. `anonymous` is what requests without a token
+    /// need, with its name.
     pub(super) fn plan(&self, agent: &Agent, anonymous: (&str, Anonymous), plan: &mut Plan) {
         let open = self.open_ips();
         let mut wanted = Vec::new();
@@ -311,7 +314,8 @@ impl<'a> Endpoints<'a> {
     }
 }
 
-/// On standby, the DNS server of this host leaves the port of the agent alone. So it can have the same addresses from the start.
+/// On standby, the DNS server of this host leaves the port of the agent alone. So it can have the
+/// same addresses from the start.
 pub(super) fn plan_dns(agent: &Agent, cluster: &Cluster, plan: &mut Plan) {
     let mut wanted = Vec::from_iter(tcp_addresses(&agent.dns_addresses));
     let Some(port) = wanted.first().map(SocketAddr::port) else {

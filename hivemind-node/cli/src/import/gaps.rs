@@ -1,4 +1,5 @@
-//! The instances of Consul that are not served here after the import. The forecast of DNS answers and `--verify` need them.
+//! The instances of Consul that are not served here after the import. The forecast of DNS answers
+//! and `--verify` need them.
 
 use std::collections::BTreeMap;
 
@@ -20,7 +21,8 @@ pub(super) const UNTIL_REPORT: &str = "it fails until its program reports here";
 pub(super) const UNTIL_REGISTRATION: &str = "it is missing until its program registers it here";
 
 impl Gaps {
-    /// The gaps that the import on this host cannot close: the servers, and the instances of other agents.
+    /// The gaps that the import on this host cannot close: the servers, and the instances of other
+    /// agents.
     pub(super) fn of_other_hosts(site: &Site, cluster: &Cluster) -> Self {
         let here = cluster.instances_by_origin();
         let mut gaps = Gaps::default();
@@ -86,7 +88,8 @@ impl Gaps {
         );
     }
 
-    /// A node without an agent exists here as long as one of its entries does. Without any instance, it has one with the empty id.
+    /// A node without an agent exists here as long as one of its entries does. Without any
+    /// instance, it has one with the empty id.
     pub(super) fn of_outside_node(&self, node: &Node) -> Option<&Gap> {
         let Some(first) = node.instances.first() else {
             return self.0.get(&(node.name.clone(), String::new()));

@@ -159,7 +159,8 @@ impl HostFiles {
         Ok(())
     }
 
-    /// Takes out the texts that the daemon would refuse, and returns their ids with the reasons. One invalid file would stop all others.
+    /// Takes out the texts that the daemon would refuse, and returns their ids with the reasons.
+    /// One invalid file would stop all others.
     pub(super) fn remove_invalid(
         &self,
         texts: &mut BTreeMap<String, String>,
@@ -242,7 +243,8 @@ impl HostFiles {
                     None => hivemind_atomic_file::remove(path),
                 };
                 if let Err(error) = written {
-                    // The files before this one are confirmed if possible. The first error says more than a second one.
+                    // The files before this one are confirmed if possible. The first error says
+                    // more than a second one.
                     let _ = self.ledger.save(&cluster.client).await;
                     return Err(failure("write", path, &error));
                 }
@@ -252,7 +254,8 @@ impl HostFiles {
         self.ledger.save(&cluster.client).await
     }
 
-    /// A check can have a password. So only the daemon's user, which owns the data folder, may read the file.
+    /// A check can have a password. So only the daemon's user, which owns the data folder, may read
+    /// the file.
     fn write(&self, path: &Path, text: &str) -> io::Result<()> {
         let replacement = Replacement::begin(path)?;
         replacement.file().write_all(text.as_bytes())?;
@@ -265,7 +268,8 @@ impl HostFiles {
     }
 }
 
-/// The ids of the drafts that have an error together with the files before them. Each check reads all files, so this halves the drafts.
+/// The ids of the drafts that have an error together with the files before them. Each check reads
+/// all files, so this halves the drafts.
 fn refused_drafts<E>(
     mut accepted: Vec<PathBuf>,
     drafts: &[(String, PathBuf)],

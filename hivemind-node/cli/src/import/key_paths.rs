@@ -1,7 +1,8 @@
 //! Translates rules for keys into protected paths and grants.
 //!
-//! A rule of Consul is about a text with which keys start, and can deny. A grant is about a path, and only allows. It does not reach the
-//! protected paths below it, so these take the place of `deny`. A closed table takes the place of a default that denies.
+//! A rule of Consul is about a text with which keys start, and can deny. A grant is about a path,
+//! and only allows. It does not reach the protected paths below it, so these take the place of
+//! `deny`. A closed table takes the place of a default that denies.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -54,7 +55,8 @@ fn paths_to(key: &str) -> impl DoubleEndedIterator<Item = &str> {
         .chain([key])
 }
 
-/// The longest protected path that covers a key. It is empty for a key that only the closed table protects.
+/// The longest protected path that covers a key. It is empty for a key that only the closed table
+/// protects.
 pub(super) fn guard<'k>(protected: &BTreeSet<String>, key: &'k str) -> Option<&'k str> {
     let longest = paths_to(key).rfind(|path| *path != ALL_KEYS && protected.contains(*path));
     longest.or_else(|| protected.contains(ALL_KEYS).then_some(""))
@@ -71,7 +73,8 @@ pub(super) fn is_open_to_hosts(protected: &BTreeSet<String>, key: &str) -> bool 
     guard(protected, key).is_none_or(|guard| guard.is_empty() && paths_to(key).any(is_exception))
 }
 
-/// The marked paths that keep open in a closed table what needs no token. Grants could not do that: those of a voter are fixed.
+/// The marked paths that keep open in a closed table what needs no token. Grants could not do that:
+/// those of a voter are fixed.
 pub(super) fn exceptions(
     anonymous: &NameRules,
     protected: &BTreeSet<String>,
@@ -122,8 +125,8 @@ pub(super) fn can_close(anonymous: &NameRules, key: &str) -> bool {
     path_to_close(anonymous, key).is_some()
 }
 
-/// The path whose protection closes a key: the first folder that is closed to requests without a token, so that new keys there are too.
-/// `None` if no path can name it.
+/// The path whose protection closes a key: the first folder that is closed to requests without a
+/// token, so that new keys there are too. `None` if no path can name it.
 fn path_to_close<'k>(anonymous: &NameRules, key: &'k str) -> Option<&'k str> {
     if denies_by_default(anonymous) {
         return Some(ALL_KEYS);
@@ -138,7 +141,8 @@ fn path_to_close<'k>(anonymous: &NameRules, key: &'k str) -> Option<&'k str> {
     longest
 }
 
-/// The paths that are closed to requests without a token, and the exceptions of tokens within these.
+/// The paths that are closed to requests without a token, and the exceptions of tokens within
+/// these.
 pub(super) fn paths_to_protect(
     anonymous: &NameRules,
     tokens: &[&NameRules],
@@ -233,7 +237,8 @@ impl<'a> KeyGrants<'a> {
                 }
                 grants.by_path.insert(path.clone(), allowed);
             }
-            // An exception below it prevents a grant on the whole path. Its neighbors can still have one each.
+            // An exception below it prevents a grant on the whole path. Its neighbors can still
+            // have one each.
             if allowed < rules.access(&any_below(&path)) {
                 waiting.extend(grants.paths_with_prefix(&folder(&path)).map(ranked));
             }
@@ -269,8 +274,9 @@ impl<'a> KeyGrants<'a> {
         paths.filter(|path| !path.is_empty()).map(str::to_owned)
     }
 
-    /// What the rules allow for all keys that a grant on this path covers. Such a grant always includes the key with the name of the
-    /// folder itself. That counts only if it exists or has a rule.
+    /// What the rules allow for all keys that a grant on this path covers. Such a grant always
+    /// includes the key with the name of the folder itself. That counts only if it exists or has a
+    /// rule.
     fn lowest_in(&self, path: &str) -> Access {
         let samples = self
             .samples
@@ -313,7 +319,10 @@ impl<'a> KeyGrants<'a> {
             self.rules.exact.keys().chain(named_like_folders).collect();
         for key in single_keys.into_iter().filter(|key| is_lost(key)) {
             let access = self.rules.access(key);
-            losses.push(format!("It cannot {} the single key {key:?}, because a grant would also cover the keys below it", access.name()));
+            losses.push(format!(
+                "It cannot {} the single key {key:?}, because a grant would also cover the keys below it",
+                access.name()
+            ));
         }
         let prefixes: BTreeSet<&str> = self
             .rules
@@ -342,7 +351,9 @@ impl<'a> KeyGrants<'a> {
                 }
                 _ => "a grant cannot leave out the keys for which the policy allows less",
             };
-            losses.push(format!("Of the keys that start with {prefix:?}, it can {access} only those in its grants, because {reason}"));
+            losses.push(format!(
+                "Of the keys that start with {prefix:?}, it can {access} only those in its grants, because {reason}"
+            ));
         }
         losses
     }

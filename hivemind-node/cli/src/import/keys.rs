@@ -240,7 +240,8 @@ impl<'a> Keys<'a> {
             if source.keys.is_empty() {
                 decision.step = Step::Ignore;
             }
-            // In a folder of Consul, a new key is from a trial. A program such as Vault must not find it among its older keys.
+            // In a folder of Consul, a new key is from a trial. A program such as Vault must not
+            // find it among its older keys.
             let is_of_consul = decision.step != Step::Ignore
                 || (stored.contains('/') && folders.contains(&first_folder(&stored)));
             let is_held = entry.is_some_and(|entry| entry.attributes.session.is_some());
@@ -302,7 +303,10 @@ impl<'a> Keys<'a> {
                     continue;
                 }
                 Step::Ignore if key.is_of_consul => {
-                    key.add_difference("only hivemind has it; --prefer-consul deletes it, unless a session holds it", plan);
+                    key.add_difference(
+                        "only hivemind has it; --prefer-consul deletes it, unless a session holds it",
+                        plan,
+                    );
                     continue;
                 }
                 Step::Ignore => continue,
@@ -422,7 +426,8 @@ async fn conflict(
 }
 
 impl Compared<'_> {
-    /// A later change in Consul needs a new decision. The id has no hash of the value, from which a reader could guess it.
+    /// A later change in Consul needs a new decision. The id has no hash of the value, from which a
+    /// reader could guess it.
     fn add_difference(&self, detail: &str, plan: &mut Plan) {
         let cause = format!(
             "key {} {:?}",

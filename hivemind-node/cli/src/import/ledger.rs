@@ -1,7 +1,9 @@
-//! What earlier imports have written. With it, an import tells a change in Consul from a change here.
+//! What earlier imports have written. With it, an import tells a change in Consul from a change
+//! here.
 //!
-//! Each write has three steps: the ledger announces it, it happens, and the ledger confirms it. So after an interruption at any moment, both
-//! the old and the new content are known to be those of the import.
+//! Each write has three steps: the ledger announces it, it happens, and the ledger confirms it. So
+//! after an interruption at any moment, both the old and the new content are known to be those of
+//! the import.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
@@ -17,7 +19,8 @@ use super::cluster::{self, Entries};
 use crate::connection::client::ApiClient;
 use crate::error::CliError;
 
-/// The table of the region `global` with the notes about keys, protections, tokens and outside services.
+/// The table of the region `global` with the notes about keys, protections, tokens and outside
+/// services.
 pub(super) const TABLE: &str = "consul-import";
 /// The folder in it that has all notes, so that one mark protects them.
 const FOLDER: &str = "notes";
@@ -212,7 +215,8 @@ impl Ledger {
         decision
     }
 
-    /// Whether an interrupted import has announced to create this. If it is missing, only a history tells whether it was deleted since.
+    /// Whether an interrupted import has announced to create this. If it is missing, only a history
+    /// tells whether it was deleted since.
     pub(super) fn has_open_creation(&self, name: &str) -> bool {
         self.notes
             .get(name)
@@ -228,7 +232,8 @@ impl Ledger {
         }
     }
 
-    /// For a missing key: confirms its open creation if the history of its table has any record of it since then.
+    /// For a missing key: confirms its open creation if the history of its table has any record of
+    /// it since then.
     pub(super) async fn settle_by_history(
         &mut self,
         name: &str,
@@ -268,7 +273,8 @@ impl Ledger {
         }
     }
 
-    /// Call [`save`](Self::save) between this and the write. `after` is the revision of the table, if the thing is in one.
+    /// Call [`save`](Self::save) between this and the write. `after` is the revision of the table,
+    /// if the thing is in one.
     pub(super) fn announce(&mut self, decision: &Decision, after: u64) {
         self.set(
             &decision.name,

@@ -1,7 +1,8 @@
 //! `hivemind import consul`: plans, makes and verifies the move of a site from Consul.
 //!
-//! All three modes first read everything from both systems, and decide what to write. Each subject has a file that adds its lines to the
-//! [`Plan`], and that can apply its decisions. The ledger makes that repeatable. With `--host-only`, there is no [`SharedData`].
+//! All three modes first read everything from both systems, and decide what to write. Each subject
+//! has a file that adds its lines to the [`Plan`], and that can apply its decisions. The ledger
+//! makes that repeatable. With `--host-only`, there is no [`SharedData`].
 
 mod checks;
 mod clients;
@@ -62,8 +63,9 @@ const INCOMPLETE: &str = "the import is incomplete, and nothing is lost; when th
 pub enum ImportSubcommand {
     /// Print the plan for the move from a running Consul, apply it, or compare both systems
     ///
-    /// Run it once in each datacenter, and then with --host-only on each other host that has an agent. It changes nothing in Consul. A
-    /// repetition copies what has changed there, and keeps what was changed here.
+    /// Run it once in each datacenter, and then with --host-only on each other host that has an
+    /// agent. It changes nothing in Consul. A repetition copies what has changed there, and keeps
+    /// what was changed here.
     #[command(after_help = "\
 Exit status of --verify:
   0  no line needs a decision
@@ -84,13 +86,16 @@ pub struct ConsulArgs {
     /// Copy the keys and outside services, adopt the tokens, and write host files
     #[arg(long)]
     apply: bool,
-    /// Compare both systems: what they allow each client, the keys, the health of services and the DNS answers
+    /// Compare both systems: what they allow each client, the keys, the health of services and the
+    /// DNS answers
     #[arg(long, conflicts_with = "apply")]
     verify: bool,
-    /// Import only the files of this host's agent. That needs neither a management token nor a credential
+    /// Import only the files of this host's agent. That needs neither a management token nor a
+    /// credential
     #[arg(long, conflicts_with_all = ["prefer_consul", "consul_dns", "dns"])]
     host_only: bool,
-    /// After a trial: undo the changes of keys and outside services that were made here, and delete new keys in Consul's folders
+    /// After a trial: undo the changes of keys and outside services that were made here, and delete
+    /// new keys in Consul's folders
     #[arg(long, conflicts_with = "verify")]
     prefer_consul: bool,
     /// Accept the lines with these ids, so that they need no decision
@@ -235,7 +240,8 @@ fn report_comparison(plan: &Plan, printer: &Printer) -> Result<(), CliError> {
     Err(CliError::AlreadyReported)
 }
 
-/// Takes the rules of the anonymous token from the record that the import of the shared data has left. Host files do not depend on them.
+/// Takes the rules of the anonymous token from the record that the import of the shared data has
+/// left. Host files do not depend on them.
 async fn learn_from_shared_data(
     site: &mut Site,
     cluster: &Cluster,
@@ -322,7 +328,8 @@ impl<'a> Import<'a> {
         services.plan(self.site, self.host_files.as_mut(), &mut self.gaps, plan)
     }
 
-    /// The keys and DNS answers after the import. A name can have the instances of any host, so it counts as shared.
+    /// The keys and DNS answers after the import. A name can have the instances of any host, so it
+    /// counts as shared.
     async fn forecast(
         &self,
         consul_dns: Option<DnsClient>,
@@ -408,7 +415,9 @@ impl<'a> Import<'a> {
                 let mut own_dns = DnsClient::new(own_dns.to_string(), "--dns");
                 verify::dns(site, cluster, gaps, &mut consul_dns, &mut own_dns, plan).await?;
             }
-            (None, _) => printer.note("DNS answers are not compared, because this agent has no DNS server; pass --consul-dns"),
+            (None, _) => {
+                printer.note("DNS answers are not compared, because this agent has no DNS server; pass --consul-dns")
+            }
             (_, None) => {
                 printer.note("DNS answers are not compared, because this host has no DNS server on another port; name one with --dns")
             }

@@ -1,7 +1,8 @@
 //! The lines that the import prints: one for each thing that Consul has.
 //!
-//! A line that does not say `same` needs a decision, unless it is only a remark. The operator removes its cause, or accepts its id. The id
-//! is a hash of the loss, so it is the same on each host, and a further loss needs a new decision.
+//! A line that does not say `same` needs a decision, unless it is only a remark. The operator
+//! removes its cause, or accepts its id. The id is a hash of the loss, so it is the same on each
+//! host, and a further loss needs a new decision.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -167,7 +168,8 @@ impl Plan {
         });
     }
 
-    /// A difference that needs no decision: it ends with the switch, takes nothing from a program, or follows from another line.
+    /// A difference that needs no decision: it ends with the switch, takes nothing from a program,
+    /// or follows from another line.
     pub(super) fn remark(
         &mut self,
         kind: Kind,

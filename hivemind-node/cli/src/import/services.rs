@@ -1,4 +1,5 @@
-//! Translates the services of this host's agent, each into a host file with all checks that count for it.
+//! Translates the services of this host's agent, each into a host file with all checks that count
+//! for it.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -41,7 +42,8 @@ pub(super) struct Services {
     positions_by_instance: BTreeMap<Option<String>, Vec<usize>>,
 }
 
-/// The checks that only the running agent has. Each map has the id of the first such check of an instance, or of the empty one for all.
+/// The checks that only the running agent has. Each map has the id of the first such check of an
+/// instance, or of the empty one for all.
 #[derive(Default)]
 struct OtherChecks<'a> {
     failing: BTreeMap<&'a str, &'a str>,
@@ -170,7 +172,8 @@ impl Services {
         text
     }
 
-    /// Decides what happens to each host file. `files` is `None` if this machine has no folder for them.
+    /// Decides what happens to each host file. `files` is `None` if this machine has no folder for
+    /// them.
     pub(super) fn plan(
         &self,
         site: &Site,
@@ -325,8 +328,8 @@ impl Services {
         }
     }
 
-    /// What the agent has besides the files. Its API does not return the definitions of checks. A host file would also keep the program
-    /// from registering its service again.
+    /// What the agent has besides the files. Its API does not return the definitions of checks. A
+    /// host file would also keep the program from registering its service again.
     fn plan_registered(&self, site: &Site, gaps: &mut Gaps, plan: &mut Plan) {
         let again = "it was registered through the API; after the switch, restart its program or repeat the registration";
         for (id, instance) in site

@@ -1,4 +1,5 @@
-//! Compares the settings of the agent with those of this host. The import changes no setting: its lines say which to set.
+//! Compares the settings of the agent with those of this host. The import changes no setting: its
+//! lines say which to set.
 
 use hivemind_api::Anonymous;
 use hivemind_api::model::Reloaded;
@@ -20,7 +21,8 @@ use crate::error::CliError;
 /// The settings in files whose values the running agent reports. They have lines of their own.
 const COMPARED: &str = "datacenter node_name node_meta domain alt_domain acl_token acl_default_policy acl_enable_key_list_policy";
 
-/// What becomes of the other settings in files. A name that ends in `_` stands for all with this start.
+/// What becomes of the other settings in files. A name that ends in `_` stands for all with this
+/// start.
 const KNOWN: [(&str, Verdict, &str); 8] = [
     (
         "server bootstrap bootstrap_expect retry_ start_join start_join_wan rejoin_after_leave data_dir node_id disable_ raft_ autopilot \
@@ -249,7 +251,8 @@ fn plan_anonymous(
             Verdict::CannotMove,
             format!("it is {}; {DEFAULT_TOKEN}", label(token)),
         );
-        // The anonymous token does not count on this agent, and must not open what its default token closes.
+        // The anonymous token does not count on this agent, and must not open what its default
+        // token closes.
         if !token.rules.as_ref().is_ok_and(|own| own.includes(rules)) {
             rules = &closed;
         }
@@ -298,8 +301,10 @@ fn plan_anonymous(
     if !grants.is_empty() {
         let options =
             Vec::from_iter(grants.iter().map(|grant| format!("'{grant}'"))).join(" --grant ");
-        differences
-            .push(format!("They have the grants of their host; run on a voter: hivemind member set {} --grant {options}", cluster.name));
+        differences.push(format!(
+            "They have the grants of their host; run on a voter: hivemind member set {} --grant {options}",
+            cluster.name
+        ));
     }
     if wanted == Anonymous::Write
         && rules

@@ -1,4 +1,5 @@
-//! What all hosts of a datacenter share: keys, tokens and outside services. One host imports them, with the secrets of both administrators.
+//! What all hosts of a datacenter share: keys, tokens and outside services. One host imports them,
+//! with the secrets of both administrators.
 
 use std::collections::BTreeSet;
 
@@ -89,8 +90,8 @@ impl<'a> SharedData<'a> {
         }
     }
 
-    /// Keys and grants are safe only with the protections. A narrower grant comes before the keys that it no longer covers. Returns the
-    /// reason for each token that the cluster has refused.
+    /// Keys and grants are safe only with the protections. A narrower grant comes before the keys
+    /// that it no longer covers. Returns the reason for each token that the cluster has refused.
     pub(super) async fn apply(
         mut self,
         site: &Site,

@@ -90,7 +90,8 @@ impl<'a> Scope<'a> {
         self.rights_without_admin(rules)
     }
 
-    /// The rights of a token that other datacenters refuse. Only its grants on keys can be limited like that.
+    /// The rights of a token that other datacenters refuse. Only its grants on keys can be limited
+    /// like that.
     fn local_rights(&self, rules: &Rules) -> Rights {
         let mut rights = self.rights_without_admin(rules);
         if rules.is_management() {
@@ -119,7 +120,8 @@ impl<'a> Scope<'a> {
         let keys = KeyGrants::new(&rules.keys, self.protected, &self.keys);
         rights.grants = keys.names(self.region);
         rights.losses.extend(keys.losses());
-        // These come last, because a prefix with an exception can give so many that the limit cuts them off.
+        // These come last, because a prefix with an exception can give so many that the limit cuts
+        // them off.
         self.add_registrations(rules, &mut rights);
         self.add_outside_services(rules, &mut rights);
         if rights.grants.len() > Grants::MAX {
@@ -140,7 +142,8 @@ impl<'a> Scope<'a> {
         rights
     }
 
-    /// The grant on the whole table, if that covers the path of this one. Otherwise, the same grant.
+    /// The grant on the whole table, if that covers the path of this one. Otherwise, the same
+    /// grant.
     pub(super) fn on_table_if_open(&self, grant: &str) -> String {
         let table = format!(" {}/{KEY_TABLE}", self.region);
         match grant.split_once(&format!("{table}/")) {
@@ -196,7 +199,9 @@ impl<'a> Scope<'a> {
             .values()
             .any(|access| *access == Access::Write)
         {
-            rights.losses.push("To register a further outside service, it needs the grant `write global/registry/srv/NAME`".to_owned());
+            rights
+                .losses
+                .push("To register a further outside service, it needs the grant `write global/registry/srv/NAME`".to_owned());
         }
     }
 
@@ -234,9 +239,9 @@ impl<'a> Scope<'a> {
         }) {
             let as_written = format!("register {}", name.to_lowercase());
             if closed.contains(&names::label(name)) {
-                rights
-                    .service_losses
-                    .push(format!("It cannot register {name}, because that would include another service with a similar name"));
+                rights.service_losses.push(format!(
+                    "It cannot register {name}, because that would include another service with a similar name"
+                ));
             } else if !name.contains('*') && as_written.parse::<Grant>().is_ok() {
                 grants.insert(as_written);
             } else {
@@ -264,7 +269,8 @@ fn label_prefix(prefix: &str) -> String {
         .replace(|char: char| !char.is_ascii_alphanumeric(), "-")
 }
 
-/// The shortest prefixes of labels for which the rules allow writing all services. `closed` has the labels of single exceptions.
+/// The shortest prefixes of labels for which the rules allow writing all services. `closed` has the
+/// labels of single exceptions.
 fn whole_prefixes(
     services: &NameRules,
     closed: &BTreeSet<String>,
@@ -300,7 +306,9 @@ fn whole_prefixes(
             }
             continue;
         };
-        losses.push(format!("Of the services that start with {prefix:?}, it registers only those in its grants, because {reason}"));
+        losses.push(format!(
+            "Of the services that start with {prefix:?}, it registers only those in its grants, because {reason}"
+        ));
     }
     whole
 }
@@ -533,7 +541,8 @@ impl Tokens {
         Ok(tokens)
     }
 
-    /// Consul tells every client its leader, whatever the ACLs. Returns whether it adds the credential that stands for this.
+    /// Consul tells every client its leader, whatever the ACLs. Returns whether it adds the
+    /// credential that stands for this.
     fn plan_open_routes(&mut self, is_present: bool, ledger: &mut Ledger, plan: &mut Plan) -> bool {
         let subject = "status/leader and status/peers";
         let wanted = version(None, &[]);
@@ -578,7 +587,8 @@ impl Tokens {
         false
     }
 
-    /// A token can be valid in several datacenters. The first import owns its credential, and each other one only the parts that it adds.
+    /// A token can be valid in several datacenters. The first import owns its credential, and each
+    /// other one only the parts that it adds.
     fn plan_parts(
         &mut self,
         credential: &Credential,
@@ -707,7 +717,8 @@ impl Tokens {
             _ => ("adopted with", None),
         };
         if token.secret.len() < MIN_SAFE_SECRET {
-            differences.push("Each host gets the hash of its secret, which is short enough to guess; rotate it soon".to_owned());
+            differences
+                .push("Each host gets the hash of its secret, which is short enough to guess; rotate it soon".to_owned());
         }
         let until = token
             .expires
@@ -730,7 +741,8 @@ impl Tokens {
         self.writes.iter().flat_map(|(_, decisions)| decisions)
     }
 
-    /// Returns the reason for each token that the cluster has refused. One of these must not stop the whole move.
+    /// Returns the reason for each token that the cluster has refused. One of these must not stop
+    /// the whole move.
     pub(super) async fn apply(
         self,
         client: &ApiClient,
@@ -801,7 +813,8 @@ fn adoption(token: &Token, scope: &Scope<'_>) -> Result<(AdoptedSecret, Rights),
     ))
 }
 
-/// An import can end between the creation of a credential and its confirmation. If it is missing now, the events tell whether it was revoked.
+/// An import can end between the creation of a credential and its confirmation. If it is missing
+/// now, the events tell whether it was revoked.
 async fn settle_by_events(
     client: &ApiClient,
     ledger: &mut Ledger,

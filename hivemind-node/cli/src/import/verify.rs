@@ -1,7 +1,7 @@
 //! Compares the health of instances and the DNS answers of both running systems.
 //!
-//! A difference that nothing can remove before the switch has the verdict "cannot move". It is only a remark here: if it
-//! lasts, the plan has a line for its cause.
+//! A difference that nothing can remove before the switch has the verdict "cannot move". It is only
+//! a remark here: if it lasts, the plan has a line for its cause.
 
 use std::collections::BTreeSet;
 

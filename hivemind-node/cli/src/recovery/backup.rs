@@ -55,10 +55,12 @@ struct CreateArgs {
     /// The file to create, or `-` for standard output
     #[arg(required = true)]
     file: Option<PathBuf>,
-    /// Save only this region, also from a ship. On a host of the region, this needs neither the link nor a majority
+    /// Save only this region, also from a ship. On a host of the region, this needs neither the
+    /// link nor a majority
     #[arg(long, value_name = "NAME", value_parser = RegionName::new, conflicts_with = "with_ca_key")]
     region: Option<RegionName>,
-    /// Include the private key of the CA, encrypted with a passphrase. Without it, a restored cluster gets a new CA
+    /// Include the private key of the CA, encrypted with a passphrase. Without it, a restored
+    /// cluster gets a new CA
     #[arg(long)]
     with_ca_key: bool,
     /// File with the passphrase for the CA key, at least 12 characters. Default: ask for it
@@ -67,10 +69,12 @@ struct CreateArgs {
     /// Replace the file if it exists
     #[arg(long)]
     force: bool,
-    /// Save a copy of the region global that this host has set aside, with the state of the cluster at that time. With --data-dir: any copy
+    /// Save a copy of the region global that this host has set aside, with the state of the cluster
+    /// at that time. With --data-dir: any copy
     #[arg(long, value_name = "ID", value_parser = parse_copy_id)]
     copy: Option<String>,
-    /// Create FILE.CLUSTER.TIME, verify it, and then delete older files of that form, so that this many remain
+    /// Create FILE.CLUSTER.TIME, verify it, and then delete older files of that form, so that this
+    /// many remain
     #[arg(long, value_name = "NUMBER", value_parser = clap::value_parser!(u16).range(1..), conflicts_with_all = ["force", "copy"])]
     keep: Option<u16>,
     #[command(flatten)]
@@ -164,7 +168,8 @@ impl Findings {
                 }
             }
         }
-        // Without the feature, a node counts nothing as lost, and decoding a region may take much memory.
+        // Without the feature, a node counts nothing as lost, and decoding a region may take much
+        // memory.
         let may_have_losses = state.has_feature(RECORDS_3) || matches!(source, Source::Folders(_));
         Ok(Findings {
             cluster: state.cluster(),
@@ -341,7 +346,8 @@ fn lacks_regions(source: &Source, missing: &[String], place: &str) -> CliError {
     ))
 }
 
-/// A backup has the copy of one voter. While copies differ, it must not displace the last backup that is known to be right.
+/// A backup has the copy of one voter. While copies differ, it must not displace the last backup
+/// that is known to be right.
 async fn report_disputes(source: &Source, printer: &Printer) -> Option<String> {
     let disputed = match source {
         Source::Node(client, _) => disputed_groups(client, None).await,
@@ -408,7 +414,8 @@ fn delete_older(new: &Path, keep: u16, printer: &Printer) -> Result<(), CliError
     Ok(())
 }
 
-/// Names the records that a backup lacks because no voter can read them. Returns whether there are any.
+/// Names the records that a backup lacks because no voter can read them. Returns whether there are
+/// any.
 fn report_losses<'a>(
     backup: &Backup,
     regions: impl IntoIterator<Item = (GroupId, &'a str)>,

@@ -17,8 +17,9 @@ const MAGIC: &[u8] = b"age-encryption.org/";
 const ARMOR_MAGIC: &[u8] = b"-----BEGIN AGE ENCRYPTED FILE-----";
 /// The minimum length of a new passphrase, in characters.
 const MIN_PASSPHRASE: usize = 12;
-/// The binary logarithm of the work of scrypt, as in the program `age`. It takes 256 MiB. The defaults of the library depend on the speed
-/// of the machine, so a slow one could refuse the backup of a fast one.
+/// The binary logarithm of the work of scrypt, as in the program `age`. It takes 256 MiB. The
+/// defaults of the library depend on the speed of the machine, so a slow one could refuse the
+/// backup of a fast one.
 const WORK_FACTOR: u8 = 18;
 const MAX_WORK_FACTOR: u8 = 22;
 const MAX_IDENTITY_BYTES: u64 = 1 << 20;
@@ -37,7 +38,8 @@ pub(super) fn is_encrypted(beginning: &[u8]) -> bool {
     beginning.starts_with(MAGIC) || is_armored(beginning)
 }
 
-/// Whether it is encrypted, and encoded as text. In such a file, a seek reads everything before its target again.
+/// Whether it is encrypted, and encoded as text. In such a file, a seek reads everything before its
+/// target again.
 pub(super) fn is_armored(beginning: &[u8]) -> bool {
     beginning.starts_with(ARMOR_MAGIC)
 }
@@ -223,7 +225,8 @@ fn undecryptable(path: &Path, error: &DecryptError) -> CliError {
     CliError::Refused(format!("cannot use {}: {reason}", path.display()))
 }
 
-/// Parses each line that is neither empty nor a comment. `parse` also gets the place of the line, for its error.
+/// Parses each line that is neither empty nor a comment. `parse` also gets the place of the line,
+/// for its error.
 fn parse_keys<T>(
     text: &str,
     path: &Path,
@@ -231,7 +234,8 @@ fn parse_keys<T>(
 ) -> Result<Vec<T>, CliError> {
     let mut keys = Vec::new();
     for (index, line) in text.lines().map(str::trim).enumerate() {
-        // `age-keygen` prints the second form on the terminal, from where people copy it with the key.
+        // `age-keygen` prints the second form on the terminal, from where people copy it with the
+        // key.
         if !line.is_empty() && !line.starts_with('#') && !line.starts_with("Public key:") {
             keys.push(parse(
                 line,

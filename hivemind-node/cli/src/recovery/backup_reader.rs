@@ -20,7 +20,8 @@ use crate::terminal::printer::Printer;
 
 /// The size of one read.
 pub(super) const CHUNK_BYTES: usize = 256 << 10;
-/// A larger head is checked before it is read into memory. One flipped bit in its length could otherwise load the whole backup.
+/// A larger head is checked before it is read into memory. One flipped bit in its length could
+/// otherwise load the whole backup.
 const MAX_UNCHECKED_HEAD_BYTES: u64 = 16 << 20;
 
 /// A backup in which each byte has matched its checksum.
@@ -89,7 +90,8 @@ pub(super) fn read_backup(
     })
 }
 
-/// Opens a file, or standard input for `-`. A backup is read more than once, so a pipe is copied to a private file without a name.
+/// Opens a file, or standard input for `-`. A backup is read more than once, so a pipe is copied to
+/// a private file without a name.
 fn open(path: &Path) -> io::Result<std::fs::File> {
     if path.as_os_str() != "-" {
         return std::fs::File::open(path);

@@ -1,6 +1,7 @@
 //! The files of regular backups: `FILE.CLUSTER.TIME`.
 //!
-//! The name has the id of the cluster, so that a new cluster on the same machine does not displace the backups of the former one.
+//! The name has the id of the cluster, so that a new cluster on the same machine does not displace
+//! the backups of the former one.
 
 use std::fs::{self, DirEntry, File};
 use std::io;
@@ -23,7 +24,8 @@ pub(super) fn path_in_series(base: &Path, cluster: ClusterId, created: Timestamp
     base.with_added_extension(format!("{cluster}.{seconds}{:03}Z", created.0 % 1000))
 }
 
-/// The files to delete, so that `keep` backups of the series remain. `new` always does, even if the clock was set back.
+/// The files to delete, so that `keep` backups of the series remain. `new` always does, even if the
+/// clock was set back.
 pub(super) fn surplus(new: &Path, keep: u16) -> io::Result<Vec<PathBuf>> {
     let folder = new
         .parent()

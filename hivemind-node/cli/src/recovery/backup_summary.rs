@@ -1,4 +1,5 @@
-//! `hivemind backup verify`: checks a backup, and prints what it contains. It needs neither a node nor its settings.
+//! `hivemind backup verify`: checks a backup, and prints what it contains. It needs neither a node
+//! nor its settings.
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
@@ -277,7 +278,8 @@ pub(super) fn missing_regions(backup: &Backup, state: &ClusterState) -> Vec<Stri
     missing.map(|region| region.name.to_string()).collect()
 }
 
-/// Names the regions that a backup of the cluster leaves out, because they are on ships. Returns them.
+/// Names the regions that a backup of the cluster leaves out, because they are on ships. Returns
+/// them.
 pub(super) fn report_regions_on_ships(
     backup: &Backup,
     state: &ClusterState,

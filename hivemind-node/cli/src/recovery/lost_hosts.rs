@@ -1,4 +1,5 @@
-//! `hivemind restore --all-hosts-lost`: frees the names of the hosts in the backup, and lets new machines take their places.
+//! `hivemind restore --all-hosts-lost`: frees the names of the hosts in the backup, and lets new
+//! machines take their places.
 
 use std::time::Duration;
 
@@ -30,7 +31,8 @@ pub(super) struct Rejoin {
     pub(super) command: String,
 }
 
-/// Runs the restored voter until it has evicted all other hosts, and created tokens for their successors.
+/// Runs the restored voter until it has evicted all other hosts, and created tokens for their
+/// successors.
 pub(super) async fn replace_hosts(
     settings: &NodeSettings,
     printer: &Printer,
@@ -88,7 +90,9 @@ async fn replace_at(node: &NodeHandle, printer: &Printer) -> Result<Vec<Rejoin>,
             .iter()
             .filter(|(_, outcome)| !matches!(outcome, Outcome::Committed { .. }))
         {
-            printer.note(&format!("the name {name} is not free yet; before the host joins, run `hivemind member delete {name}` here"));
+            printer.note(&format!(
+                "the name {name} is not free yet; before the host joins, run `hivemind member delete {name}` here"
+            ));
         }
     }
     // The tokens below would make their successors lasting hosts.

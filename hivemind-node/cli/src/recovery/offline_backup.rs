@@ -1,4 +1,5 @@
-//! `hivemind backup FILE --data-dir DIR`: creates the backup from the data folders of stopped nodes, and changes nothing there.
+//! `hivemind backup FILE --data-dir DIR`: creates the backup from the data folders of stopped
+//! nodes, and changes nothing there.
 
 use std::fs::Permissions;
 use std::os::unix::fs::PermissionsExt as _;
@@ -26,7 +27,8 @@ use crate::terminal::printer::Printer;
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, Args)]
 pub(super) struct OfflineArgs {
-    /// Read this data folder of a stopped node, with what is damaged or set aside. Repeat it for the folders of further hosts
+    /// Read this data folder of a stopped node, with what is damaged or set aside. Repeat it for
+    /// the folders of further hosts
     #[arg(long, value_name = "DIR", conflicts_with = "keep")]
     data_dir: Vec<PathBuf>,
     /// Leave out this entry of a region's log, and all later ones; repeatable

@@ -1,4 +1,5 @@
-//! The files of records of stopped nodes. They are only read. The replacement of a damaged one is a temporary file without a name.
+//! The files of records of stopped nodes. They are only read. The replacement of a damaged one is a
+//! temporary file without a name.
 
 use std::collections::BTreeMap;
 use std::fs;

@@ -1,6 +1,8 @@
-//! A backup while it is downloaded: the file `NAME.partial`. If the download is interrupted, the next one continues it.
+//! A backup while it is downloaded: the file `NAME.partial`. If the download is interrupted, the
+//! next one continues it.
 //!
-//! An encrypted backup is encrypted before it is written. The tool has no key to read it again, so it cannot be continued.
+//! An encrypted backup is encrypted before it is written. The tool has no key to read it again, so
+//! it cannot be continued.
 
 use std::fs::{File, OpenOptions, TryLockError};
 use std::io::{self, Read as _, Seek as _, SeekFrom, Write};
@@ -88,7 +90,8 @@ fn open_private(path: &Path) -> io::Result<File> {
 }
 
 impl PartialBackup {
-    /// Creates the file for the backup at `target`, or keeps the intact parts of an earlier attempt.
+    /// Creates the file for the backup at `target`, or keeps the intact parts of an earlier
+    /// attempt.
     pub(super) fn open(target: &Path) -> Result<Self, CliError> {
         let (path, mut scanner) = (
             target.with_added_extension("partial"),
@@ -265,9 +268,11 @@ impl Drop for PartialBackup {
     }
 }
 
-/// Moves the head to the start, lets the parts follow, and cuts off the rest. The parts are in their order.
+/// Moves the head to the start, lets the parts follow, and cuts off the rest. The parts are in
+/// their order.
 ///
-/// It works in place, because the disk may have no room for a second backup. After a crash, the next attempt keeps what is still intact.
+/// It works in place, because the disk may have no room for a second backup. After a crash, the
+/// next attempt keeps what is still intact.
 fn keep_only(file: &File, head: Range<u64>, parts: &[Range<u64>]) -> io::Result<()> {
     let mut end = head.end - head.start;
     let mut head_bytes = vec![0; end as usize];

@@ -35,22 +35,27 @@ pub struct RecoverArgs {
     /// Recover without the key. Then run `hivemind recover --follow` on each other host
     #[arg(long, conflicts_with = "key_file")]
     pub without_key: bool,
-    /// Continue although this host has no copy of the region global. Its keys, streams and registry start empty
+    /// Continue although this host has no copy of the region global. Its keys, streams and registry
+    /// start empty
     #[arg(long, conflicts_with_all = ["follow", "acknowledge"])]
     pub empty_global: bool,
-    /// Continue although the copy of this host has differed from those of the other voters, and may have wrong data
+    /// Continue although the copy of this host has differed from those of the other voters, and may
+    /// have wrong data
     #[arg(long, conflicts_with_all = ["follow", "acknowledge"])]
     pub outvoted_copy: bool,
     /// Do not ask for confirmation
     #[arg(long)]
     pub yes: bool,
-    /// Follow another voter that continued the cluster. `hivemind recover` on that voter prints this statement
+    /// Follow another voter that continued the cluster. `hivemind recover` on that voter prints
+    /// this statement
     #[arg(long, value_name = "STATEMENT", conflicts_with_all = ["key_file", "without_key"])]
     pub follow: Option<RecoveryStatement>,
-    /// Follow although this host hears the leader of a working cluster. That cluster may stop, and its newer changes are discarded
+    /// Follow although this host hears the leader of a working cluster. That cluster may stop, and
+    /// its newer changes are discarded
     #[arg(long, requires = "follow", conflicts_with_all = ["key_file", "without_key", "empty_global", "acknowledge"])]
     pub force: bool,
-    /// End the problems about changes that the last recovery discarded, on all hosts. Run this on a voter when you have repeated those changes
+    /// End the problems about changes that the last recovery discarded, on all hosts. Run this on a
+    /// voter when you have repeated those changes
     #[arg(long, conflicts_with_all = ["key_file", "without_key", "follow", "yes"])]
     pub acknowledge: bool,
 }
@@ -114,7 +119,9 @@ pub(crate) async fn recover(
     printer.note(&format!(
         "This host knows all changes up to event {}. Later ones are lost, even if the other voters return: these set their records aside.{}",
         plan.position,
-        describe_plans(&regions, |_| "it continues when a majority of its voters runs".to_owned())
+        describe_plans(&regions, |_| {
+            "it continues when a majority of its voters runs".to_owned()
+        })
     ));
     if statement
         .0
@@ -196,9 +203,7 @@ pub(crate) async fn replace_key(
         },
         |output| format!("{}\n", output.recovery_key),
     )?;
-    printer.note(
-        "store this key now, because it is shown only once. The former one is not valid any more. Keep it on no host of the cluster.\n\
-             Create a new backup now: if no host runs any more, the restore of an older one needs the former key, and makes it valid again",
-    );
+    printer.note("store this key now, because it is shown only once. The former one is not valid any more. Keep it on no host of the cluster.\n\
+             Create a new backup now: if no host runs any more, the restore of an older one needs the former key, and makes it valid again");
     Ok(())
 }

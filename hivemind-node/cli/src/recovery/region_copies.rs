@@ -1,4 +1,5 @@
-//! The copies of regions: `hivemind region copies`, `recover` and `delete-copy`, and the regions in the plan of a recovery.
+//! The copies of regions: `hivemind region copies`, `recover` and `delete-copy`, and the regions in
+//! the plan of a recovery.
 
 use std::path::PathBuf;
 
@@ -76,12 +77,15 @@ pub(crate) async fn list(
         })
     };
     let uses = [
-        is_set_aside(false).then_some("\n  hivemind region recover NAME --copy ID  # continues a region without a majority with it"),
+        is_set_aside(false)
+            .then_some("\n  hivemind region recover NAME --copy ID  # continues a region without a majority with it"),
         is_set_aside(true).then_some("\n  hivemind backup --copy ID FILE          # saves a copy of global, to restore it"),
     ];
     if uses.iter().any(Option::is_some) {
         let uses: String = uses.into_iter().flatten().collect();
-        printer.note(&format!("on the host of a copy that is set aside:{uses}\n  hivemind region delete-copy ID          # deletes it"));
+        printer.note(&format!(
+            "on the host of a copy that is set aside:{uses}\n  hivemind region delete-copy ID          # deletes it"
+        ));
     }
     Ok(())
 }
@@ -112,7 +116,8 @@ pub struct RecoverArgs {
     /// Region
     #[arg(value_parser = RegionName::new)]
     name: RegionName,
-    /// Use this copy, as `hivemind region copies` shows it, even if another one is newer. Default: the newest
+    /// Use this copy, as `hivemind region copies` shows it, even if another one is newer. Default:
+    /// the newest
     #[arg(long, value_name = "ID", value_parser = parse_copy_id)]
     copy: Option<String>,
     /// Use this backup of the region or of the cluster. The rest of the cluster stays as it is
@@ -157,16 +162,27 @@ pub(crate) async fn recover(
     };
     printer.result(&region, |region| {
         if region.hosts.iter().all(|host| !host.voter) {
-            return format!("the state machine {} continues with the copy of this host, when a host with its program joins\n", region.name);
+            return format!(
+                "the state machine {} continues with the copy of this host, when a host with its program joins\n",
+                region.name
+            );
         }
-        let voter = region.hosts.iter().find(|host| host.voter).map_or("this host".to_owned(), |host| member_name(&host.member));
-        format!("the region {} continues with the copy of {voter}\n", region.name)
+        let voter = region
+            .hosts
+            .iter()
+            .find(|host| host.voter)
+            .map_or("this host".to_owned(), |host| member_name(&host.member));
+        format!(
+            "the region {} continues with the copy of {voter}\n",
+            region.name
+        )
     })?;
     follow_new_voters(client, name, printer).await;
     Ok(())
 }
 
-/// What becomes of each region, for the plan of `recover` and `restore`. `without_copy` says what to do with a region that no host has.
+/// What becomes of each region, for the plan of `recover` and `restore`. `without_copy` says what
+/// to do with a region that no host has.
 pub(crate) fn describe_plans(
     plans: &[RegionPlan],
     without_copy: impl Fn(&str) -> String,
@@ -185,9 +201,11 @@ pub(crate) fn describe_plans(
                     plan.continues_on.join(", ")
                 )
             }
-            Some(RegionCopy { host, time, .. }) => format!(
-                "\n{title} cannot continue by itself. {host} has its newest copy, of {time}: afterwards, run `hivemind region recover {name}` there."
-            ),
+            Some(RegionCopy { host, time, .. }) => {
+                format!(
+                    "\n{title} cannot continue by itself. {host} has its newest copy, of {time}: afterwards, run `hivemind region recover {name}` there."
+                )
+            }
             None => format!(
                 "\n{title} is on no host that answers: {}.",
                 without_copy(name)

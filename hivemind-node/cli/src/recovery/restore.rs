@@ -1,4 +1,5 @@
-//! `hivemind restore`: continues a cluster that lost all its voters, with a new voter and the state in a backup.
+//! `hivemind restore`: continues a cluster that lost all its voters, with a new voter and the state
+//! in a backup.
 
 use std::collections::BTreeSet;
 use std::net::SocketAddr;
@@ -53,7 +54,8 @@ const MAX_NAMES: usize = 12;
 pub struct RestoreArgs {
     /// The file that `hivemind backup` created, or `-` for standard input
     pub file: PathBuf,
-    /// Name of this host. If a host in the backup has this name, this host replaces it. Default: the host name of the machine
+    /// Name of this host. If a host in the backup has this name, this host replaces it. Default:
+    /// the host name of the machine
     #[arg(long, value_parser = NodeName::new)]
     pub name: Option<NodeName>,
     /// File with the recovery key, which `hivemind init` printed. Default: ask for it
@@ -65,11 +67,12 @@ pub struct RestoreArgs {
     /// File with the passphrase of the CA key in the backup. Default: ask for it
     #[arg(long, value_name = "FILE")]
     pub passphrase_file: Option<PathBuf>,
-    /// Create a new CA although the backup contains the key of one, for example because that one was replaced since
+    /// Create a new CA although the backup contains the key of one, for example because that one
+    /// was replaced since
     #[arg(long, conflicts_with = "passphrase_file")]
     pub new_ca: bool,
-    /// The latest generation of the cluster, or any higher number. Only needed if the cluster was recovered or restored after this backup,
-    /// and none of the hosts that followed answers
+    /// The latest generation of the cluster, or any higher number. Only needed if the cluster was
+    /// recovered or restored after this backup, and none of the hosts that followed answers
     #[arg(
         long,
         value_name = "NUMBER",
@@ -77,14 +80,16 @@ pub struct RestoreArgs {
         hide_default_value = true
     )]
     pub last_generation: u16,
-    /// Address of a running host that has moved since this backup. The command asks it for the current recovery key and generation;
-    /// repeatable
+    /// Address of a running host that has moved since this backup. The command asks it for the
+    /// current recovery key and generation; repeatable
     #[arg(long = "running-host", value_name = "ADDR", value_parser = parse_peer_address)]
     pub running_hosts: Vec<SocketAddr>,
-    /// Continue this region or state machine with its data in the backup, even if its voters run. They set their copies aside; repeatable
+    /// Continue this region or state machine with its data in the backup, even if its voters run.
+    /// They set their copies aside; repeatable
     #[arg(long = "reset-region", value_name = "NAME", value_parser = RegionName::new)]
     pub reset_regions: Vec<RegionName>,
-    /// All other hosts are lost too, with their data folders. Frees their names, and prints the command that joins each with its former roles
+    /// All other hosts are lost too, with their data folders. Frees their names, and prints the
+    /// command that joins each with its former roles
     #[arg(long, conflicts_with = "running_hosts")]
     pub all_hosts_lost: bool,
     /// Do not ask for confirmation
@@ -99,7 +104,8 @@ pub struct RestoreArgs {
 }
 
 impl RestoreArgs {
-    /// Whether the recovery key signs the restore. If all hosts are evicted, that could only end a cluster that still works.
+    /// Whether the recovery key signs the restore. If all hosts are evicted, that could only end a
+    /// cluster that still works.
     fn makes_hosts_follow(&self) -> bool {
         !self.without_key && !self.all_hosts_lost
     }
@@ -209,9 +215,7 @@ pub(crate) async fn restore(
     ));
     warn_of_ships(&state, args, printer);
     if latest.is_none() && args.makes_hosts_follow() {
-        printer.note(
-            "warning: no host answers, so the cluster may still work out of reach. For a rehearsal, pass --all-hosts-lost: no host follows that",
-        );
+        printer.note("warning: no host answers, so the cluster may still work out of reach. For a rehearsal, pass --all-hosts-lost: no host follows that");
     }
     confirm(args.yes, printer)?;
     let recovery_key = read_recovery_key(args.key_file.as_deref(), args.without_key, printer)?;
@@ -312,10 +316,8 @@ pub(crate) async fn restore(
         )
     })?;
     if has_state_machine {
-        printer.note(
-            "a state machine that goes back to the backup continues when its program runs: with this data folder in place of the daemon, or \
-             on a host that joins. A program needs only the token of a join command",
-        );
+        printer.note("a state machine that goes back to the backup continues when its program runs: with this data folder in place of the daemon, or \
+             on a host that joins. A program needs only the token of a join command");
     }
     if args.all_hosts_lost {
         printer.note("within a day, run each of these commands on its host. If the host has its node.toml, only the token is needed");
@@ -354,7 +356,8 @@ fn warn_of_ships(state: &ClusterState, args: &RestoreArgs, printer: &Printer) {
     lock_out::warn(effect, &aboard.collect(), printer);
 }
 
-/// By default, the new voter does what the host that it replaces has done, or else the voter that has created the backup.
+/// By default, the new voter does what the host that it replaces has done, or else the voter that
+/// has created the backup.
 fn take_over_roles(
     options: &mut NewNodeOptions<'_>,
     state: &ClusterState,
@@ -431,7 +434,8 @@ fn member_names(state: &ClusterState) -> String {
     )
 }
 
-/// Asks members in the backup whether the cluster works. Returns the answer of the one with the newest data.
+/// Asks members in the backup whether the cluster works. Returns the answer of the one with the
+/// newest data.
 async fn ask_running_members(
     state: &ClusterState,
     cas: &[CertificateDer<'static>],
@@ -453,7 +457,8 @@ async fn ask_running_members(
         printer.progress("asking the members in the backup whether the cluster works".to_owned());
     let members: BTreeSet<SocketAddr> = members.chain(args.running_hosts.iter().copied()).collect();
     let count = members.len();
-    // After rotations or an earlier restore, the hosts have a CA that the backup does not know. They must not count as lost.
+    // After rotations or an earlier restore, the hosts have a CA that the backup does not know.
+    // They must not count as lost.
     let endangered = if args.makes_hosts_follow() {
         members.clone()
     } else {

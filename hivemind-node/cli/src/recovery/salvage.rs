@@ -1,4 +1,5 @@
-//! `hivemind region salvage`: lists the records that no voter can read, and takes them from a backup or gives them up.
+//! `hivemind region salvage`: lists the records that no voter can read, and takes them from a
+//! backup or gives them up.
 
 use std::path::{Path, PathBuf};
 use std::time::Duration;
@@ -218,7 +219,8 @@ impl Salvage<'_> {
         )))
     }
 
-    /// A stream that has all records again stays in the list for a moment, because the ranges can have other revisions too.
+    /// A stream that has all records again stays in the list for a moment, because the ranges can
+    /// have other revisions too.
     async fn settled_losses(&self) -> Result<Losses, CliError> {
         let until = Instant::now() + SETTLE_TIME;
         let mut losses = self.losses().await?;
@@ -257,7 +259,8 @@ fn open_region(
     if origin.cluster.to_string() != cluster_id {
         return Err(unusable(path, "it is a backup of another cluster"));
     }
-    // A recovery gives a region another group, so only the name identifies it. A deleted region of this name had lower revisions.
+    // A recovery gives a region another group, so only the name identifies it. A deleted region of
+    // this name had lower revisions.
     let group = origin
         .names
         .iter()

@@ -1,4 +1,5 @@
-//! `hivemind service resume web --wait`: waits until the new process of a service has passed its health checks.
+//! `hivemind service resume web --wait`: waits until the new process of a service has passed its
+//! health checks.
 
 use std::time::Duration;
 

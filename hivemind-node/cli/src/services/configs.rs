@@ -80,7 +80,8 @@ pub(crate) async fn show_config(
 pub struct ServicesArgs {
     /// Only the instances of this service. Exit status 1 if it has none
     pub name: Option<String>,
-    /// With --json, add the hosts that have failed as `failed`, and their instances as `down`. The table always has these
+    /// With --json, add the hosts that have failed as `failed`, and their instances as `down`. The
+    /// table always has these
     #[arg(long)]
     pub failed: bool,
 }
@@ -254,6 +255,8 @@ fn origin(listed: &ListedInstance) -> Option<String> {
 
 fn note_if_incomplete(printer: &Printer, is_complete: bool, items: &str) {
     if !is_complete {
-        printer.note(&format!("this node may not know all {items}, and no other node has answered it. The cluster needs a member with the role observer or dns_processor"));
+        printer.note(&format!(
+            "this node may not know all {items}, and no other node has answered it. The cluster needs a member with the role observer or dns_processor"
+        ));
     }
 }

@@ -1,4 +1,5 @@
-//! `hivemind explain`: which hosts a DNS name or an HTTP server name leads to, what is left out and why, and what a client gets.
+//! `hivemind explain`: which hosts a DNS name or an HTTP server name leads to, what is left out and
+//! why, and what a client gets.
 
 use std::collections::BTreeSet;
 use std::net::IpAddr;
@@ -250,7 +251,8 @@ pub(crate) async fn explain(
         }
         way = follow_client(&name, &published, &instances, &services.services, &servers).await?;
     }
-    // A wildcard, a name below `near` and one in a zone of Consul are right, although they are not among the known names.
+    // A wildcard, a name below `near` and one in a zone of Consul are right, although they are not
+    // among the known names.
     let has_other_form = near_name.is_some()
         || is_in_zone(&name, "consul")
         || published.iter().any(|one| one.route.is_some());
@@ -354,7 +356,9 @@ pub(crate) async fn explain(
         } else {
             format!(". Names have a zone, for example {shown_name}.node.hive")
         };
-        printer.note(&format!("no running host publishes this name{reason}; `hivemind members --all` also lists the others{hint}"));
+        printer.note(&format!(
+            "no running host publishes this name{reason}; `hivemind members --all` also lists the others{hint}"
+        ));
         if !server.is_remote() && server.settings().is_ok_and(|settings| settings.behind_nat) {
             printer.note("of other sites, a ship knows only the services in its setting `remote_services`; `hivemind config` shows it");
         }
@@ -368,7 +372,8 @@ pub(crate) async fn explain(
     Ok(())
 }
 
-/// Tries what is published at a name. `published` begins with the instances that are `named`, in the same order.
+/// Tries what is published at a name. `published` begins with the instances that are `named`, in
+/// the same order.
 async fn follow_client(
     name: &str,
     published: &[Published],
@@ -508,7 +513,8 @@ fn known_names(
     known
 }
 
-/// The zones in the settings of this machine, the cluster's own first. `None` if another machine is asked, or if it has no settings.
+/// The zones in the settings of this machine, the cluster's own first. `None` if another machine is
+/// asked, or if it has no settings.
 fn zones_in_settings(server: &ServerArgs) -> Option<Vec<String>> {
     let settings = server.settings().ok().filter(|_| !server.is_remote())?;
     let rules = file_rules(settings.roles.get(HOST_ROLE)?).ok()?;
@@ -539,7 +545,8 @@ fn pointer_to(config: &ConfigDetail, ip: IpAddr) -> Option<Published> {
 /// The size of a section without entries, in bytes: `{"records":[]}`.
 const EMPTY_SECTION: u64 = 14;
 
-/// Whether a DNS name belongs to a service: `web.service.hive.`, `v2.web.service.hive.`, `_web._tcp.service.hive.` or `_web._v2.service.hive.`
+/// Whether a DNS name belongs to a service: `web.service.hive.`, `v2.web.service.hive.`,
+/// `_web._tcp.service.hive.` or `_web._v2.service.hive.`
 fn is_name_of(instance: &ListedInstance, name: &str) -> bool {
     let names = ServiceNames::new(instance.written_name(), instance.all_tags());
     names
@@ -618,7 +625,8 @@ fn prefer_nearest_site(published: &mut [Published], instances: &[&ListedInstance
     }
 }
 
-/// A name in a zone of Consul has the instances of one datacenter: the named one, or else the server's. Both lists have the same order.
+/// A name in a zone of Consul has the instances of one datacenter: the named one, or else the
+/// server's. Both lists have the same order.
 fn prefer_datacenter(
     published: &mut [Published],
     instances: &[&ListedInstance],
@@ -680,7 +688,8 @@ fn host_of(name: &str) -> Option<NodeName> {
         .flatten()
 }
 
-/// The addresses, additional DNS records and HTTP routes of a host at a name. `served` are the services with instances that clients can use.
+/// The addresses, additional DNS records and HTTP routes of a host at a name. `served` are the
+/// services with instances that clients can use.
 fn of_config(
     config: &ConfigDetail,
     host: Option<&NodeName>,
@@ -754,7 +763,8 @@ fn of_config(
         .collect()
 }
 
-/// Replaces what the configs suggest about routes with what a proxy does. It also has the routes of hosts that are down.
+/// Replaces what the configs suggest about routes with what a proxy does. It also has the routes of
+/// hosts that are down.
 fn follow_proxy(published: &mut Vec<Published>, answer: ProxyRoutes) {
     let Some(proxy) = answer.proxy else { return };
     for one in published.iter_mut().filter(|one| one.source == "http") {
@@ -786,7 +796,8 @@ fn address_type(published: &Published) -> Option<&'static str> {
         .find(|rtype| published.source == "dns" && published.data.split(' ').next() == Some(rtype))
 }
 
-/// Of the addresses that several hosts publish at one name, clients get only those of the hosts that are most likely up.
+/// Of the addresses that several hosts publish at one name, clients get only those of the hosts
+/// that are most likely up.
 fn prefer_running_hosts(published: &mut [Published], members: &[Member]) {
     let rank = |one: &Published| match members.iter().find(|member| member.name == one.host) {
         Some(member) if member.drained || member.state == MemberState::Unreachable => 2,

@@ -21,7 +21,8 @@ use crate::value_parsers::{parse_meta, parse_seconds};
 const PATH: &str = "/api/v1/host/services";
 const INSTANCES: &str = "/api/v1/host/instances";
 
-/// Subcommands of `hivemind service`. Changes concern the host of the node that receives the request.
+/// Subcommands of `hivemind service`. Changes concern the host of the node that receives the
+/// request.
 #[derive(Clone, Debug, Subcommand)]
 pub enum ServiceSubcommand {
     /// List the services of all hosts
@@ -33,7 +34,8 @@ pub enum ServiceSubcommand {
         /// Name of the service
         name: String,
     },
-    /// Register a service of this host, or replace the registered one with this name and port. It stays until you delete it
+    /// Register a service of this host, or replace the registered one with this name and port. It
+    /// stays until you delete it
     #[command(
         name = "create",
         visible_alias = "set",
@@ -76,7 +78,8 @@ Example:
         /// Its name or id.
         #[command(flatten)]
         service: ServiceChoice,
-        /// Wait until it has passed that check. If it does not, it stays drained, and the exit status is 1
+        /// Wait until it has passed that check. If it does not, it stays drained, and the exit
+        /// status is 1
         #[arg(long)]
         wait: bool,
         /// The longest time to wait
@@ -154,10 +157,12 @@ pub struct ServiceArgs {
     /// Share of requests relative to the other instances, 1 to 256. Default: 1
     #[arg(long, value_name = "N")]
     pub weight: Option<u16>,
-    /// What clients get if the checks of all instances fail: all or empty. Default: all, but empty with --id
+    /// What clients get if the checks of all instances fail: all or empty. Default: all, but empty
+    /// with --id
     #[arg(long, value_name = "all|empty")]
     pub when_all_fail: Option<String>,
-    /// Health check: a path at the published address, or a URL with http://, https://, grpc://, grpcs:// or tcp://; repeatable
+    /// Health check: a path at the published address, or a URL with http://, https://, grpc://,
+    /// grpcs:// or tcp://; repeatable
     #[arg(long, value_name = "URL")]
     pub check: Vec<String>,
     /// The service reports itself, at least once in this time

@@ -10,7 +10,8 @@ pub(super) fn similar_name<'a>(name: &str, known: &'a BTreeSet<String>) -> Optio
         return None;
     }
     let known = || known.iter().map(String::as_str);
-    // All names end alike, so the first label decides. Otherwise, `db.service.hive` would be close to `web.service.hive`.
+    // All names end alike, so the first label decides. Otherwise, `db.service.hive` would be close
+    // to `web.service.hive`.
     let own = first_label(name);
     let alike = || known().filter(|other| closest_match(own, [first_label(other)]).is_some());
     let without_tag =

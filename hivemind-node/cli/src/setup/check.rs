@@ -34,7 +34,8 @@ pub struct CheckArgs {
     /// Treat each file as a host of its own, like hivemind-lite, and ignore the settings file
     #[arg(long)]
     pub each: bool,
-    /// Zone that the files may publish into; repeatable, the cluster's zone first. Default: the zones in the settings file, or hive.
+    /// Zone that the files may publish into; repeatable, the cluster's zone first. Default: the
+    /// zones in the settings file, or hive.
     #[arg(long = "zone", value_name = "NAME")]
     pub zones: Vec<String>,
 }
@@ -136,7 +137,8 @@ pub(crate) fn check(
     }
 }
 
-/// The errors that the installed daemon finds. Root also reads files that the daemon cannot read, for example after `umask 077`.
+/// The errors that the installed daemon finds. Root also reads files that the daemon cannot read,
+/// for example after `umask 077`.
 fn errors_of_service(
     server: &ServerArgs,
     folder: PathBuf,
@@ -176,7 +178,8 @@ struct OwnHost {
     folder: Option<PathBuf>,
     /// The file with the services that were registered on this machine. It may not exist.
     registered_services: Option<PathBuf>,
-    /// The addresses at which other nodes reach this machine. `None` if the files describe another one.
+    /// The addresses at which other nodes reach this machine. `None` if the files describe another
+    /// one.
     addresses: Option<Vec<IpAddr>>,
 }
 

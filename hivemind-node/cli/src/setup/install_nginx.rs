@@ -19,7 +19,8 @@ pub struct InstallNginxArgs {
     /// Folder of the TLS certificates that routes name
     #[arg(long, value_name = "DIR", default_value = hivemind_daemon::roles::NGINX_CERTIFICATES)]
     pub certificates: PathBuf,
-    /// Template of the configuration, which only root can write. Default: /etc/nginx/hivemind.conf.j2 if it exists, or the built-in one
+    /// Template of the configuration, which only root can write. Default:
+    /// /etc/nginx/hivemind.conf.j2 if it exists, or the built-in one
     #[arg(long, value_name = "FILE")]
     pub template: Option<PathBuf>,
 }

@@ -45,7 +45,8 @@ pub(crate) struct InstalledService {
 }
 
 impl InstalledService {
-    /// Returns the service if it will run the new node: root creates it, both paths are the default ones, and the user exists.
+    /// Returns the service if it will run the new node: root creates it, both paths are the default
+    /// ones, and the user exists.
     pub(crate) fn detect(config: &Path, data_dir: &Path) -> Option<Self> {
         let has_default_paths =
             config == Path::new(DEFAULT_CONFIG) && data_dir == Path::new(DEFAULT_DATA_DIR);
@@ -57,7 +58,8 @@ impl InstalledService {
                 .iter()
                 .any(|folder| Path::new(folder).join(UNIT).exists());
         if has_unit && daemon_user_and_group().is_none() {
-            // An archive has no script that could create the user. If this fails, the tool says how to start the daemon.
+            // An archive has no script that could create the user. If this fails, the tool says how
+            // to start the daemon.
             let _ = Command::new("systemd-sysusers")
                 .arg("hivemind.conf")
                 .stdin(Stdio::null())
@@ -76,8 +78,8 @@ impl InstalledService {
         self.has_unit.then_some(SERVICE_SOCKET)
     }
 
-    /// Runs `work` with the privileges of the service's user, on new threads. As root, writing into a folder of that user would follow
-    /// symbolic links that the user created.
+    /// Runs `work` with the privileges of the service's user, on new threads. As root, writing into
+    /// a folder of that user would follow symbolic links that the user created.
     pub(crate) fn run_as_user<T: Send>(
         &self,
         work: impl AsyncFnOnce() -> Result<T, CliError> + Send,
@@ -101,7 +103,8 @@ impl InstalledService {
             .unwrap_or_else(|panic| std::panic::resume_unwind(panic))
     }
 
-    /// Gives this thread the privileges of the unit: those of the user, and the capability to bind ports below 1024.
+    /// Gives this thread the privileges of the unit: those of the user, and the capability to bind
+    /// ports below 1024.
     fn drop_privileges(&self) -> io::Result<()> {
         let (user, group) = (Uid::from_raw(self.user), Gid::from_raw(self.group));
         set_thread_groups(&[group])?;
@@ -134,14 +137,16 @@ impl InstalledService {
         )
     }
 
-    /// Gives the data folder to the service's user if it is empty and belongs to root, as a new file system does.
+    /// Gives the data folder to the service's user if it is empty and belongs to root, as a new
+    /// file system does.
     pub(crate) fn take_new_volume(&self) -> Result<(), CliError> {
         let failed = |error| {
             CliError::Refused(format!(
                 "cannot give {DEFAULT_DATA_DIR} to the user {USER}: {error}; change its owner"
             ))
         };
-        // Root may have no access to a network file system. The service's user reports what it cannot use.
+        // Root may have no access to a network file system. The service's user reports what it
+        // cannot use.
         let Ok(folder) = File::open(DEFAULT_DATA_DIR) else {
             return Ok(());
         };
@@ -158,7 +163,8 @@ impl InstalledService {
         fchown(file, Some(self.user), Some(self.group))
     }
 
-    /// Enables and starts the systemd unit. Without systemd, prints the command that starts the daemon, and returns false.
+    /// Enables and starts the systemd unit. Without systemd, prints the command that starts the
+    /// daemon, and returns false.
     pub(crate) fn start(&self, printer: &Printer) -> Result<bool, CliError> {
         if !self.has_unit {
             printer.note(&format!("start the daemon: {START_COMMAND}"));

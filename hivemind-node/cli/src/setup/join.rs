@@ -29,7 +29,8 @@ const MESSAGE_INTERVAL: Duration = Duration::from_secs(5);
 /// Arguments of `hivemind join`.
 #[derive(Clone, Debug, Args)]
 pub struct JoinArgs {
-    /// Join token, or `-` for standard input. Other users can see arguments: prefer `-` or --token-file
+    /// Join token, or `-` for standard input. Other users can see arguments: prefer `-` or
+    /// --token-file
     #[arg(required_unless_present = "token_file")]
     pub token: Option<String>,
     /// File with the join token
@@ -41,7 +42,8 @@ pub struct JoinArgs {
     /// Allow this host to become a voter. The token must allow it too
     #[arg(long)]
     pub voter: bool,
-    /// Hosts outside its --site cannot connect to this one, so it connects to them. It cannot be a --voter
+    /// Hosts outside its --site cannot connect to this one, so it connects to them. It cannot be a
+    /// --voter
     #[arg(long)]
     pub behind_nat: bool,
     /// The settings of the new node.
@@ -141,7 +143,8 @@ fn with_site_of_token(
     sources: &SettingsSources,
 ) -> NewNodeArgs {
     let mut args = args.clone();
-    // A new option would replace those of an earlier join. Such a host finds the site in its data folder.
+    // A new option would replace those of an earlier join. Such a host finds the site in its data
+    // folder.
     let has_joined_before =
         || EffectiveSettings::of(sources).is_ok_and(|settings| settings.is_kept());
     if args.site.is_none() && sources.origin_of("site").is_none() {
@@ -216,9 +219,10 @@ async fn enroll_host(
     }
 }
 
-/// Checks that the data folder does not belong to another member. A host that was admitted but never started may enroll again, and so may
-/// a member of the same name that lost its certificate, or that a restored cluster may not know. It keeps its key, and its copies of regions.
-/// A host of a ship may always do so, because its data folder does not show that the shore refuses it.
+/// Checks that the data folder does not belong to another member. A host that was admitted but
+/// never started may enroll again, and so may a member of the same name that lost its certificate,
+/// or that a restored cluster may not know. It keeps its key, and its copies of regions. A host of
+/// a ship may always do so, because its data folder does not show that the shore refuses it.
 fn check_data_folder(data_dir: &Path, name: &NodeName, is_aboard: bool) -> Result<(), CliError> {
     // It may have been removed with events that only this folder has.
     let has_queue = data_dir
@@ -250,7 +254,8 @@ fn check_data_folder(data_dir: &Path, name: &NodeName, is_aboard: bool) -> Resul
     }
 }
 
-/// Whether a host has followed a recovery, or has data that it must not lose if a restored cluster does not know it.
+/// Whether a host has followed a recovery, or has data that it must not lose if a restored cluster
+/// does not know it.
 fn may_be_forgotten(identity: &Identity) -> bool {
     identity.epoch.generation > 1
         || identity

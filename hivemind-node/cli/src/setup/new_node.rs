@@ -1,6 +1,8 @@
-//! Determines the settings of a new node, stores them, and starts its daemon. Used by `init`, `join` and `restore`.
+//! Determines the settings of a new node, stores them, and starts its daemon. Used by `init`,
+//! `join` and `restore`.
 //!
-//! The options become a new `node.toml`. If that file exists, it stays as it is, and the data folder keeps the options that add to it.
+//! The options become a new `node.toml`. If that file exists, it stays as it is, and the data
+//! folder keeps the options that add to it.
 
 use std::fs::{self, File, OpenOptions};
 use std::io::{ErrorKind, Write as _};
@@ -31,7 +33,8 @@ const START_TIMEOUT: Duration = Duration::from_secs(10);
 pub(crate) struct NewNode {
     effective: EffectiveSettings,
     config: PathBuf,
-    /// The text of the settings file to write. `None` if the file exists, or would be lost with its container.
+    /// The text of the settings file to write. `None` if the file exists, or would be lost with its
+    /// container.
     text: Option<String>,
     /// The options for the data folder.
     kept: Vec<Assignment>,
@@ -42,8 +45,8 @@ pub(crate) struct NewNode {
 }
 
 impl NewNode {
-    /// Combines the options with the settings files. For a new `node.toml`, creates the folders that the roles read, such as the folder of host
-    /// files.
+    /// Combines the options with the settings files. For a new `node.toml`, creates the folders
+    /// that the roles read, such as the folder of host files.
     pub(crate) fn prepare(
         config: &Path,
         args: &NewNodeArgs,
@@ -108,7 +111,8 @@ impl NewNode {
         describe_addresses(&effective.settings, args, printer);
         draft.added.retain(|added| !added.is_default());
         if !is_new {
-            // Root may have created /etc/hivemind for the file, so that the service's user cannot add a folder there.
+            // Root may have created /etc/hivemind for the file, so that the service's user cannot
+            // add a folder there.
             for folder in role_folders(&effective.settings)
                 .iter()
                 .filter(|folder| folder.parent() == config.parent())
@@ -190,8 +194,8 @@ impl NewNode {
         service.run_as_user(work)
     }
 
-    /// Fails if the service still runs with data that was moved aside. That daemon would write into the folder of the new node, and systemd
-    /// would start no other.
+    /// Fails if the service still runs with data that was moved aside. That daemon would write into
+    /// the folder of the new node, and systemd would start no other.
     async fn refuse_former_daemon(&self) -> Result<(), CliError> {
         let NodeSettings { data_dir, http, .. } = self.settings();
         if !matches!(hivemind_storage::read_identity(data_dir), Ok(None)) {
@@ -208,8 +212,9 @@ impl NewNode {
         }
     }
 
-    /// Checks that the daemon can start with the existing settings file. Creates missing folders that the roles read, without the rights of
-    /// root: the service's user may have written the file.
+    /// Checks that the daemon can start with the existing settings file. Creates missing folders
+    /// that the roles read, without the rights of root: the service's user may have written the
+    /// file.
     fn check_existing_file(&self) -> Result<(), CliError> {
         if let Err(error) = File::open(&self.config)
             && error.kind() != ErrorKind::NotFound
@@ -225,7 +230,8 @@ impl NewNode {
             .try_for_each(|folder| create_folder(folder, 0o755, None))
     }
 
-    /// Stores the name, the addresses and the options in the data folder. Writes the settings file, if there is none.
+    /// Stores the name, the addresses and the options in the data folder. Writes the settings file,
+    /// if there is none.
     pub(crate) async fn write_settings(&self) -> Result<(), CliError> {
         self.run_as_daemon_user(async || {
             self.effective
@@ -271,7 +277,8 @@ impl NewNode {
         }
     }
 
-    /// Runs the daemon in the foreground, starts the installed service, or prints the command that starts the daemon.
+    /// Runs the daemon in the foreground, starts the installed service, or prints the command that
+    /// starts the daemon.
     pub(crate) async fn start(self, foreground: bool, printer: &Printer) -> Result<(), CliError> {
         if foreground {
             stop_signals::leave_to_command();
@@ -320,14 +327,19 @@ fn describe_addresses(settings: &NodeSettings, args: &NewNodeArgs, printer: &Pri
     for address in settings.addresses.iter().filter(|_| !settings.behind_nat) {
         if !is_own_address(address.ip()) {
             let ip = address.ip();
-            printer.note(&format!("this machine does not have the address {ip}; other nodes must reach it there, for example by NAT"));
+            printer.note(&format!(
+                "this machine does not have the address {ip}; other nodes must reach it there, for example by NAT"
+            ));
         } else if !args.addresses.contains(&AddressChoice::Fixed(*address)) {
-            printer.note(&format!("other nodes will connect to {address}; if this is wrong, set `addresses` in node.toml"));
+            printer.note(&format!(
+                "other nodes will connect to {address}; if this is wrong, set `addresses` in node.toml"
+            ));
         }
     }
 }
 
-/// Refuses settings with which the daemon would not start, for example a DNS address of another machine.
+/// Refuses settings with which the daemon would not start, for example a DNS address of another
+/// machine.
 fn check_roles(
     settings: &NodeSettings,
     may_refuse: bool,
@@ -369,7 +381,8 @@ fn create_folder(
     service: Option<&InstalledService>,
 ) -> Result<(), CliError> {
     let created = match service {
-        // Only the last component may be inside a folder of the service's user, and symbolic links there are not followed.
+        // Only the last component may be inside a folder of the service's user, and symbolic links
+        // there are not followed.
         Some(service) => path
             .parent()
             .map_or(Ok(()), |parent| service.create_folder(parent, 0o755))

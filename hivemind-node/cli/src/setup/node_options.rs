@@ -1,4 +1,5 @@
-//! The options of `init`, `join` and `restore` for the new node, and how they add to its settings files.
+//! The options of `init`, `join` and `restore` for the new node, and how they add to its settings
+//! files.
 
 use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
@@ -30,23 +31,27 @@ pub struct NewNodeArgs {
     /// UDP address for connections from other nodes. Default: [::]:6550
     #[arg(long, value_name = "ADDR", value_parser = parse_peer_address)]
     pub listen: Option<SocketAddr>,
-    /// Address where other nodes reach this host, or its network or interface: 10.0.0.0/8, eth1; repeatable, best first. Default: that of
-    /// --listen, or the one on the way to the cluster
+    /// Address where other nodes reach this host, or its network or interface: 10.0.0.0/8, eth1;
+    /// repeatable, best first. Default: that of --listen, or the one on the way to the cluster
     #[arg(long = "address", value_name = "ADDR")]
     pub addresses: Vec<AddressChoice>,
-    /// TCP address of the HTTP API. If it is not a loopback address, other machines need HTTPS, and all clients a credential. Default: 127.0.0.1:6553
+    /// TCP address of the HTTP API. If it is not a loopback address, other machines need HTTPS, and
+    /// all clients a credential. Default: 127.0.0.1:6553
     #[arg(long, value_name = "ADDR", value_parser = parse_http_address)]
     pub http_listen: Option<SocketAddr>,
-    /// Roles, separated by commas. They add to those in the settings files. Default: observer for init and join --voter, host for join, those in the backup for restore
+    /// Roles, separated by commas. They add to those in the settings files. Default: observer for
+    /// init and join --voter, host for join, those in the backup for restore
     #[arg(long, value_name = "ROLE", value_delimiter = ',', value_parser = role_names())]
     pub roles: Vec<String>,
     /// Regions in which the host takes part, separated by commas. Default: none
     #[arg(long, value_name = "NAME", value_delimiter = ',', value_parser = RegionName::new)]
     pub regions: Vec<RegionName>,
-    /// Data centre, zone or ship of this host. Default: the site of the join token, or of the host that restore replaces
+    /// Data centre, zone or ship of this host. Default: the site of the join token, or of the host
+    /// that restore replaces
     #[arg(long, value_name = "NAME", value_parser = SiteName::new)]
     pub site: Option<SiteName>,
-    /// Any setting, such as labels=edge,rack=a7 or dns_processor.listen=0.0.0.0:5300; repeatable. Separate the entries of a list by commas
+    /// Any setting, such as labels=edge,rack=a7 or dns_processor.listen=0.0.0.0:5300; repeatable.
+    /// Separate the entries of a list by commas
     #[arg(long = "set", value_name = "SETTING=VALUE")]
     pub settings: Vec<Assignment>,
     /// Run the daemon in the foreground
@@ -60,7 +65,8 @@ pub(crate) struct NewNodeOptions<'a> {
     pub(crate) name: Option<&'a NodeName>,
     pub(crate) voter: bool,
     pub(crate) behind_nat: bool,
-    /// The roles, regions and site for a new settings file, if neither the arguments nor other files have any.
+    /// The roles, regions and site for a new settings file, if neither the arguments nor other
+    /// files have any.
     pub(crate) default_roles: Vec<String>,
     pub(crate) default_regions: Vec<RegionName>,
     pub(crate) default_site: Option<String>,

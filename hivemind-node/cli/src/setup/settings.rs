@@ -12,7 +12,8 @@ use crate::terminal::printer::Printer;
 
 const PATH: &str = "/api/v1/host/settings";
 
-/// Asks the daemon, because it may have other environment variables than the tool. Without a daemon, reads the files.
+/// Asks the daemon, because it may have other environment variables than the tool. Without a
+/// daemon, reads the files.
 pub(crate) async fn show(
     server: &ServerArgs,
     only: Option<&str>,
@@ -30,11 +31,18 @@ pub(crate) async fn show(
     let mut all: DaemonSettings = match own {
         _ if is_remote => ApiClient::new(server, printer)?.get(PATH).await?,
         Err(error) => return Err(CliError::Usage(error.to_string())),
-        Ok(own) => ApiClient::for_socket(&own.settings.http.socket).get(PATH).await.unwrap_or_else(|_| {
-            printer.note("the daemon does not answer, so this is from the files, and from the environment of this command");
-            own.missing.iter().for_each(|missing| printer.note(&missing.to_string()));
-            DaemonSettings { settings: own.values }
-        }),
+        Ok(own) => ApiClient::for_socket(&own.settings.http.socket)
+            .get(PATH)
+            .await
+            .unwrap_or_else(|_| {
+                printer.note("the daemon does not answer, so this is from the files, and from the environment of this command");
+                own.missing
+                    .iter()
+                    .for_each(|missing| printer.note(&missing.to_string()));
+                DaemonSettings {
+                    settings: own.values,
+                }
+            }),
     };
     if let Some(only) = only {
         all.settings.retain(|found| {

@@ -21,7 +21,8 @@ pub(crate) fn confirm(is_confirmed: bool, printer: &Printer) -> Result<(), CliEr
     }
 }
 
-/// Says what will happen, and asks for confirmation, but only at a terminal: scripts have always run the command without a question.
+/// Says what will happen, and asks for confirmation, but only at a terminal: scripts have always
+/// run the command without a question.
 pub(crate) fn confirm_at_terminal(
     is_confirmed: bool,
     effect: &str,

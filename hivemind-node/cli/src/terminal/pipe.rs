@@ -16,7 +16,8 @@ const FULL_PAUSE: Timespec = Timespec {
     tv_sec: 0,
     tv_nsec: 200_000_000,
 };
-/// How often, and how long, to wait for a quick reader. Timers of the runtime take a millisecond at least.
+/// How often, and how long, to wait for a quick reader. Timers of the runtime take a millisecond at
+/// least.
 const QUICK_READER: (usize, Timespec) = (
     10,
     Timespec {

@@ -46,7 +46,8 @@ impl Printer {
         write_after_change(&self.format(data, to_text)?, "the change was made").map(drop)
     }
 
-    /// Prints a new secret. If this fails, the error says to revoke the secret, because it cannot be shown again.
+    /// Prints a new secret. If this fails, the error says to revoke the secret, because it cannot
+    /// be shown again.
     pub(crate) fn secret<T: Serialize>(
         &self,
         data: &T,
@@ -81,7 +82,8 @@ impl Printer {
         write_read_data(text)
     }
 
-    /// Prints text about a change that goes on if this fails. Returns `false` if the reader of standard output is gone.
+    /// Prints text about a change that goes on if this fails. Returns `false` if the reader of
+    /// standard output is gone.
     pub(crate) fn progress_text(&self, text: &str) -> Result<bool, CliError> {
         write_after_change(text, "the command goes on")
     }
@@ -108,9 +110,11 @@ impl Printer {
         write_read_data(content).map(drop)
     }
 
-    /// Waits until the reader of standard output is gone. Never returns if standard output is a file.
+    /// Waits until the reader of standard output is gone. Never returns if standard output is a
+    /// file.
     pub(crate) async fn closed(&self) {
-        // A duplicate shares the blocking mode with the original. The unchecked constructor leaves it as it is.
+        // A duplicate shares the blocking mode with the original. The unchecked constructor leaves
+        // it as it is.
         let out = io::stdout()
             .as_fd()
             .try_clone_to_owned()
@@ -183,7 +187,8 @@ fn shows_colors() -> bool {
     })
 }
 
-/// Standard output, for data that is useless unless it is complete. A reader that is gone is an error.
+/// Standard output, for data that is useless unless it is complete. A reader that is gone is an
+/// error.
 pub(crate) struct WholeOutput;
 
 impl io::Write for WholeOutput {
@@ -207,7 +212,8 @@ pub(crate) fn write_stderr(text: &str) {
     let _ = pipe::write_all(io::stderr().as_fd(), printable_lines(text).as_bytes());
 }
 
-/// One line of another program. Tabs stay, and so do colors on a terminal. Other control characters, and bytes that are not UTF-8, are escaped.
+/// One line of another program. Tabs stay, and so do colors on a terminal. Other control
+/// characters, and bytes that are not UTF-8, are escaped.
 pub(crate) fn printable_bytes(line: &[u8]) -> String {
     if shows_colors() {
         with_colors(line)
@@ -221,7 +227,8 @@ pub(crate) fn counted(count: u64, noun: &str) -> String {
     format!("{count} {noun}{}", if count == 1 { "" } else { "s" })
 }
 
-/// Keeps the sequences that select colors and weights (ECMA-48, section 8.3.117), and resets them at the end of the line.
+/// Keeps the sequences that select colors and weights (ECMA-48, section 8.3.117), and resets them
+/// at the end of the line.
 fn with_colors(line: &[u8]) -> String {
     let mut parts = line.split(|byte| *byte == 0x1b);
     let (mut text, mut reset) = (escaped(parts.next().unwrap_or_default()), "");
@@ -310,7 +317,8 @@ fn write_read_data(text: impl AsRef<[u8]>) -> Result<bool, CliError> {
     })
 }
 
-/// Writes to standard output. A closed pipe is not an error: its reader has finished, and the result is `false`.
+/// Writes to standard output. A closed pipe is not an error: its reader has finished, and the
+/// result is `false`.
 fn write_stdout(text: impl AsRef<[u8]>) -> io::Result<bool> {
     pipe::write_all(io::stdout().as_fd(), text.as_ref())
 }

@@ -18,8 +18,8 @@ static IS_ACTIVE: AtomicBool = AtomicBool::new(false);
 pub(crate) struct ProgressLine(Option<JoinHandle<()>>);
 
 impl ProgressLine {
-    /// Starts a progress line. Does nothing if standard error is not a terminal, or if another line is active: the outer operation has
-    /// the better description.
+    /// Starts a progress line. Does nothing if standard error is not a terminal, or if another line
+    /// is active: the outer operation has the better description.
     pub(crate) fn start(text: String) -> Self {
         ProgressLine::changing(move || text.clone())
     }
@@ -49,7 +49,8 @@ impl Drop for ProgressLine {
     }
 }
 
-/// Makes room for a message, which would otherwise continue the progress line. That line returns with its next update.
+/// Makes room for a message, which would otherwise continue the progress line. That line returns
+/// with its next update.
 pub(super) fn erase_progress_line() {
     if IS_ACTIVE.load(Ordering::Relaxed) {
         write_terminal("\r\u{1b}[K");

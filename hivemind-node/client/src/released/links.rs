@@ -1,4 +1,5 @@
-//! Sends requests through a program's own [`NodeAccess`] or [`ApiNode`], which takes only the released types.
+//! Sends requests through a program's own [`NodeAccess`] or [`ApiNode`], which takes only the
+//! released types.
 
 use std::sync::Arc;
 use std::time::Duration;

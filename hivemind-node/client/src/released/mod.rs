@@ -1,4 +1,5 @@
-//! The calls that take or return the released types of requests. They convert, and use [the one path](crate::sending).
+//! The calls that take or return the released types of requests. They convert, and use
+//! [the one path](crate::sending).
 
 mod links;
 mod node_access;
@@ -58,7 +59,8 @@ impl KeyPages {
 }
 
 impl WatchCursor {
-    /// The next query, for at most `limit` records. With `may_wait`, a query for changes waits a while for the first one.
+    /// The next query, for at most `limit` records. With `may_wait`, a query for changes waits a
+    /// while for the first one.
     pub fn query(&self, limit: u32, may_wait: bool) -> RegionQuery {
         released::first_query(self.next_query(limit, may_wait))
             .expect("the first release could follow keys")

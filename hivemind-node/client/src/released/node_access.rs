@@ -27,7 +27,8 @@ pub trait NodeAccess: Debug + Send + Sync {
         command: &'a RegionCommand,
     ) -> BoxFuture<'a, Result<RegionResult, ClientError>>;
 
-    /// Proposes a command, and repeats it for some time while its outcome is unknown. It is applied at most once.
+    /// Proposes a command, and repeats it for some time while its outcome is unknown. It is applied
+    /// at most once.
     fn change_patiently<'a>(
         &'a self,
         client: &'a RegionClient,
@@ -36,12 +37,14 @@ pub trait NodeAccess: Debug + Send + Sync {
         self.change(client, command)
     }
 
-    /// Whether the node implements [`NodeAccess::change_patiently`]. If not, the client repeats its writes, under an id of its own.
+    /// Whether the node implements [`NodeAccess::change_patiently`]. If not, the client repeats its
+    /// writes, under an id of its own.
     fn repeats_commands(&self) -> bool {
         false
     }
 
-    /// Proposes a [`RegionCommand::Fetch`] once, and asks for its records. Before the feature `records-2`, the result has none.
+    /// Proposes a [`RegionCommand::Fetch`] once, and asks for its records. Before the feature
+    /// `records-2`, the result has none.
     fn fetch<'a>(
         &'a self,
         client: &'a RegionClient,
@@ -67,8 +70,9 @@ pub trait NodeAccess: Debug + Send + Sync {
         Box::pin(async { Err(ClientError::Unsupported) })
     }
 
-    /// Asks [`LaterQuery::RevisionBefore`](crate::later::LaterQuery::RevisionBefore). [`ClientError::Unsupported`]: the stream has no queued
-    /// events, so the client can search by the times of its records.
+    /// Asks [`LaterQuery::RevisionBefore`](crate::later::LaterQuery::RevisionBefore).
+    /// [`ClientError::Unsupported`]: the stream has no queued events, so the client can search by
+    /// the times of its records.
     fn revision_before<'a>(
         &'a self,
         _client: &'a RegionClient,

@@ -1,4 +1,5 @@
-//! An entry of the setting `addresses`: an address, or a network or interface in which this machine has one.
+//! An entry of the setting `addresses`: an address, or a network or interface in which this machine
+//! has one.
 
 use std::fmt;
 use std::net::{IpAddr, Ipv6Addr, SocketAddr};
@@ -17,7 +18,8 @@ const MAX_INTERFACE: usize = 15;
 pub enum AddressChoice {
     /// The address itself.
     Fixed(SocketAddr),
-    /// The first address in the network with this prefix length. Those on the loopback interface come last.
+    /// The first address in the network with this prefix length. Those on the loopback interface
+    /// come last.
     Network(IpAddr, u8),
     /// The first address of this interface. IPv4 comes before IPv6.
     Interface(String),

@@ -1,6 +1,7 @@
 //! Finds the addresses of a host whose settings do not name all of them.
 //!
-//! A host keeps an address that it has found, until the machine loses it or gets one with a better [rank](OwnAddress::rank).
+//! A host keeps an address that it has found, until the machine loses it or gets one with a better
+//! [rank](OwnAddress::rank).
 
 use std::net::{IpAddr, SocketAddr};
 
@@ -35,7 +36,8 @@ pub(super) struct FoundAddresses {
 }
 
 impl AddressSearch {
-    /// Looks at the machine as it is now, and notes the result in `found`. Returns at least one address, or says why there is none.
+    /// Looks at the machine as it is now, and notes the result in `found`. Returns at least one
+    /// address, or says why there is none.
     pub(super) fn run(&self, found: &mut Found) -> Result<FoundAddresses, String> {
         let mut listed = own_addresses();
         if let Ok(own) = &mut listed {
@@ -81,7 +83,8 @@ impl AddressSearch {
                         "the interfaces of this machine".to_owned()
                     });
                 }
-                // The entry has worked before, so it is not a typing error. The host continues in its other networks.
+                // The entry has worked before, so it is not a typing error. The host continues in
+                // its other networks.
                 Err(problem) if stored.is_some() => last_problem = problem,
                 Err(problem) => return Err(problem),
             }
@@ -93,7 +96,8 @@ impl AddressSearch {
         }
     }
 
-    /// The addresses that were found before, whether or not the machine has them now. `None` if an entry has never worked.
+    /// The addresses that were found before, whether or not the machine has them now. `None` if an
+    /// entry has never worked.
     pub(super) fn last_result(&self, found: &Found) -> Option<FoundAddresses> {
         let stored = |key: &str| {
             Some(SocketAddr::new(
@@ -147,7 +151,8 @@ impl AddressSearch {
                 .to_owned()
         };
         let ip = choose(stored, fresh.ok_or_else(no_route), own)?;
-        // An address on another interface is not stored, so the host returns to an interface that was only late.
+        // An address on another interface is not stored, so the host returns to an interface that
+        // was only late.
         if let Some(own) = own.iter().filter(is_on_interface).find(|own| own.ip == ip) {
             found.set(INTERFACE, own.interface.clone());
             found.set(ROUTE, ip.to_string());

@@ -9,7 +9,8 @@ use hivemind_sections::spelling::closest_match;
 use super::schema;
 use crate::roles::ROLES;
 
-/// The beginning of the environment variables with settings. `HIVEMIND_SET_HTTP_LISTEN` is `http.listen`.
+/// The beginning of the environment variables with settings. `HIVEMIND_SET_HTTP_LISTEN` is
+/// `http.listen`.
 pub const VARIABLE_PREFIX: &str = "HIVEMIND_SET_";
 
 /// One setting with its value, or an enabled role.
@@ -68,7 +69,8 @@ impl Assignment {
         )
     }
 
-    /// Reads an environment variable that begins with [`VARIABLE_PREFIX`]. `HIVEMIND_SET_ROLES` lists roles.
+    /// Reads an environment variable that begins with [`VARIABLE_PREFIX`]. `HIVEMIND_SET_ROLES`
+    /// lists roles.
     pub(super) fn of_variable(name: &str, text: &str) -> Result<Vec<Self>, String> {
         let variable_of =
             |path: &str| format!("{VARIABLE_PREFIX}{}", path.replace('.', "_").to_uppercase());

@@ -79,9 +79,11 @@ fn read_labels(value: &SettingValue) -> Result<Vec<String>, String> {
     }
 }
 
-/// Loads the file of the root service. It has the setting `name` and the table `commands` of `node.toml`.
+/// Loads the file of the root service. It has the setting `name` and the table `commands` of
+/// `node.toml`.
 ///
-/// The default name is the host name. It never comes from the daemon, which could then ask for the commands of another host.
+/// The default name is the host name. It never comes from the daemon, which could then ask for the
+/// commands of another host.
 pub fn load_command_settings(path: &Path) -> Result<(NodeName, Commands), SettingsFileError> {
     let text = read_text(path).map_err(|source| SettingsFileError::Unreadable {
         path: path.to_owned(),

@@ -1,4 +1,5 @@
-//! The settings that all sources of a host add up to, with the name and the addresses that were found for it.
+//! The settings that all sources of a host add up to, with the name and the addresses that were
+//! found for it.
 
 use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
@@ -28,7 +29,8 @@ use super::toml_document::SettingsDocument;
 /// The settings of a host.
 #[derive(Debug)]
 pub struct EffectiveSettings {
-    /// The values. The name and the addresses are valid only if nothing is [`missing`](Self::missing).
+    /// The values. The name and the addresses are valid only if nothing is
+    /// [`missing`](Self::missing).
     pub settings: NodeSettings,
     /// The site of the host.
     pub site: Option<SiteName>,
@@ -42,7 +44,8 @@ pub struct EffectiveSettings {
     pub(crate) has_max_rate: bool,
     /// Each setting with its origin.
     pub values: Vec<DaemonSetting>,
-    /// Why the name or an address was not found. That can change, for example when the network is up.
+    /// Why the name or an address was not found. That can change, for example when the network is
+    /// up.
     pub missing: Option<SettingsFileError>,
     pub(crate) sources: SettingsSources,
     found: Found,
@@ -148,14 +151,16 @@ impl EffectiveSettings {
         self.missing.take().map_or(Ok(self), Err)
     }
 
-    /// A function that returns the addresses which these settings give at the time of the call. `None` if they cannot change.
+    /// A function that returns the addresses which these settings give at the time of the call.
+    /// `None` if they cannot change.
     pub(crate) fn address_finder(&self) -> Option<impl Fn() -> Vec<SocketAddr> + use<>> {
         let search = self.search.clone()?;
         let found = self.found.clone();
         Some(move || search.run(&mut found.clone()).unwrap_or_default().addresses)
     }
 
-    /// Stores the name and the addresses that were found in the data folder. Call it after the node has created that.
+    /// Stores the name and the addresses that were found in the data folder. Call it after the node
+    /// has created that.
     ///
     /// # Errors
     /// A message for the user.
@@ -168,7 +173,8 @@ impl EffectiveSettings {
         })
     }
 
-    /// Like [`keep_found`](Self::keep_found), and also stores the options with which the host has joined.
+    /// Like [`keep_found`](Self::keep_found), and also stores the options with which the host has
+    /// joined.
     ///
     /// # Errors
     /// A message for the user.
@@ -204,8 +210,8 @@ impl EffectiveSettings {
 }
 
 impl NodeSettings {
-    /// Loads a settings file, the files in `conf.d` beside it, and the environment variables. Finds the name and the addresses if these do not
-    /// have them.
+    /// Loads a settings file, the files in `conf.d` beside it, and the environment variables. Finds
+    /// the name and the addresses if these do not have them.
     ///
     /// # Errors
     /// [`SettingsFileError`], with all invalid settings of one file.
@@ -213,7 +219,8 @@ impl NodeSettings {
         Ok(EffectiveSettings::load(path)?.complete()?.settings)
     }
 
-    /// The path of the daemon's socket according to settings that may have errors. If they give no path, the default.
+    /// The path of the daemon's socket according to settings that may have errors. If they give no
+    /// path, the default.
     pub fn socket_path(path: &Path) -> PathBuf {
         let sources = SettingsSources::read_readable(path).0;
         let (document, data_dir) = sources.document();
@@ -240,7 +247,8 @@ fn find_name(document: &mut SettingsDocument, found: &mut Found) -> Result<(), S
     name.map(drop)
 }
 
-/// What the host must look for. `None` if the settings name all addresses, or are invalid: `read_settings` reports that.
+/// What the host must look for. `None` if the settings name all addresses, or are invalid:
+/// `read_settings` reports that.
 fn address_search(
     document: &SettingsDocument,
     peers: &[SocketAddr],
@@ -283,7 +291,8 @@ fn find_addresses(
         .peek("regions", SettingValue::texts)
         .is_some_and(|regions| !regions.is_empty());
     let mut result = search.run(found);
-    // A host of a ship keeps its address while its network is down. It cannot tell the others of a change before the link returns.
+    // A host of a ship keeps its address while its network is down. It cannot tell the others of a
+    // change before the link returns.
     if is_behind_nat && document.peek("site", read_site).flatten().is_some() {
         result = result.or_else(|problem| search.last_result(found).ok_or(problem));
     }

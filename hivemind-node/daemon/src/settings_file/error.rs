@@ -30,7 +30,8 @@ impl fmt::Display for InvalidSetting {
     }
 }
 
-/// Control characters from a file could forge further lines of a log, and invisible ones would make a wrong value look right.
+/// Control characters from a file could forge further lines of a log, and invisible ones would make
+/// a wrong value look right.
 fn write_visibly(f: &mut fmt::Formatter<'_>, text: &str) -> fmt::Result {
     text.chars().try_for_each(|c| match c {
         _ if c.is_control() => write!(f, "{}", c.escape_debug()),

@@ -1,4 +1,5 @@
-//! The name and the addresses that a host has found itself. The data folder keeps them, so that they change only for a reason.
+//! The name and the addresses that a host has found itself. The data folder keeps them, so that
+//! they change only for a reason.
 
 use std::collections::BTreeMap;
 use std::io;

@@ -16,7 +16,8 @@ pub(super) struct OwnAddress {
 }
 
 impl OwnAddress {
-    /// Lower is better. Several machines often share a virtual address on the loopback interface, so such an address comes last.
+    /// Lower is better. Several machines often share a virtual address on the loopback interface,
+    /// so such an address comes last.
     pub(super) fn rank(&self) -> (bool, bool, AddressState) {
         (self.is_on_loopback, self.ip.is_ipv6(), self.state)
     }
@@ -29,7 +30,8 @@ pub(super) fn own_addresses() -> Result<Vec<OwnAddress>, String> {
     Ok(own)
 }
 
-/// Lists the addresses that the settings of a client can name. Containers often reach their host at a link-local one of IPv4.
+/// Lists the addresses that the settings of a client can name. Containers often reach their host at
+/// a link-local one of IPv4.
 ///
 /// # Errors
 /// The system does not list them.

@@ -1,4 +1,5 @@
-//! An entry of the setting `http.metrics_listen`: an address, a network or an interface, with an optional port.
+//! An entry of the setting `http.metrics_listen`: an address, a network or an interface, with an
+//! optional port.
 
 use std::net::SocketAddr;
 

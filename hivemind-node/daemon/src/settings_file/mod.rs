@@ -1,7 +1,8 @@
 //! The daemon's settings: reads, validates and writes `node.toml`.
 //!
-//! `sources.rs` collects the files and variables, and `effective.rs` completes them. `schema.rs` lists all settings. Those of a role come from its descriptor. Unknown settings are errors. The commented file and
-//! docs/reference/settings.md are generated from the schema.
+//! `sources.rs` collects the files and variables, and `effective.rs` completes them. `schema.rs`
+//! lists all settings. Those of a role come from its descriptor. Unknown settings are errors. The
+//! commented file and docs/reference/settings.md are generated from the schema.
 
 mod address_choice;
 mod address_search;

@@ -54,7 +54,8 @@ pub struct NodeSettings {
     pub seeds: Vec<Seed>,
     /// How long the cluster keeps the node's DNS names while it restarts. At most 1 h.
     pub restart_grace: Duration,
-    /// Regions refuse writes if the disk has less free space than this and than 5 % of its size. In bytes.
+    /// Regions refuse writes if the disk has less free space than this and than 5 % of its size. In
+    /// bytes.
     pub min_free_bytes: u64,
     /// The `[http]` table.
     pub http: HttpTable,
@@ -71,7 +72,8 @@ pub struct NodeSettings {
 /// Settings of the HTTP API.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct HttpTable {
-    /// The TCP address. An address that is not loopback uses HTTPS. Loopback then has plain HTTP on the same port.
+    /// The TCP address. An address that is not loopback uses HTTPS. Loopback then has plain HTTP on
+    /// the same port.
     pub listen: SocketAddr,
     /// The access without a credential, over loopback.
     pub anonymous: Anonymous,
@@ -170,7 +172,8 @@ impl NodeSettings {
         crate::roles::create(&self.roles)
     }
 
-    /// The settings that differ in `new` and apply after a restart. `name` is not compared: a different name means settings of another node.
+    /// The settings that differ in `new` and apply after a restart. `name` is not compared: a
+    /// different name means settings of another node.
     pub fn needs_restart(&self, new: &NodeSettings) -> Vec<String> {
         let changes = [
             ("data_dir", self.data_dir != new.data_dir),
@@ -222,7 +225,10 @@ pub(super) fn read_settings(document: &mut SettingsDocument) -> Option<NodeSetti
     let behind_nat = document.get("behind_nat", SettingValue::boolean);
     if behind_nat == Some(true) {
         if voter == Some(true) {
-            document.reject("voter", "a host behind NAT cannot vote, because the other voters cannot connect to it; set `voter = false`");
+            document.reject(
+                "voter",
+                "a host behind NAT cannot vote, because the other voters cannot connect to it; set `voter = false`",
+            );
         }
         if site == Some(None) && regions.as_ref().is_some_and(|regions| !regions.is_empty()) {
             document.reject(
@@ -234,8 +240,10 @@ pub(super) fn read_settings(document: &mut SettingsDocument) -> Option<NodeSetti
         && listen.ip().is_unspecified()
         && addresses.is_empty()
     {
-        document
-            .reject("addresses", "required because `listen` is a wildcard address; write the address of this node: [\"192.0.2.1:6550\"]");
+        document.reject(
+            "addresses",
+            "required because `listen` is a wildcard address; write the address of this node: [\"192.0.2.1:6550\"]",
+        );
     }
     let http_listen = document.get("http.listen", |value| value.address(DEFAULT_HTTP_PORT));
     let anonymous = document.one_of("http.anonymous", ANONYMOUS);

@@ -67,8 +67,9 @@ fn service_names(value: &SettingValue) -> Result<Vec<String>, String> {
     let parse = |name: &str| {
         match name {
         RemoteServices::ALL => Ok(name.to_owned()),
-        _ => names::parse_name(name)
-            .map_err(|error| format!("{name:?} is not the name of a service: {error}; write whole names, or \"*\" for all")),
+        _ => names::parse_name(name).map_err(|error| {
+            format!("{name:?} is not the name of a service: {error}; write whole names, or \"*\" for all")
+        }),
     }
     };
     value

@@ -11,12 +11,14 @@ pub(super) const TOKEN_FILE: &str = "join-token";
 /// The default data folder.
 pub const DEFAULT_DATA_DIR: &str = "/var/lib/hivemind";
 
-/// The Unix socket of a host that was set up for the systemd service. The group `hivemind` can enter its folder.
+/// The Unix socket of a host that was set up for the systemd service. The group `hivemind` can
+/// enter its folder.
 pub const SERVICE_SOCKET: &str = "/run/hivemind/hivemind.sock";
 
 /// A table of `node.toml`.
 pub(super) struct Table {
-    /// The names of the table and its parents, separated by dots: `roles.host`. Empty for the top level.
+    /// The names of the table and its parents, separated by dots: `roles.host`. Empty for the top
+    /// level.
     pub(super) path: String,
     /// What the role does, if this is the table of a role. Such a table enables the role.
     pub(super) role: Option<&'static str>,

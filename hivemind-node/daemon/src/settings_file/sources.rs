@@ -158,7 +158,8 @@ impl SettingsSources {
             )
         };
         let mut warnings: Vec<String> = self.mistaken_files.iter().map(ignored).collect();
-        // A shell or a container file passes an empty text for a variable of its own that is not set.
+        // A shell or a container file passes an empty text for a variable of its own that is not
+        // set.
         let of_files = SettingsSources {
             overrides: Vec::new(),
             ..self.clone()
@@ -199,7 +200,8 @@ impl SettingsSources {
             .is_some_and(|(path, _)| *path == self.config)
     }
 
-    /// Whether `node.toml` exists, and is more than the empty template that the daemon writes after a join.
+    /// Whether `node.toml` exists, and is more than the empty template that the daemon writes after
+    /// a join.
     pub(crate) fn has_edited_config(&self) -> bool {
         self.has_config() && self.files[0].1 != settings_template::<&str>(&[])
     }
@@ -221,7 +223,8 @@ impl SettingsSources {
 
     /// The socket of the daemon if no readable source names one.
     pub(super) fn default_socket(&self, data_dir: &Path) -> PathBuf {
-        // The data folder may name the socket of the service, but the group `hivemind` cannot read it there.
+        // The data folder may name the socket of the service, but the group `hivemind` cannot read
+        // it there.
         let is_closed = fs::File::open(data_dir.join(KEPT_FILE))
             .is_err_and(|error| error.kind() == io::ErrorKind::PermissionDenied);
         if is_closed

@@ -4,9 +4,10 @@ use std::fmt::Write as _;
 
 use super::schema;
 
-/// The text of a settings file with these values, given as path and TOML value. All other settings are commented out and show their
-/// defaults. A role is enabled by its table, so the table is commented out too, unless one of its settings or the table itself
-/// (`roles.host`) is among the paths.
+/// The text of a settings file with these values, given as path and TOML value. All other settings
+/// are commented out and show their defaults. A role is enabled by its table, so the table is
+/// commented out too, unless one of its settings or the table itself (`roles.host`) is among the
+/// paths.
 pub fn settings_template<P: AsRef<str>>(values: &[(P, String)]) -> String {
     let mut out =
         String::from("# Settings of hivemind-node. Commented settings show their defaults.\n");

@@ -259,11 +259,20 @@ fn load_files(files: &[(&str, &str)]) -> Result<EffectiveSettings, String> {
 #[test]
 fn each_value_comes_from_the_first_source_that_has_it() {
     let loaded = load_files(&[
-        ("node.toml", "addresses = [\"lo\", \"192.0.2.1:7\"]\nvoter = true\n[http]\nmax_rate = 5\n[log]\n[http]\nanonymous = \"none\"\n"),
-        ("conf.d/a.toml", "\u{feff}voter = true\r\nlabels = [\"edge\"]\r\n[roles.observer]\r\n"),
+        (
+            "node.toml",
+            "addresses = [\"lo\", \"192.0.2.1:7\"]\nvoter = true\n[http]\nmax_rate = 5\n[log]\n[http]\nanonymous = \"none\"\n",
+        ),
+        (
+            "conf.d/a.toml",
+            "\u{feff}voter = true\r\nlabels = [\"edge\"]\r\n[roles.observer]\r\n",
+        ),
         ("conf.d/.a.toml", "nonsense"),
         ("conf.d/a.toml.bak", "nonsense"),
-        ("data/settings.toml", "labels = [\"old\"]\nregions = [\"eu\"]\n[roles.host]\n"),
+        (
+            "data/settings.toml",
+            "labels = [\"old\"]\nregions = [\"eu\"]\n[roles.host]\n",
+        ),
         ("data/found", "name web7\naddress in lo 127.0.0.9\n"),
     ])
     .unwrap();

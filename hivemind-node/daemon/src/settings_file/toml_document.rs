@@ -58,9 +58,11 @@ impl SettingsDocument {
         }
     }
 
-    /// Adds as much as possible of a file, and records unknown settings and those that another line has set differently.
+    /// Adds as much as possible of a file, and records unknown settings and those that another line
+    /// has set differently.
     ///
-    /// Unlike in TOML, a table may appear twice, so that a block from the manual can be pasted at the end of a file.
+    /// Unlike in TOML, a table may appear twice, so that a block from the manual can be pasted at
+    /// the end of a file.
     pub(super) fn add_file(&mut self, path: &Path, text: &str) {
         let is_toml = DeTable::parse(text).is_ok();
         let starts = text
@@ -298,7 +300,8 @@ impl SettingsDocument {
         .ok()
     }
 
-    /// Reads a setting, or its default, with one of the methods of [`SettingValue`]. `None` without an error if there is neither.
+    /// Reads a setting, or its default, with one of the methods of [`SettingValue`]. `None` without
+    /// an error if there is neither.
     pub(super) fn get<T>(
         &mut self,
         path: &str,

@@ -1,8 +1,9 @@
 //! The file that `hivemind backup` creates, and the voter that `hivemind restore` creates from it.
 //!
-//! The file is a [checksummed file](hivemind_storage::checksummed_file). Its body is an encoded `Header`, followed by one snapshot for each
-//! Raft group. If the snapshots name files of records, these follow: see `scanner.rs`.
-//! The snapshots can end with an outline for the tool of version 0.1.2, which repeats their groups.
+//! The file is a [checksummed file](hivemind_storage::checksummed_file). Its body is an encoded
+//! `Header`, followed by one snapshot for each Raft group. If the snapshots name files of records,
+//! these follow: see `scanner.rs`. The snapshots can end with an outline for the tool of version
+//! 0.1.2, which repeats their groups.
 
 pub(crate) mod offline;
 pub(crate) mod one_region;

@@ -15,7 +15,8 @@ use super::{BackupFile, BackupStream, FileSource, SealedText};
 use crate::ca_key_store;
 use crate::enroll::CERTIFICATE_FILE;
 
-/// The CA with which the node of a data folder has issued certificates. `None` if it is missing or damaged.
+/// The CA with which the node of a data folder has issued certificates. `None` if it is missing or
+/// damaged.
 fn stored_ca(folder: &Path) -> Option<CertificateAuthority> {
     CertificateAuthority::load(&folder.join(ca_key_store::FOLDER)).ok()?
 }

@@ -20,9 +20,11 @@ use super::region_source::own_backup;
 use super::{BackupFile, BackupStream};
 use crate::handle::{NodeHandle, ReadError};
 
-/// A voter gives up after this many requests without an answer. That takes a minute, in which a flapping link returns.
+/// A voter gives up after this many requests without an answer. That takes a minute, in which a
+/// flapping link returns.
 const MAX_SILENT_ATTEMPTS: usize = 8;
-/// The maximum number of saved files that a voter names to a host. The host sends further ones again.
+/// The maximum number of saved files that a voter names to a host. The host sends further ones
+/// again.
 const MAX_SAVED_FILES: usize = 256;
 
 /// Why one region was not saved or restored.
@@ -55,7 +57,8 @@ pub enum RegionBackupError {
     Node(#[from] ReadError),
 }
 
-/// The backup of a created region, without the files whose hashes are in `saved`. A host of the region needs no other node for it.
+/// The backup of a created region, without the files whose hashes are in `saved`. A host of the
+/// region needs no other node for it.
 ///
 /// # Errors
 /// [`RegionBackupError`].

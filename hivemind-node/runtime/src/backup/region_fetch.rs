@@ -1,7 +1,8 @@
 //! Fetches the backup of one region from a host, over the connections that the members have anyway.
 //!
-//! One piece is under way at a time. If it is overdue, it may be lost or only slow. So the voter asks for empty pieces until one arrives.
-//! Answers keep their order, so the piece has then arrived too, or is lost.
+//! One piece is under way at a time. If it is overdue, it may be lost or only slow. So the voter
+//! asks for empty pieces until one arrives. Answers keep their order, so the piece has then arrived
+//! too, or is lost.
 
 use std::time::Duration;
 

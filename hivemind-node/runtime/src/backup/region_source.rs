@@ -1,4 +1,5 @@
-//! Creates the backup of one region from the copy of this node, and sends it to the voters that ask.
+//! Creates the backup of one region from the copy of this node, and sends it to the voters that
+//! ask.
 
 use std::collections::BTreeMap;
 
@@ -17,10 +18,12 @@ use super::region_fetch::MAX_SILENCE;
 use super::{BackupFile, BackupStream};
 use crate::handle::NodeHandle;
 
-/// The number of backups that a host sends at once. A further one ends the least recently used transfer.
+/// The number of backups that a host sends at once. A further one ends the least recently used
+/// transfer.
 const MAX_TRANSFERS: usize = 4;
 
-/// The backup of this node's copy, without the files whose hashes are in `saved`. `None` if it has no readable copy.
+/// The backup of this node's copy, without the files whose hashes are in `saved`. `None` if it has
+/// no readable copy.
 pub(super) async fn own_backup(
     node: &NodeHandle,
     group: GroupId,
@@ -117,7 +120,8 @@ impl Outgoing {
     }
 }
 
-/// Answers the voters until the node stops. It also frees the files of abandoned transfers and uploads.
+/// Answers the voters until the node stops. It also frees the files of abandoned transfers and
+/// uploads.
 pub(crate) async fn serve_voters(node: &NodeHandle) {
     let serve = async {
         let mut messages = node.backup_messages.subscribe();

@@ -38,7 +38,8 @@ pub struct RestoredVoter<R> {
     pub addresses: Vec<SocketAddr>,
     /// The roles that it performs.
     pub roles: Vec<RoleSpec>,
-    /// The CA of the backup. `None`: a new one. If there is a recovery key, it vouches for the new one.
+    /// The CA of the backup. `None`: a new one. If there is a recovery key, it vouches for the new
+    /// one.
     pub ca: Option<CertificateAuthority>,
     /// The files of records that it needs, with their offsets in the backup.
     pub files: Vec<(FileId, u64)>,
@@ -54,7 +55,8 @@ pub struct NewVoter {
     pub addresses: Vec<SocketAddr>,
     /// The roles that it performs.
     pub roles: Vec<RoleSpec>,
-    /// The CA of the backup. `None`: a new one. If there is a recovery key, it vouches for the new one.
+    /// The CA of the backup. `None`: a new one. If there is a recovery key, it vouches for the new
+    /// one.
     pub ca: Option<CertificateAuthority>,
     /// The backup file, and where the files of records that it needs are in it.
     pub records: (std::fs::File, Vec<(FileId, u64)>),
@@ -124,10 +126,12 @@ impl NewVoter {
 }
 
 impl<R: Fn(&mut [u8], u64) -> io::Result<()>> RestoredVoter<R> {
-    /// Creates the data folder, with a new key and a certificate of the CA. Returns the statement that makes other members follow. If it is
-    /// signed with the recovery key, they do so by themselves.
+    /// Creates the data folder, with a new key and a certificate of the CA. Returns the statement
+    /// that makes other members follow. If it is signed with the recovery key, they do so by
+    /// themselves.
     ///
-    /// `trusted_cas` are the CAs at the time of the backup, and `last_generation` is the latest generation that any member knows.
+    /// `trusted_cas` are the CAs at the time of the backup, and `last_generation` is the latest
+    /// generation that any member knows.
     pub fn create_data_folder(
         self,
         folder: &Path,
@@ -236,8 +240,8 @@ fn copy_records(
     writer.finish(Some(id)).map(drop)
 }
 
-/// The former CA, and the new one that replaces it. Without a recovery key, nothing vouches for the new one, so its own certificate takes
-/// the place of the cross certificate.
+/// The former CA, and the new one that replaces it. Without a recovery key, nothing vouches for the
+/// new one, so its own certificate takes the place of the cross certificate.
 fn replacement(
     former: &CertificateDer<'static>,
     new: &CertificateAuthority,

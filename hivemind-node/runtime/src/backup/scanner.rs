@@ -7,7 +7,8 @@
 //! file: "hm:recrd"   SHA-256 (32)   length (8, LE)   content
 //! ```
 //!
-//! It begins with a head. An interrupted download continues with another head and the missing files. The last head counts.
+//! It begins with a head. An interrupted download continues with another head and the missing
+//! files. The last head counts.
 
 use std::collections::BTreeMap;
 use std::ops::Range;
@@ -120,7 +121,8 @@ impl BackupScanner {
         Ok(())
     }
 
-    /// Forgets what follows the complete parts, so that a download can continue there. Returns their size.
+    /// Forgets what follows the complete parts, so that a download can continue there. Returns
+    /// their size.
     pub fn rewind(&mut self) -> u64 {
         (self.buffer, self.file) = (Vec::new(), None);
         self.intact
@@ -131,7 +133,8 @@ impl BackupScanner {
         &self.files
     }
 
-    /// The offsets that the next part claims, if it is a head. The scanner holds a head in memory until its end.
+    /// The offsets that the next part claims, if it is a head. The scanner holds a head in memory
+    /// until its end.
     pub fn unfinished_head(&self) -> Option<Range<u64>> {
         let size = stated_size(FileKind::Backup, &self.buffer)?;
         Some(self.intact..self.intact.saturating_add(size))

@@ -12,14 +12,16 @@ use serde::{Deserialize, Serialize};
 /// The minimum length of a passphrase, in characters.
 pub const MIN_PASSPHRASE: usize = 12;
 
-/// The iterations of PBKDF2-HMAC-SHA256 that OWASP recommends since 2023. They take about a fifth of a second.
+/// The iterations of PBKDF2-HMAC-SHA256 that OWASP recommends since 2023. They take about a fifth
+/// of a second.
 const ITERATIONS: NonZeroU32 = NonZeroU32::new(600_000).expect("not zero");
 /// A file with more iterations is not decrypted: it would only use up CPU time.
 const MAX_ITERATIONS: u32 = 100_000_000;
 /// Binds the ciphertext to its purpose.
 const PURPOSE: &[u8] = b"hivemind backup 1";
 
-/// A text that only a passphrase can decrypt: AES-256-GCM with a key from PBKDF2-HMAC-SHA256 (RFC 8018).
+/// A text that only a passphrase can decrypt: AES-256-GCM with a key from PBKDF2-HMAC-SHA256 (RFC
+/// 8018).
 #[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct SealedText {
     /// Random, so no key is ever used for two texts.

@@ -4,7 +4,8 @@ use std::pin::Pin;
 
 use tokio::time::{Instant, Sleep, sleep_until};
 
-/// Setting a timer of tokio takes a lock, and may wake another thread. This one is only set again for an earlier time, or after it has fired.
+/// Setting a timer of tokio takes a lock, and may wake another thread. This one is only set again
+/// for an earlier time, or after it has fired.
 #[derive(Default)]
 pub(super) struct Alarm(Option<Pin<Box<Sleep>>>);
 

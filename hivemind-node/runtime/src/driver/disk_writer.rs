@@ -1,9 +1,10 @@
-//! Writes batches to disk, several per call, and reports when they are durable. Each [`Lane`] has a thread, so that the control plane does not
-//! wait for the writes of regions. The second one starts with its first batch. While the disk is idle, a batch of regions can be an
+//! Writes batches to disk, several per call, and reports when they are durable. Each [`Lane`] has a
+//! thread, so that the control plane does not wait for the writes of regions. The second one starts
+//! with its first batch. While the disk is idle, a batch of regions can be an
 //! [errand](super::protocol_runtime) instead.
 //!
-//! A write to a failing disk may never return, and its thread cannot be stopped. So each write has a timeout. After it, the node stops
-//! without waiting for the thread, which ends with the process.
+//! A write to a failing disk may never return, and its thread cannot be stopped. So each write has
+//! a timeout. After it, the node stops without waiting for the thread, which ends with the process.
 
 use std::collections::VecDeque;
 use std::fmt::Display;
@@ -29,7 +30,8 @@ use crate::measurements::Measurements;
 const QUEUE_CAPACITY: usize = 256;
 /// Batches that one call writes at most.
 const MAX_GROUP: usize = 64;
-/// A thread never blocks on sending a result; otherwise it and the state machine could wait for each other.
+/// A thread never blocks on sending a result; otherwise it and the state machine could wait for
+/// each other.
 const RESULT_CAPACITY: usize = 2 * (QUEUE_CAPACITY + MAX_GROUP + 1);
 
 /// Extra time after the timeout. The whole computer may have been suspended, and the disk with it.
@@ -94,7 +96,8 @@ pub(super) struct DiskWriter {
     /// [`Lane::Groups`] or [`Lane::Both`], whichever had a batch last.
     last_shared: Lane,
     errands: Option<Arc<Errands>>,
-    /// See [`LoneBatch::done`]. The thread of [`Lane::Groups`] must wait for it before its next step.
+    /// See [`LoneBatch::done`]. The thread of [`Lane::Groups`] must wait for it before its next
+    /// step.
     last_errand: Option<oneshot::Receiver<()>>,
     /// Whether a [`Step::Reopen`] has had no result yet.
     is_reopening: bool,
@@ -243,7 +246,8 @@ impl DiskWriter {
         self.send_in_order(lane, Step::Write(batch)).await;
     }
 
-    /// Opens the logs again after all queued writes to them. The result is a [`MachineInput::GroupLogsReopened`].
+    /// Opens the logs again after all queued writes to them. The result is a
+    /// [`MachineInput::GroupLogsReopened`].
     pub(super) async fn reopen(&mut self, logs: GroupLogs) {
         self.is_reopening = true;
         self.send_in_order(
@@ -279,7 +283,8 @@ impl DiskWriter {
         let (Some(done), Some(errands)) = (self.last_errand.take(), &self.errands) else {
             return;
         };
-        // It is empty until the errand has succeeded or is handed over. In the second case, both batches can share a sync.
+        // It is empty until the errand has succeeded or is handed over. In the second case, both
+        // batches can share a sync.
         if done.is_empty() {
             errands.hand_over_waiting();
         }

@@ -1,7 +1,8 @@
 //! Decides which work becomes an [errand](super::protocol_runtime). Only speed depends on that.
 //!
-//! An errand saves two wake-ups, but inputs wait while it runs. So it must be likely to end before more than two inputs arrive. On a busy
-//! node, and with a slow disk, work goes to its own thread, and runs beside the protocol.
+//! An errand saves two wake-ups, but inputs wait while it runs. So it must be likely to end before
+//! more than two inputs arrive. On a busy node, and with a slow disk, work goes to its own thread,
+//! and runs beside the protocol.
 
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;

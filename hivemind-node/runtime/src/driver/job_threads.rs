@@ -1,6 +1,7 @@
 //! The threads that encode snapshots, and run the queries and clones of programs.
 //!
-//! A job may never end. So it gets no thread of tokio, whose runtime would wait for it, and it never waits behind another job.
+//! A job may never end. So it gets no thread of tokio, whose runtime would wait for it, and it
+//! never waits behind another job.
 
 use std::sync::mpsc::{SendError, SyncSender, TrySendError, sync_channel};
 use std::time::Duration;

@@ -1,4 +1,5 @@
-//! Checks the Raft logs and snapshots of the running node: daily, after a failed read, and when an operator verifies a region.
+//! Checks the Raft logs and snapshots of the running node: daily, after a failed read, and when an
+//! operator verifies a region.
 
 use std::collections::BTreeSet;
 use std::time::Duration;

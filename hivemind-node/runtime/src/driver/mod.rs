@@ -1,5 +1,5 @@
-//! The driver: one task that owns the state machine. It passes inputs to the machine in the order of their arrival, and performs the
-//! machine's effects in their order.
+//! The driver: one task that owns the state machine. It passes inputs to the machine in the order
+//! of their arrival, and performs the machine's effects in their order.
 
 mod alarm;
 mod clock;
@@ -66,9 +66,11 @@ use requests::{AcceptedRequest, PendingRequests};
 use route_ages::RouteAges;
 use workers::WorkerThreads;
 
-/// The maximum number of inputs that the state machine gets before the driver performs their effects.
+/// The maximum number of inputs that the state machine gets before the driver performs their
+/// effects.
 const MAX_BATCH: usize = 256;
-/// How long an orderly stop waits for the snapshots of a program, whose code may hang. systemd kills a service after 90 s.
+/// How long an orderly stop waits for the snapshots of a program, whose code may hang. systemd
+/// kills a service after 90 s.
 const MAX_STOP_TIME: Duration = Duration::from_secs(60);
 /// The same if no program has anything to store. The worker of a region may hang on its disk.
 const MAX_FLUSH_TIME: Duration = Duration::from_secs(2);
@@ -117,7 +119,8 @@ pub(crate) enum DriverError {
 }
 
 impl Driver {
-    /// Creates the state machine. It does nothing before [`Driver::start`]. Without `errands`, all work goes to its own thread.
+    /// Creates the state machine. It does nothing before [`Driver::start`]. Without `errands`, all
+    /// work goes to its own thread.
     pub(crate) fn new(
         startup: Startup,
         storage: Storage,
@@ -154,7 +157,8 @@ impl Driver {
         })
     }
 
-    /// Call this on each node, because a node ashore needs the same rule as the ships that follow it.
+    /// Call this on each node, because a node ashore needs the same rule as the ships that follow
+    /// it.
     pub(crate) fn set_remote_services(&mut self, services: &RemoteServices) {
         hivemind_core::internal::set_used_parts(
             &mut self.machine,
@@ -177,13 +181,14 @@ impl Driver {
         self.machine.queries().member_with(key).cloned()
     }
 
-    /// The addresses of the voters, according to the stored state. Empty if the member with this key votes itself.
+    /// The addresses of the voters, according to the stored state. Empty if the member with this
+    /// key votes itself.
     pub(crate) fn voters_other_than(&self, key: &PublicKey) -> Vec<SocketAddr> {
         self.machine.queries().voters_other_than(key)
     }
 
-    /// Another process with this node's key may run at these addresses, but the network may not be up yet. The node looks for it before it
-    /// handles its first frame, and stops if it is there.
+    /// Another process with this node's key may run at these addresses, but the network may not be
+    /// up yet. The node looks for it before it handles its first frame, and stops if it is there.
     pub(crate) fn check_at_first_frame(&mut self, former_addresses: Vec<SocketAddr>) {
         self.former_addresses = former_addresses;
     }
@@ -310,7 +315,8 @@ struct DriverTask {
     effects: Vec<Effect>,
     /// Peers to which a datagram could not be sent. The state machine does not know it yet.
     unsent: BTreeSet<PublicKey>,
-    /// The desired states of roles that the cluster did not admit on this node, by the index of the role.
+    /// The desired states of roles that the cluster did not admit on this node, by the index of the
+    /// role.
     withheld: BTreeMap<usize, AnyDesiredState>,
     /// See [`Driver::check_at_first_frame`]. Empty afterwards.
     former_addresses: Vec<SocketAddr>,
@@ -364,7 +370,8 @@ impl DriverTask {
         }
     }
 
-    /// Whether an orderly stop has nothing more to wait for. The timers of the machine make sure that this is asked often.
+    /// Whether an orderly stop has nothing more to wait for. The timers of the machine make sure
+    /// that this is asked often.
     fn is_stop_due(&self) -> bool {
         let Some(since) = self.stopping_since else {
             return false;
@@ -377,7 +384,8 @@ impl DriverTask {
         is_ready_to_stop(&self.machine) || since.elapsed() >= limit
     }
 
-    /// Waits for the next input, and handles it with the frames and requests that have arrived by then.
+    /// Waits for the next input, and handles it with the frames and requests that have arrived by
+    /// then.
     async fn process_inputs(&mut self) -> Result<(), StopReason> {
         let wakeup = self.next_wakeup().await;
         self.pending.read_clock();
@@ -391,7 +399,8 @@ impl DriverTask {
             }
             Wakeup::Input(input) => Some(AcceptedRequest::Input(input)),
             Wakeup::Request(request) => {
-                // Tokio runs the driver right after the first task that sends a request. Those of the others should share its packet or write.
+                // Tokio runs the driver right after the first task that sends a request. Those of
+                // the others should share its packet or write.
                 if std::mem::take(&mut self.replies) > 1 {
                     tokio::task::yield_now().await;
                 }
@@ -437,8 +446,9 @@ impl DriverTask {
         self.step().await
     }
 
-    /// Lets the state machine act on its timers, after it has read the frames that have already arrived: a response that waits in the inbox
-    /// must not count as missing. Later frames are not read first, so they cannot delay the timers.
+    /// Lets the state machine act on its timers, after it has read the frames that have already
+    /// arrived: a response that waits in the inbox must not count as missing. Later frames are not
+    /// read first, so they cannot delay the timers.
     async fn fire_timers(&mut self) -> Result<(), StopReason> {
         for _ in 0..self.inputs.incoming.waiting() {
             let Some(received) = self.inputs.incoming.try_recv_timed() else {
@@ -635,8 +645,9 @@ impl DriverTask {
         Ok(())
     }
 
-    /// Passes new desired states to the roles. Withholds those of roles that the cluster did not admit on this node: other members do not send it the
-    /// configs for them, so the states would be wrong.
+    /// Passes new desired states to the roles. Withholds those of roles that the cluster did not
+    /// admit on this node: other members do not send it the configs for them, so the states would
+    /// be wrong.
     fn send_desired(&mut self) {
         if self.withheld.is_empty() {
             return;
@@ -669,7 +680,8 @@ impl DriverTask {
                 tracing::error!(node = %self.node, "{reason}")
             }
         }
-        // Drop the inbox first. Otherwise a transport task that waits to put a frame there blocks the shutdown of the transport.
+        // Drop the inbox first. Otherwise a transport task that waits to put a frame there blocks
+        // the shutdown of the transport.
         drop(self.inputs);
         if reason == StopReason::Killed {
             self.disk.abandon();

@@ -68,7 +68,8 @@ pub struct RoleReport {
 pub(crate) struct DriverStatus {
     pub(crate) machine: Status,
     pub(crate) roles: Vec<(RoleSpec, RoleStatus)>,
-    /// When the state machine last heard from the leader. A change of this field alone wakes no subscriber, because it changes constantly.
+    /// When the state machine last heard from the leader. A change of this field alone wakes no
+    /// subscriber, because it changes constantly.
     pub(crate) last_leader_heartbeat: Option<Time>,
 }
 
@@ -86,8 +87,8 @@ impl DriverStatus {
     }
 }
 
-/// The feed of applied events. After a long absence, a node takes over a newer cluster state at once and skips the events in between.
-/// Subscribers then get their number.
+/// The feed of applied events. After a long absence, a node takes over a newer cluster state at
+/// once and skips the events in between. Subscribers then get their number.
 #[derive(Debug)]
 pub(crate) struct AppliedEvents {
     feed: FeedSender<AppliedEvent>,
@@ -135,14 +136,16 @@ pub(crate) struct DriverOutputs {
     pub(crate) events: AppliedEvents,
     pub(crate) reports: FeedSender<Arc<Report>>,
     pub(crate) backup_messages: broadcast::Sender<BackupMessage>,
-    /// The desired state of each role, in order of installation; `None` for a role without an `Apply`.
+    /// The desired state of each role, in order of installation; `None` for a role without an
+    /// `Apply`.
     pub(crate) desired: Vec<Option<watch::Sender<Option<AnyDesiredState>>>>,
     /// Takes orders and requests for output. Voters repeat those that do not fit.
     pub(crate) executor: mpsc::Sender<ToExecutor>,
 }
 
 impl DriverOutputs {
-    /// Publishes the current status. Wakes subscribers only if more than the time of the last contact has changed.
+    /// Publishes the current status. Wakes subscribers only if more than the time of the last
+    /// contact has changed.
     pub(crate) fn publish_status(&self, machine: &Machine) {
         self.status.send_if_modified(|last| {
             let differs = last.machine != machine.status()
@@ -171,7 +174,8 @@ pub enum StopReason {
     /// The state machine cannot continue.
     #[error(transparent)]
     Halted(#[from] HaltReason),
-    /// The state machine, its driver or the disk thread panicked: a bug of this program. Acknowledged writes are on disk.
+    /// The state machine, its driver or the disk thread panicked: a bug of this program.
+    /// Acknowledged writes are on disk.
     #[error("the node panicked, which is a bug: {0}; start it again, and report the bug")]
     Panicked(String),
     /// The node cannot accept connections of other nodes any more. Acknowledged writes are on disk.

@@ -1,4 +1,5 @@
-//! Rates connections by the role of their peer, so that the transport closes the least important ones first, and spares the links of ships.
+//! Rates connections by the role of their peer, so that the transport closes the least important
+//! ones first, and spares the links of ships.
 
 use std::sync::Arc;
 
@@ -19,7 +20,8 @@ pub(super) fn by_view(
     }
 }
 
-/// Returns a function that names the ship whose link lies between this node and a peer. Aboard, an unknown peer counts as ashore.
+/// Returns a function that names the ship whose link lies between this node and a peer. Aboard, an
+/// unknown peer counts as ashore.
 pub(super) fn ship_links(
     view: watch::Receiver<Option<Arc<View>>>,
 ) -> impl Fn(Option<&PublicKey>) -> Option<String> {

@@ -1,13 +1,17 @@
 //! A thread for the protocol, which requests to the node's DNS and HTTP servers cannot delay.
 //!
-//! Waking another thread, and being woken by it, costs more than most work that the driver has for one. So the protocol's thread does
-//! short work itself, as an *errand*. Any errand may still wait for a disk that hangs, so a second thread stands by:
+//! Waking another thread, and being woken by it, costs more than most work that the driver has for
+//! one. So the protocol's thread does short work itself, as an *errand*. Any errand may still wait
+//! for a disk that hangs, so a second thread stands by:
 //!
-//! 1. When the tasks of the runtime have run, the protocol's thread leaves the runtime, sets a timer of the kernel, and runs one errand.
+//! 1. When the tasks of the runtime have run, the protocol's thread leaves the runtime, sets a
+//!    timer of the kernel, and runs one errand.
 //! 2. Usually it cancels the timer in time, and the standby thread sleeps on.
-//! 3. Otherwise, that thread runs the runtime until the errand ends. All other work goes to its own threads meanwhile.
+//! 3. Otherwise, that thread runs the runtime until the errand ends. All other work goes to its own
+//!    threads meanwhile.
 //!
-//! So no errand delays the protocol by more than [`TAKEOVER_DELAY`], whatever it does. Go's scheduler treats system calls in this way.
+//! So no errand delays the protocol by more than [`TAKEOVER_DELAY`], whatever it does. Go's
+//! scheduler treats system calls in this way.
 
 use std::collections::VecDeque;
 use std::io;
@@ -103,7 +107,8 @@ pub(crate) struct Errands {
     added: Notify,
     /// An errand has ended.
     returned: Notify,
-    /// The standby thread waits for it. Unlike with a timer of tokio or a condition variable, setting it wakes no thread.
+    /// The standby thread waits for it. Unlike with a timer of tokio or a condition variable,
+    /// setting it wakes no thread.
     timer: OwnedFd,
 }
 

@@ -1,4 +1,5 @@
-//! Logs the reports of the state machine: each problem, and at most one other report per second and kind. Counts the reports that are left out.
+//! Logs the reports of the state machine: each problem, and at most one other report per second and
+//! kind. Counts the reports that are left out.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -43,7 +44,8 @@ impl ReportLog {
         }
     }
 
-    /// Returns how many reports of this kind were left out since the last logged one, or `None` if this one is left out too.
+    /// Returns how many reports of this kind were left out since the last logged one, or `None` if
+    /// this one is left out too.
     fn admit(&mut self, kind: &str, now: Instant) -> Option<u64> {
         let Some(state) = self.kinds.get_mut(kind) else {
             self.kinds.insert(

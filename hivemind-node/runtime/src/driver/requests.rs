@@ -1,4 +1,5 @@
-//! Requests from a node's handles to its state machine, and the channels that wait for the responses.
+//! Requests from a node's handles to its state machine, and the channels that wait for the
+//! responses.
 
 use std::fmt;
 use std::sync::Arc;
@@ -23,9 +24,11 @@ use tokio::time::Instant;
 
 use crate::measurements::Measurements;
 
-/// Requests that may wait for a response. At this limit, the driver stops taking requests from the queue.
+/// Requests that may wait for a response. At this limit, the driver stops taking requests from the
+/// queue.
 pub(super) const MAX_PENDING: usize = 4096;
-/// Queries that need no quorum have a limit of their own, because those of watchers wait for seconds.
+/// Queries that need no quorum have a limit of their own, because those of watchers wait for
+/// seconds.
 const MAX_LOCAL_QUERIES: usize = 32_768;
 
 /// A request with the channel for its response. The driver ignores it if the receiver is gone.
@@ -51,7 +54,8 @@ pub(crate) enum Request {
         is_patient: bool,
         response: oneshot::Sender<GroupOutcome>,
     },
-    /// Waits for a linearizable read of such a group's data. `false` if it is not possible on this node now.
+    /// Waits for a linearizable read of such a group's data. `false` if it is not possible on this
+    /// node now.
     ReadGroup {
         group: GroupId,
         response: oneshot::Sender<bool>,
@@ -210,7 +214,8 @@ impl PendingRequests {
         }
     }
 
-    /// Sets the time of the following requests and replies. A whole batch shares it, because the clock costs more than a request.
+    /// Sets the time of the following requests and replies. A whole batch shares it, because the
+    /// clock costs more than a request.
     pub(super) fn read_clock(&mut self) {
         self.now = Instant::now();
     }

@@ -1,4 +1,5 @@
-//! Adds their [history](RouteHistory) to the HTTP routes that this node publishes, from host files or from a program.
+//! Adds their [history](RouteHistory) to the HTTP routes that this node publishes, from host files
+//! or from a program.
 
 use hivemind_core::internal::common_time;
 use hivemind_core::machine::Machine;
@@ -10,7 +11,8 @@ use hivemind_sections::{HttpSection, Section as _};
 
 /// Dates the routes of this node.
 pub(super) struct RouteAges {
-    /// When the history was last written. If a part of this moment is unknown, the history may lack it too.
+    /// When the history was last written. If a part of this moment is unknown, the history may lack
+    /// it too.
     written: Moment,
 }
 

@@ -1,4 +1,5 @@
-//! Tests of the driver: a panic of the state machine or of the disk thread stops the node, and frames are handled before timers.
+//! Tests of the driver: a panic of the state machine or of the disk thread stops the node, and
+//! frames are handled before timers.
 
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
@@ -153,7 +154,8 @@ fn prepare() -> (Fixture, DriverTask) {
     )
 }
 
-/// Waits until the node leads, arms a panic and proposes a command. Returns the stop reason after all tasks have ended.
+/// Waits until the node leads, arms a panic and proposes a command. Returns the stop reason after
+/// all tasks have ended.
 async fn stop_reason_after_panic(
     mut fixture: Fixture,
     arm: impl FnOnce(&Fixture),
@@ -257,7 +259,8 @@ async fn frames_that_have_arrived_are_handled_before_timers() {
         task.machine.status().phase == Phase::Member
     })
     .await;
-    // The driver does not run, as on a busy computer, while frames arrive and its timers become due.
+    // The driver does not run, as on a busy computer, while frames arrive and its timers become
+    // due.
     let peer = fixture
         .authority
         .issue(

@@ -88,7 +88,8 @@ struct Outlet {
 impl Outlet {
     fn run(&self, mut task: Box<Task>) {
         self.task_time.measure(|| task.run());
-        // The flag comes first, because the machine may start the next task as soon as it has this one.
+        // The flag comes first, because the machine may start the next task as soon as it has this
+        // one.
         self.has_finished.store(true, Ordering::Release);
         // An error means that the node has stopped.
         let _ = self.results.send(task);
@@ -134,7 +135,8 @@ impl WorkerThreads {
         }
     }
 
-    /// Makes errands of the started tasks that fit into the budget. The code of a program always runs on its own thread.
+    /// Makes errands of the started tasks that fit into the budget. The code of a program always
+    /// runs on its own thread.
     pub(super) fn add_errands(&self, budget: &mut ErrandBudget) {
         let Some(errands) = &self.errands else { return };
         for (group, thread) in self.threads().iter_mut() {

@@ -1,7 +1,8 @@
 //! Keeps the private key of the CA on all voters, and only there.
 //!
-//! A new voter requests the key from another one, over a connection on which both have proven their identity. The key of the next CA is
-//! distributed in the same way. A former voter deletes its keys when a majority of the voters has them.
+//! A new voter requests the key from another one, over a connection on which both have proven their
+//! identity. The key of the next CA is distributed in the same way. A former voter deletes its keys
+//! when a majority of the voters has them.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -77,7 +78,8 @@ impl CaKeySync {
         let report_step = |ca| {
             (trusted_cas.ca_key_held_by(view.node) != Some(ca)).then_some(SyncStep::ReportKey(ca))
         };
-        // Keep the key of a trusted CA rather than replace it with the key of a CA that this node does not trust.
+        // Keep the key of a trusted CA rather than replace it with the key of a CA that this node
+        // does not trust.
         let roots = self.handle.identity().roots().to_vec();
         let current = trusted_cas
             .current()
@@ -110,7 +112,8 @@ impl CaKeySync {
             SyncStep::Fetch(digest) => {
                 let fetched = self.fetch(view, digest).await?;
                 self.change_store(move |ca_keys| {
-                    // Store it as the next key first, so that a crash always leaves one complete key.
+                    // Store it as the next key first, so that a crash always leaves one complete
+                    // key.
                     if ca_keys.current().is_none() {
                         return ca_keys.set_current(fetched);
                     }

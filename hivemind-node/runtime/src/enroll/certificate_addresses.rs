@@ -1,4 +1,5 @@
-//! Decides which IP addresses the certificate of a member contains: those that it advertises and no other member does.
+//! Decides which IP addresses the certificate of a member contains: those that it advertises and no
+//! other member does.
 
 use std::net::{IpAddr, SocketAddr};
 
@@ -7,11 +8,13 @@ use hivemind_core::view::View;
 use hivemind_pki::is_valid_for_address;
 use rustls::pki_types::CertificateDer;
 
-/// Returns the IP addresses for the certificate of the member with this key: those that only this member advertises.
+/// Returns the IP addresses for the certificate of the member with this key: those that only this
+/// member advertises.
 ///
-/// A member chooses the addresses that it advertises. So it must not get a certificate for an address that another member uses.
-/// `current_certificate` is the member's verified certificate. The member keeps the addresses in it, even if another member
-/// advertises them later. The addresses on ships do not count, because they repeat from ship to ship.
+/// A member chooses the addresses that it advertises. So it must not get a certificate for an
+/// address that another member uses. `current_certificate` is the member's verified certificate.
+/// The member keeps the addresses in it, even if another member advertises them later. The
+/// addresses on ships do not count, because they repeat from ship to ship.
 pub(super) fn certificate_addresses(
     view: &View,
     key: &PublicKey,
@@ -48,7 +51,8 @@ pub(super) fn certificate_addresses(
         .collect()
 }
 
-/// Returns the addresses that this node's certificate should contain, or `None` if it contains all of them already.
+/// Returns the addresses that this node's certificate should contain, or `None` if it contains all
+/// of them already.
 pub(super) fn missing_addresses(
     view: &View,
     certificate: &CertificateDer<'_>,
@@ -64,7 +68,8 @@ pub(super) fn missing_addresses(
         .then_some(addresses)
 }
 
-/// Returns the addresses that a certificate may contain: all except loopback, unspecified and multicast addresses.
+/// Returns the addresses that a certificate may contain: all except loopback, unspecified and
+/// multicast addresses.
 pub fn certifiable_addresses(addresses: &[SocketAddr]) -> Vec<IpAddr> {
     let mut found = Vec::new();
     for ip in addresses.iter().map(|address| address.ip().to_canonical()) {

@@ -1,4 +1,5 @@
-//! The file `certificate.pem` in the data folder: the node's certificate, cross certificates, and the certificates of the trusted CAs.
+//! The file `certificate.pem` in the data folder: the node's certificate, cross certificates, and
+//! the certificates of the trusted CAs.
 
 use std::fs;
 use std::net::SocketAddr;
@@ -22,7 +23,8 @@ pub(crate) const FILE: &str = "certificate.pem";
 const VOTERS_FILE: &str = "first-voters";
 /// An empty file that exists if the host was admitted by an ephemeral join token.
 const EPHEMERAL_FILE: &str = "ephemeral";
-/// The site that the join token has fixed. It exists until the host starts with a site in its own settings.
+/// The site that the join token has fixed. It exists until the host starts with a site in its own
+/// settings.
 const SITE_FILE: &str = "site";
 
 /// Saves the certificates of an identity. The identity file has the private key.
@@ -41,7 +43,8 @@ pub fn save_certificate(
         .map_err(|source| CertificateFileError::Io { path, source })
 }
 
-/// The voters at the time of the enrollment. The node joins through them, and accepts its first snapshot of the cluster only from them.
+/// The voters at the time of the enrollment. The node joins through them, and accepts its first
+/// snapshot of the cluster only from them.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct FirstVoters {
     pub(crate) keys: Vec<PublicKey>,
@@ -82,7 +85,8 @@ impl FirstVoters {
     }
 }
 
-/// The addresses through which the node of a data folder has enrolled. Empty if it has created its cluster.
+/// The addresses through which the node of a data folder has enrolled. Empty if it has created its
+/// cluster.
 pub fn first_voter_addresses(folder: &Path) -> Vec<SocketAddr> {
     FirstVoters::load(folder).addresses
 }
@@ -106,7 +110,8 @@ pub fn is_ephemeral(folder: &Path) -> bool {
     folder.join(EPHEMERAL_FILE).exists()
 }
 
-/// Saves or removes the site that the host has from its join token. Save it before the first certificate.
+/// Saves or removes the site that the host has from its join token. Save it before the first
+/// certificate.
 pub(crate) fn save_token_site(
     folder: &Path,
     site: Option<&SiteName>,
@@ -120,7 +125,8 @@ pub(crate) fn save_token_site(
     saved.map_err(|source| CertificateFileError::Io { path, source })
 }
 
-/// The site that was saved. If the file is damaged, the cluster keeps the host in its site, and a problem names that.
+/// The site that was saved. If the file is damaged, the cluster keeps the host in its site, and a
+/// problem names that.
 pub(crate) fn load_token_site(folder: &Path) -> Option<SiteName> {
     SiteName::new(atomic_file::read_text(&folder.join(SITE_FILE)).ok()?.trim()).ok()
 }
@@ -138,8 +144,8 @@ pub fn has_certificate(folder: &Path) -> bool {
 
 /// Loads the certificates for this key. Returns `None` if the file does not exist.
 ///
-/// The trusted CAs may not include the one that issued the certificate: this happens if that CA was retired while the node was off. The
-/// node then has to renew its certificate immediately.
+/// The trusted CAs may not include the one that issued the certificate: this happens if that CA was
+/// retired while the node was off. The node then has to renew its certificate immediately.
 pub fn load_certificate(
     folder: &Path,
     keys: &Arc<Ed25519Keys>,

@@ -37,42 +37,50 @@ use crate::seeds::{Seed, resolve_all};
 const RETRIES: Backoff =
     Backoff::new(Duration::from_secs(2), MAX_RETRY_DELAY).with_jitter(100, 200);
 const MAX_RETRY_DELAY: Duration = Duration::from_secs(600);
-/// A ship without a leader waits this long after the shore has refused it. Each attempt costs tens of kilobytes.
+/// A ship without a leader waits this long after the shore has refused it. Each attempt costs tens
+/// of kilobytes.
 const REFUSED_DELAY: Duration = Duration::from_mins(15);
-/// It waits this long after an attempt without an answer. A leader or a refused handshake ends the wait.
+/// It waits this long after an attempt without an answer. A leader or a refused handshake ends the
+/// wait.
 const OFFLINE_DELAY: Duration = Duration::from_hours(2);
 const DISTRUST_PROBLEM: &str = "this host does not trust the CA of the voters, because it has missed two rotations or a restore; stop its daemon, \
     and run `hivemind join TOKEN` with a new token. Keep its data folder, which has its queued events";
 
 /// Interval of the checks for a changed wall clock, and for a missed CA rotation.
 const CHECK_INTERVAL: Duration = Duration::from_secs(5);
-/// Minimum time without contact to the leader before a refused certificate counts as a missed CA rotation.
+/// Minimum time without contact to the leader before a refused certificate counts as a missed CA
+/// rotation.
 const MIN_SILENCE: Duration = Duration::from_secs(5);
 /// If the wall clock differs from the monotonic clock by this much, it was set.
 const MIN_CLOCK_JUMP: Duration = CLOCK_TOLERANCE;
-/// Maximum number of retries if a new certificate lacks an address of the node. Another member may use the same address permanently.
+/// Maximum number of retries if a new certificate lacks an address of the node. Another member may
+/// use the same address permanently.
 const MAX_ADDRESS_RETRIES: u32 = 3;
-/// After a CA rotation or an upgrade, the members spread their renewals over this time, multiplied by the number of members.
+/// After a CA rotation or an upgrade, the members spread their renewals over this time, multiplied
+/// by the number of members.
 const RENEWAL_SPREAD_PER_MEMBER: Duration = Duration::from_millis(20);
 /// Minimum time between renewals, even for very short lifetimes.
 const MIN_RENEWAL_INTERVAL: Duration = Duration::from_millis(500);
 
-/// If the clock is behind the issue of the node's certificate by less than this, the certificate may have been issued while the clock was
-/// ahead. And if the clock really is behind, others accept the certificates that it issues: expired ones are valid for twice as long.
+/// If the clock is behind the issue of the node's certificate by less than this, the certificate
+/// may have been issued while the clock was ahead. And if the clock really is behind, others accept
+/// the certificates that it issues: expired ones are valid for twice as long.
 const MAX_CLOCK_CORRECTION: Duration = Duration::from_secs(CERTIFICATE_GRACE.as_secs() / 2);
 
-/// A node whose clock is this far beyond the end of its certificate still accepts peers whose certificates are two days older.
+/// A node whose clock is this far beyond the end of its certificate still accepts peers whose
+/// certificates are two days older.
 const MAX_CLOCK_LEAD: Duration = CERTIFICATE_GRACE.saturating_sub(Duration::from_hours(48));
 
-/// Returns whether this machine's clock is far behind the issue of its own certificate, for example after a boot in 1970. Other machines
-/// would refuse certificates that are issued with such a clock.
+/// Returns whether this machine's clock is far behind the issue of its own certificate, for example
+/// after a boot in 1970. Other machines would refuse certificates that are issued with such a
+/// clock.
 #[expect(clippy::disallowed_methods, reason = "a certificate has dates")]
 pub(super) fn is_clock_behind(validity: Option<Validity>) -> bool {
     validity.is_some_and(|validity| is_far_behind(validity, SystemTime::now()))
 }
 
-/// Returns whether this machine's clock is far beyond its own certificate. If that clock is wrong, a certificate with its date would make
-/// this node refuse all peers.
+/// Returns whether this machine's clock is far beyond its own certificate. If that clock is wrong,
+/// a certificate with its date would make this node refuse all peers.
 #[expect(clippy::disallowed_methods, reason = "a certificate has dates")]
 pub(super) fn is_clock_ahead(validity: Option<Validity>) -> bool {
     validity.is_some_and(|validity| SystemTime::now() > validity.until + MAX_CLOCK_LEAD)
@@ -84,8 +92,9 @@ fn is_far_behind(validity: Validity, wall: SystemTime) -> bool {
 
 /// Decides when to renew the certificate.
 ///
-/// After a renewal it uses the monotonic clock, so that a wrong wall clock cannot cause endless renewals. If the wall clock is set, it
-/// renews immediately, because the dates must be compared again.
+/// After a renewal it uses the monotonic clock, so that a wrong wall clock cannot cause endless
+/// renewals. If the wall clock is set, it renews immediately, because the dates must be compared
+/// again.
 #[derive(Debug)]
 struct RenewalSchedule {
     due_at: Instant,
@@ -95,8 +104,8 @@ struct RenewalSchedule {
 }
 
 impl RenewalSchedule {
-    /// Schedules the renewal of a loaded certificate after half of its lifetime. If the wall clock is outside that time, the certificate
-    /// is renewed immediately.
+    /// Schedules the renewal of a loaded certificate after half of its lifetime. If the wall clock
+    /// is outside that time, the certificate is renewed immediately.
     fn new(validity: Option<Validity>, now: Instant, wall: SystemTime) -> Self {
         let remaining = match validity {
             Some(validity) if wall >= validity.from => validity
@@ -144,11 +153,13 @@ impl RenewalSchedule {
     }
 }
 
-/// Detects that the node missed a CA rotation: peers refuse its certificate, and it has no contact to the leader.
+/// Detects that the node missed a CA rotation: peers refuse its certificate, and it has no contact
+/// to the leader.
 #[derive(Debug)]
 struct MissedRotationDetector {
     refused: u64,
-    /// When it noticed a refusal that it has not reported yet. A ship gets the next one only after minutes.
+    /// When it noticed a refusal that it has not reported yet. A ship gets the next one only after
+    /// minutes.
     refused_at: Option<Instant>,
     /// Time before which it does not report again. The interval doubles each time.
     next_report: Option<Instant>,
@@ -167,8 +178,8 @@ impl Default for MissedRotationDetector {
 }
 
 impl MissedRotationDetector {
-    /// Returns whether the node probably missed a CA rotation. `refused` is the total number of refused connections, and `silence` the time
-    /// since the last contact to the leader.
+    /// Returns whether the node probably missed a CA rotation. `refused` is the total number of
+    /// refused connections, and `silence` the time since the last contact to the leader.
     fn check(&mut self, refused: u64, silence: Duration, now: Instant) -> bool {
         if silence < MIN_SILENCE {
             self.next_report = None;
@@ -230,16 +241,19 @@ impl CertificateRenewal {
         let started = Instant::now();
         let mut schedule =
             RenewalSchedule::new(self.identity.validity(), Instant::now(), SystemTime::now());
-        // The addresses of the last request, and the number of retries until the certificate contains them.
+        // The addresses of the last request, and the number of retries until the certificate
+        // contains them.
         let (mut requested_addresses, mut address_retries) = (Vec::new(), 0);
         let mut known_cas = (TrustedCas::default(), None);
         let mut reports = self.handle.reports();
-        // Whether the last attempt has failed on a ship without a link. The link may return for less than the delay of a retry.
+        // Whether the last attempt has failed on a ship without a link. The link may return for
+        // less than the delay of a retry.
         let mut awaits_link = false;
         let mut missed_rotation = MissedRotationDetector::default();
         let mut paused_until = started;
         let mut failed_handshakes = FailedHandshakes::default();
-        // A certificate of an older version is replaced early, but only once: the issuer may have gone back to that version.
+        // A certificate of an older version is replaced early, but only once: the issuer may have
+        // gone back to that version.
         let mut may_upgrade = true;
         loop {
             tokio::select! {
@@ -371,8 +385,8 @@ impl CertificateRenewal {
         missing_addresses(&*self.handle.view()?, self.identity.chain().first()?)
     }
 
-    /// Waits until the certificate lacks an address, and the node's addresses differ from those of the last request. Returns `None` once
-    /// the node has stopped.
+    /// Waits until the certificate lacks an address, and the node's addresses differ from those of
+    /// the last request. Returns `None` once the node has stopped.
     async fn wait_for_missing_addresses(
         &self,
         requested_addresses: &[IpAddr],
@@ -388,7 +402,8 @@ impl CertificateRenewal {
         missing_addresses(&view, certificate)
     }
 
-    /// This node follows a restored cluster with a new CA. The recovery key signed that, or the node's operator asked for it.
+    /// This node follows a restored cluster with a new CA. The recovery key signed that, or the
+    /// node's operator asked for it.
     fn trust_new_ca(&mut self, new_ca: CertificateDer<'static>) {
         let mut roots = self.identity.roots().to_vec();
         if !roots.contains(&new_ca) {
@@ -440,7 +455,8 @@ impl CertificateRenewal {
             .join(", ")
     }
 
-    /// Returns whether a newer CA than the one that issued this node's certificate is the current one.
+    /// Returns whether a newer CA than the one that issued this node's certificate is the current
+    /// one.
     fn is_superseded(&self) -> bool {
         let current = self.handle.view().and_then(|view| {
             view.cluster_state
@@ -453,7 +469,8 @@ impl CertificateRenewal {
         })
     }
 
-    /// Returns whether strict clients refuse this node's certificate, and would accept a renewed one.
+    /// Returns whether strict clients refuse this node's certificate, and would accept a renewed
+    /// one.
     fn can_upgrade_certificate(&self, view: &View) -> bool {
         if self
             .identity
@@ -463,7 +480,8 @@ impl CertificateRenewal {
         {
             return false;
         }
-        // Any voter may answer the request. Older nodes accept the new certificate, so the feature need not be enabled.
+        // Any voter may answer the request. Older nodes accept the new certificate, so the feature
+        // need not be enabled.
         let is_upgraded = |voter| {
             view.member(voter)
                 .is_some_and(|voter| voter.features.iter().any(|name| name.as_str() == V0_1_3))
@@ -472,8 +490,8 @@ impl CertificateRenewal {
             || (self.has_quorum() && view.cluster_state.voters().all(is_upgraded))
     }
 
-    /// Returns a random delay before an early renewal, so that the members do not all send requests at once. Voters with the
-    /// CA key do not wait.
+    /// Returns a random delay before an early renewal, so that the members do not all send requests
+    /// at once. Voters with the CA key do not wait.
     fn renewal_delay(&mut self, view: &View) -> Duration {
         let has_ca_key = self.ca_keys.current().is_some();
         let members = u32::try_from(view.cluster_state.member_ids().len()).unwrap_or(u32::MAX);
@@ -490,8 +508,8 @@ impl CertificateRenewal {
         }
     }
 
-    /// Renews the certificate. With `from_other_voter`, does not use this node's own CA key, because the peers do not trust that CA. If the
-    /// clock may be wrong, asks another voter too.
+    /// Renews the certificate. With `from_other_voter`, does not use this node's own CA key,
+    /// because the peers do not trust that CA. If the clock may be wrong, asks another voter too.
     async fn renew(&mut self, from_other_voter: bool) -> Result<(), EnrollError> {
         let is_trusted = |ca: &Arc<_>| {
             !from_other_voter
@@ -511,7 +529,8 @@ impl CertificateRenewal {
             Some(ca) if is_clock_ahead(validity) => {
                 let had_quorum = self.has_quorum();
                 match self.ask_voters().await {
-                    // A majority runs, and has the same doubt. So the cluster really was off for that long.
+                    // A majority runs, and has the same doubt. So the cluster really was off for
+                    // that long.
                     Err(EnrollError::NoDecision(_)) if had_quorum && self.has_quorum() => {
                         self.issue(&ca)?
                     }

@@ -1,6 +1,8 @@
-//! Lets the shore know that a ship does not trust its CA. The ship ends each handshake before it has shown its own certificate.
+//! Lets the shore know that a ship does not trust its CA. The ship ends each handshake before it
+//! has shown its own certificate.
 //!
-//! So it connects once without verifying the server, and sends only its key and a signature for this connection. It ignores the answer.
+//! So it connects once without verifying the server, and sends only its key and a signature for
+//! this connection. It ignores the answer.
 
 use std::collections::BTreeSet;
 use std::net::SocketAddr;
@@ -41,7 +43,8 @@ pub(super) fn distrusted_server(error: &EnrollError) -> Option<SocketAddr> {
     }
 }
 
-/// Tells a server that this node does not trust its CA. If that fails, the next attempt to renew repeats it.
+/// Tells a server that this node does not trust its CA. If that fails, the next attempt to renew
+/// repeats it.
 pub(super) async fn report(identity: &NodeIdentity, address: SocketAddr) {
     let Ok(client) = EnrollmentClient::anonymous(ExpectedCa::Any) else {
         return;
@@ -53,7 +56,8 @@ pub(super) async fn report(identity: &NodeIdentity, address: SocketAddr) {
     client.tell(address, request).await;
 }
 
-/// Version 0.1.2 reports nothing. A voter sees only that handshakes keep failing while such ships are away.
+/// Version 0.1.2 reports nothing. A voter sees only that handshakes keep failing while such ships
+/// are away.
 #[derive(Debug, Default)]
 pub(super) struct FailedHandshakes {
     count: u64,

@@ -63,10 +63,12 @@ pub(super) enum ExpectedCa {
 }
 
 impl ExpectedCa {
-    /// Returns the trusted CA certificates. Returns `None` if the server did not send the expected one.
+    /// Returns the trusted CA certificates. Returns `None` if the server did not send the expected
+    /// one.
     fn roots(&self, intermediates: &[CertificateDer<'_>]) -> Option<Vec<CertificateDer<'static>>> {
         match self {
-            // Search from the end, because a cross certificate with the same key may come before the CA certificate.
+            // Search from the end, because a cross certificate with the same key may come before
+            // the CA certificate.
             ExpectedCa::Fingerprint(expected) => {
                 let ca = intermediates
                     .iter()
@@ -107,8 +109,9 @@ impl EnrollmentClient {
 
     /// Creates a client for servers that may not trust the CA of this node.
     ///
-    /// It authenticates with the node's certificate, because members have their own connection limit. If a server rejects the
-    /// certificate, which happens after its CA was retired, the client connects without one.
+    /// It authenticates with the node's certificate, because members have their own connection
+    /// limit. If a server rejects the certificate, which happens after its CA was retired, the
+    /// client connects without one.
     pub(super) fn member_or_anonymous(identity: &NodeIdentity) -> Result<Self, EnrollError> {
         let expected_ca = ExpectedCa::Roots(identity.roots().to_vec());
         if identity.validity().is_none() {
@@ -121,7 +124,8 @@ impl EnrollmentClient {
         })
     }
 
-    /// Repeats its first packet after 30 ms instead of a second. Voters that start together listen a moment after each other.
+    /// Repeats its first packet after 30 ms instead of a second. Voters that start together listen
+    /// a moment after each other.
     pub(super) fn for_short_waits(mut self) -> Self {
         let mut transport = TransportConfig::default();
         transport.initial_rtt(Duration::from_millis(10));
@@ -137,7 +141,8 @@ impl EnrollmentClient {
         self
     }
 
-    /// Keeps connections open while the server works on an answer. A dead server is still noticed after 30 s.
+    /// Keeps connections open while the server works on an answer. A dead server is still noticed
+    /// after 30 s.
     pub(super) fn with_keep_alive(mut self) -> Self {
         let mut transport = TransportConfig::default();
         transport.keep_alive_interval(Some(Duration::from_secs(5)));
@@ -164,8 +169,8 @@ impl EnrollmentClient {
         })
     }
 
-    /// Sends the request to one server after the other, and to the voters that they redirect to. Repeats this until a server decides the
-    /// request, or until the timeout.
+    /// Sends the request to one server after the other, and to the voters that they redirect to.
+    /// Repeats this until a server decides the request, or until the timeout.
     pub(super) async fn request(
         &self,
         addresses: &[SocketAddr],
@@ -233,7 +238,8 @@ impl EnrollmentClient {
         }
     }
 
-    /// Like [`request`](Self::request), with two lists of servers. Silent servers in one list do not use up the time of the other.
+    /// Like [`request`](Self::request), with two lists of servers. Silent servers in one list do
+    /// not use up the time of the other.
     pub(super) async fn request_from_either(
         &self,
         first: &[SocketAddr],
@@ -273,7 +279,8 @@ impl EnrollmentClient {
         Err(EnrollError::NoDecision(results))
     }
 
-    /// Checks that a member of the cluster answers at an address, with a TLS handshake. Returns its key.
+    /// Checks that a member of the cluster answers at an address, with a TLS handshake. Returns its
+    /// key.
     ///
     /// # Errors
     /// A description of the failure that continues "the address …".
@@ -293,7 +300,8 @@ impl EnrollmentClient {
         }
     }
 
-    /// Sends a request to one member. `None` if it does not answer, or is not a member of the cluster.
+    /// Sends a request to one member. `None` if it does not answer, or is not a member of the
+    /// cluster.
     pub(super) async fn ask(
         &self,
         address: SocketAddr,
@@ -336,7 +344,8 @@ impl EnrollmentClient {
             .filter(|connection| peer_public_key(connection) == Some(key))
     }
 
-    /// Asks one member for the addresses at which the cluster reaches this node. `None` if it does not answer.
+    /// Asks one member for the addresses at which the cluster reaches this node. `None` if it does
+    /// not answer.
     pub(super) async fn own_addresses(&self, address: SocketAddr) -> Option<Vec<SocketAddr>> {
         match self.ask(address, &EnrollmentRequest::OwnAddresses).await? {
             EnrollmentResponse::OwnAddresses(addresses) => Some(addresses),
@@ -344,7 +353,8 @@ impl EnrollmentClient {
         }
     }
 
-    /// Waits up to `patience` for the first answer. The time that this takes sets the limit for the rest of the handshake.
+    /// Waits up to `patience` for the first answer. The time that this takes sets the limit for the
+    /// rest of the handshake.
     async fn connect(
         &self,
         config: &ClientConfig,

@@ -1,4 +1,5 @@
-//! Limits the number of concurrent enrollment connections, and the number of connections per source and minute.
+//! Limits the number of concurrent enrollment connections, and the number of connections per source
+//! and minute.
 
 use std::collections::BTreeMap;
 use std::net::IpAddr;
@@ -9,11 +10,12 @@ use hivemind_core::ids::PublicKey;
 use hivemind_net::{FairSlotPool, PoolSlot, source_network};
 use tokio::time::Instant;
 
-/// Maximum number of concurrent connections of members, and the same number of other clients. So other clients never block members that
-/// renew their certificates.
+/// Maximum number of concurrent connections of members, and the same number of other clients. So
+/// other clients never block members that renew their certificates.
 pub(crate) const MAX_CONCURRENT_CONNECTIONS: usize = 12;
 const MAX_CONCURRENT_PER_SOURCE: usize = 4;
-/// Maximum number of connections from one source in one [`WINDOW`]. This suffices to set up a rack of machines behind one address.
+/// Maximum number of connections from one source in one [`WINDOW`]. This suffices to set up a rack
+/// of machines behind one address.
 const MAX_CONNECTIONS_PER_WINDOW: u32 = 60;
 const WINDOW: Duration = Duration::from_secs(60);
 /// Maximum number of counted sources. If there are more, the oldest count is discarded.

@@ -1,4 +1,5 @@
-//! The server side of enrollment. Voters that have the CA key issue certificates. Other nodes redirect clients to the voters.
+//! The server side of enrollment. Voters that have the CA key issue certificates. Other nodes
+//! redirect clients to the voters.
 
 use std::net::IpAddr;
 use std::sync::Arc;
@@ -61,7 +62,8 @@ impl EnrollmentServer {
             FairSlotPool::new(TUNNEL_CONNECTIONS.0, TUNNEL_CONNECTIONS.1),
         );
         while let Some(connection) = connections.recv().await {
-            // Do not wait for a free slot, because that would block all other clients. The client retries.
+            // Do not wait for a free slot, because that would block all other clients. The client
+            // retries.
             let Some(permit) =
                 limiter.try_acquire(self.connection_source(&connection), Instant::now())
             else {
@@ -79,7 +81,8 @@ impl EnrollmentServer {
         }
     }
 
-    /// Returns the member or the network of the client. A certificate does not prove membership: an evicted node still has one.
+    /// Returns the member or the network of the client. A certificate does not prove membership: an
+    /// evicted node still has one.
     fn connection_source(&self, connection: &Connection) -> EnrollmentSource {
         let key = peer_public_key(connection);
         let member = key.filter(|key| {
@@ -146,7 +149,8 @@ impl EnrollmentServer {
         let _ = timeout(client_timeout, send_response).await;
     }
 
-    /// Sends the data of a region to a voter of the cluster, which may read all records anyway. Sends nothing to others.
+    /// Sends the data of a region to a voter of the cluster, which may read all records anyway.
+    /// Sends nothing to others.
     async fn send_region(
         &self,
         group: GroupId,
@@ -270,7 +274,8 @@ impl EnrollmentServer {
         }
     }
 
-    /// A client that is not a member learns only the names in `known`. `None` if the node has stopped.
+    /// A client that is not a member learns only the names in `known`. `None` if the node has
+    /// stopped.
     async fn own_copies(
         &self,
         known: &[RegionName],
@@ -294,8 +299,9 @@ impl EnrollmentServer {
         Some(own)
     }
 
-    /// Returns the CA that this voter issues certificates with. Returns `None` if this node is not a voter, does not have the key of the
-    /// current CA, or has a clock that is far from the dates of its own certificate.
+    /// Returns the CA that this voter issues certificates with. Returns `None` if this node is not
+    /// a voter, does not have the key of the current CA, or has a clock that is far from the dates
+    /// of its own certificate.
     fn issuing_ca(&self, view: &View) -> Option<Arc<CertificateAuthority>> {
         let ca = self
             .ca_keys
@@ -411,7 +417,8 @@ fn voter_keys(view: &View) -> Vec<PublicKey> {
     voters.map(|member| member.key).take(MAX_VOTERS).collect()
 }
 
-/// Sends the CA key only to voters and learners, which prove their identity with their certificates.
+/// Sends the CA key only to voters and learners, which prove their identity with their
+/// certificates.
 fn ca_key_response(
     view: &View,
     ca: &CertificateAuthority,

@@ -50,7 +50,8 @@ pub enum EnrollError {
     /// The client's UDP socket could not be opened.
     #[error("cannot open a UDP socket: {0}")]
     Socket(std::io::Error),
-    /// This voter's clock is behind the issue of its own certificate, so it must not issue new ones.
+    /// This voter's clock is behind the issue of its own certificate, so it must not issue new
+    /// ones.
     #[error(
         "this machine's clock is behind the issue of its own certificate; set the clock, so that new certificates get valid dates"
     )]

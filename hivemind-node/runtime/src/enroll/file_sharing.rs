@@ -1,4 +1,5 @@
-//! Passes the file of a run between its targets on one ship. Each stream of the connection has one request and its [`Share`].
+//! Passes the file of a run between its targets on one ship. Each stream of the connection has one
+//! request and its [`Share`].
 
 use std::collections::BTreeMap;
 use std::sync::atomic::Ordering;
@@ -115,7 +116,8 @@ pub(super) async fn share_files(
                     .proof
                     .proves(&asker, &file.offer.run.request.targets) =>
             {
-                // In the other order, the last piece could arrive and end the turn between the two reads.
+                // In the other order, the last piece could arrive and end the turn between the two
+                // reads.
                 let has_turn = file.has_turn.load(Ordering::SeqCst);
                 match file.read(request.offset).await {
                     Ok(bytes) if !bytes.is_empty() => Share::Piece(bytes),

@@ -1,9 +1,11 @@
 //! Join tokens: one line of text that an operator copies to a new host.
 //!
-//! Format: `hm1-`, then base64url (RFC 4648 section 5, without padding) of a version, the fingerprint of the CA, the seed of the token's
-//! key, the number of addresses, the addresses, and a CRC-32 of everything before.
+//! Format: `hm1-`, then base64url (RFC 4648 section 5, without padding) of a version, the
+//! fingerprint of the CA, the seed of the token's key, the number of addresses, the addresses, and
+//! a CRC-32 of everything before.
 //!
-//! A token that fixes a site has more before the CRC: whether it is ephemeral, and the length and the name of the site.
+//! A token that fixes a site has more before the CRC: whether it is ephemeral, and the length and
+//! the name of the site.
 
 use std::fmt;
 use std::io;
@@ -22,13 +24,15 @@ use thiserror::Error;
 
 const PREFIX: &str = "hm1-";
 const VERSION: u8 = 1;
-/// The version of a token for ephemeral hosts. It has the same layout, and programs that do not know such hosts refuse it.
+/// The version of a token for ephemeral hosts. It has the same layout, and programs that do not
+/// know such hosts refuse it.
 const EPHEMERAL_VERSION: u8 = 2;
 /// The version of a token that fixes a site.
 const SITE_VERSION: u8 = 3;
 /// Maximum number of addresses in a token.
 pub const MAX_TOKEN_ADDRESSES: usize = 4;
-/// Maximum length of a token: 70 bytes, four addresses of 19 bytes, and 30 bytes for a site, encoded.
+/// Maximum length of a token: 70 bytes, four addresses of 19 bytes, and 30 bytes for a site,
+/// encoded.
 const MAX_LINE_LENGTH: usize = 256;
 const CHECKSUM_LENGTH: usize = 4;
 /// The length of a decoded token without addresses.
@@ -109,7 +113,8 @@ pub struct OtherSiteError {
     own: SiteName,
 }
 
-/// Everything that a new host needs to join a cluster: a secret, the addresses of voters, and the fingerprint of the cluster's CA.
+/// Everything that a new host needs to join a cluster: a secret, the addresses of voters, and the
+/// fingerprint of the cluster's CA.
 ///
 /// Only [`JoinToken::line`] shows the secret. `Debug` and error messages do not.
 #[derive(Clone)]
@@ -124,7 +129,8 @@ pub struct JoinToken {
 }
 
 impl JoinToken {
-    /// Creates a token with a new secret. Uses the first [`MAX_TOKEN_ADDRESSES`] addresses of voters.
+    /// Creates a token with a new secret. Uses the first [`MAX_TOKEN_ADDRESSES`] addresses of
+    /// voters.
     ///
     /// The token is valid only after [`JoinToken::id`] was registered in the cluster.
     ///
@@ -201,7 +207,8 @@ impl JoinToken {
         &self.addresses
     }
 
-    /// Lets an enrollment also ask these members, so that the token works after its voters have moved. They are not part of its text.
+    /// Lets an enrollment also ask these members, so that the token works after its voters have
+    /// moved. They are not part of its text.
     #[must_use]
     pub fn with_seeds(mut self, seeds: impl IntoIterator<Item = SocketAddr>) -> Self {
         self.other_members = seeds
@@ -220,7 +227,8 @@ impl JoinToken {
         Ed25519Keys::from_seed(&self.seed)
     }
 
-    /// Returns the token as one line of text. The line contains the secret, so it must never be logged.
+    /// Returns the token as one line of text. The line contains the secret, so it must never be
+    /// logged.
     pub fn line(&self) -> String {
         let version = match self.site {
             Some(_) => SITE_VERSION,

@@ -1,10 +1,12 @@
 //! Enrollment: how a node gets its first certificate with a join token, and later renews it.
 //!
-//! The node generates its own key, and the private key never leaves the node. It sends a certificate request to a voter, over the port for
-//! peers but with a separate ALPN protocol. The voter proposes the enrollment to the Raft group, and then signs the certificate.
+//! The node generates its own key, and the private key never leaves the node. It sends a
+//! certificate request to a voter, over the port for peers but with a separate ALPN protocol. The
+//! voter proposes the enrollment to the Raft group, and then signs the certificate.
 //!
-//! The join token contains the fingerprint of the CA, by which the node verifies the voter. The node proves that it has the token with a
-//! signature of the token's key. This signature is bound to the connection, so an eavesdropper cannot use it.
+//! The join token contains the fingerprint of the CA, by which the node verifies the voter. The
+//! node proves that it has the token with a signature of the token's key. This signature is bound
+//! to the connection, so an eavesdropper cannot use it.
 
 mod ca_key_sync;
 mod certificate_addresses;
@@ -119,7 +121,8 @@ pub(crate) async fn answers_at(
     client.connect_to_member(address, key).await.is_some()
 }
 
-/// Asks members for the addresses at which the cluster reaches this node. Returns the first answer. Empty if none answers soon.
+/// Asks members for the addresses at which the cluster reaches this node. Returns the first answer.
+/// Empty if none answers soon.
 pub async fn own_addresses(identity: &NodeIdentity, members: Vec<SocketAddr>) -> Vec<SocketAddr> {
     let Ok(client) = EnrollmentClient::member(identity) else {
         return Vec::new();
@@ -127,7 +130,8 @@ pub async fn own_addresses(identity: &NodeIdentity, members: Vec<SocketAddr>) ->
     ask_for_own_addresses(client.for_short_waits(), members).await
 }
 
-/// Like [`own_addresses`], with one member and no early repetitions. All hosts of a ship may start together, and would fill its link.
+/// Like [`own_addresses`], with one member and no early repetitions. All hosts of a ship may start
+/// together, and would fill its link.
 pub(crate) async fn own_addresses_aboard(
     identity: &NodeIdentity,
     mut members: Vec<SocketAddr>,
@@ -163,8 +167,8 @@ async fn ask_for_own_addresses(
         .unwrap_or_default()
 }
 
-/// Asks the members at these addresses, all at once, whether the cluster works. `roots` are the CAs that the cluster trusted. Returns the
-/// answers.
+/// Asks the members at these addresses, all at once, whether the cluster works. `roots` are the CAs
+/// that the cluster trusted. Returns the answers.
 pub async fn ask_members(
     roots: &[CertificateDer<'static>],
     addresses: impl IntoIterator<Item = SocketAddr>,
@@ -198,10 +202,11 @@ async fn ask_all(
 
 /// Enrolls a new host with a join token.
 ///
-/// Creates the data folder and a key if they are missing, requests a certificate for `name` and `roles`, and saves it in the folder. To
-/// join the cluster, start a node with this folder.
+/// Creates the data folder and a key if they are missing, requests a certificate for `name` and
+/// `roles`, and saves it in the folder. To join the cluster, start a node with this folder.
 ///
-/// `voter` requests that the node may become a voter. Repeating the call after a failure does not consume another use of the token.
+/// `voter` requests that the node may become a voter. Repeating the call after a failure does not
+/// consume another use of the token.
 ///
 /// # Errors
 /// [`EnrollError`].
@@ -242,7 +247,8 @@ pub async fn enroll(
     Ok(identity)
 }
 
-/// Enrolls a key with a join token. Returns the identity with its first certificate, and the voters.
+/// Enrolls a key with a join token. Returns the identity with its first certificate, and the
+/// voters.
 pub(crate) async fn enroll_with_token(
     token: &JoinToken,
     keys: Arc<Ed25519Keys>,
@@ -299,8 +305,9 @@ pub async fn renew_certificate(
     Ok(check_response(response, peer, identity.keys().clone(), name)?.0)
 }
 
-/// Checks that the response has a certificate from a trusted CA for this key and name. The server can be any member, so the response
-/// is not trusted. Only a voter can issue a certificate for this key, so its list of voters is trusted too.
+/// Checks that the response has a certificate from a trusted CA for this key and name. The server
+/// can be any member, so the response is not trusted. Only a voter can issue a certificate for this
+/// key, so its list of voters is trusted too.
 fn check_response(
     response: EnrollmentResponse,
     peer: VerifiedServer,

@@ -1,4 +1,5 @@
-//! The enrollment protocol, with the ALPN name `hivemind-enroll/1`: one stream with one request and one response.
+//! The enrollment protocol, with the ALPN name `hivemind-enroll/1`: one stream with one request and
+//! one response.
 
 use std::net::SocketAddr;
 use std::time::Duration;
@@ -17,7 +18,8 @@ use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
 pub(super) const MAX_MESSAGE_LENGTH: usize = 16 << 10;
-/// Maximum number of certificates in a response: the node's own, and the cross certificate of the CA.
+/// Maximum number of certificates in a response: the node's own, and the cross certificate of the
+/// CA.
 pub(super) const MAX_CERTIFICATES: usize = 2;
 pub(super) const MAX_VOTERS: usize = 16;
 /// A voter that a backup has restored has a copy of each region.
@@ -33,7 +35,8 @@ pub(super) const BACKUP_TIMEOUT: Duration = Duration::from_mins(5);
 pub(super) enum EnrollmentRequest {
     /// Enroll a key with a join token and issue its first certificate.
     Enroll {
-        /// Enrollment with the signatures of the token's key and the node's key, bound to this connection.
+        /// Enrollment with the signatures of the token's key and the node's key, bound to this
+        /// connection.
         enrollment: Box<SignedEnrollment>,
         /// Certificate request (PKCS#10), signed by the node's key.
         request: Vec<u8>,
@@ -43,18 +46,23 @@ pub(super) enum EnrollmentRequest {
         /// Certificate request (PKCS#10), signed by the node's key.
         request: Vec<u8>,
     },
-    /// Send the private key of a CA. Only for voters and learners, which prove their identity in the TLS handshake.
+    /// Send the private key of a CA. Only for voters and learners, which prove their identity in
+    /// the TLS handshake.
     CaKey {
         /// SHA-256 of the CA certificate. `None`: the current CA.
         ca: Option<Digest256>,
     },
-    /// Say whether the cluster works. An operator asks this before continuing it with one voter or from a backup.
+    /// Say whether the cluster works. An operator asks this before continuing it with one voter or
+    /// from a backup.
     Status,
-    /// Send the addresses of the member with the client's key. Another process may run on a copy of its data folder.
+    /// Send the addresses of the member with the client's key. Another process may run on a copy of
+    /// its data folder.
     OwnAddresses,
-    /// Send the data of a region, for a backup. Only for voters of the cluster. The response is the encoded data, not an [`EnrollmentResponse`].
+    /// Send the data of a region, for a backup. Only for voters of the cluster. The response is the
+    /// encoded data, not an [`EnrollmentResponse`].
     RegionBackup(GroupId),
-    /// Say how new this node's copy of one Raft group of a region is. The first release asks this before recovering the region.
+    /// Say how new this node's copy of one Raft group of a region is. The first release asks this
+    /// before recovering the region.
     RegionCopy {
         group: GroupId,
         /// The generation that the client follows.
@@ -62,14 +70,17 @@ pub(super) enum EnrollmentRequest {
     },
     /// List this node's copies of regions. Nodes of the first release close the connection.
     RegionCopies {
-        /// The regions that the client knows. A client that is not a member does not learn other names.
+        /// The regions that the client knows. A client that is not a member does not learn other
+        /// names.
         known: Vec<RegionName>,
     },
-    /// Use this stream, and the further ones of the connection, as tunnels. Only for members. The client does not end the stream.
+    /// Use this stream, and the further ones of the connection, as tunnels. Only for members. The
+    /// client does not end the stream.
     Tunnel,
     /// Like `RegionCopies`, with the details of each copy. It needs the feature `v0-1-3`.
     DetailedCopies { known: Vec<RegionName> },
-    /// Send a piece of the file of a run. Only for its targets. It needs the feature `v0-1-3`, and has a response of its own.
+    /// Send a piece of the file of a run. Only for its targets. It needs the feature `v0-1-3`, and
+    /// has a response of its own.
     RunFile(PieceRequest),
     /// Note that the host with this key does not trust the CA of the server.
     Distrust {
@@ -96,12 +107,13 @@ pub struct ClusterStatus {
     pub has_leader: bool,
     /// Whether the node that answers is a voter.
     pub is_voter: bool,
-    /// How much it knows: the last event, and the number of changes in the other Raft groups. Of two voters, the one with the higher value has
-    /// the newer data.
+    /// How much it knows: the last event, and the number of changes in the other Raft groups. Of
+    /// two voters, the one with the higher value has the newer data.
     pub progress: (Index, u64),
     /// The recovery key that it accepts.
     pub recovery_key: Option<PublicKey>,
-    /// The CAs that it trusts, as [`CertificateBytes::digest`](hivemind_core::wire::certificate_authority::CertificateBytes::digest).
+    /// The CAs that it trusts, as
+    /// [`CertificateBytes::digest`](hivemind_core::wire::certificate_authority::CertificateBytes::digest).
     pub trusted_cas: Vec<Digest256>,
 }
 
@@ -117,9 +129,11 @@ pub(crate) enum CopyAnswer {
 #[derive(Serialize, Deserialize)]
 pub(super) enum EnrollmentResponse {
     Issued {
-        /// The certificate, followed by the cross certificate if there is one. At most [`MAX_CERTIFICATES`].
+        /// The certificate, followed by the cross certificate if there is one. At most
+        /// [`MAX_CERTIFICATES`].
         chain: Vec<Vec<u8>>,
-        /// The public keys of the voters, at most [`MAX_VOTERS`]. Only they can prove the state of the cluster to a new node.
+        /// The public keys of the voters, at most [`MAX_VOTERS`]. Only they can prove the state of
+        /// the cluster to a new node.
         voters: Vec<PublicKey>,
     },
     /// The request is refused. A retry does not help.

@@ -1,6 +1,7 @@
 //! Gets the data of a region from one of its voters, for a backup.
 //!
-//! The first stream of the connection has the snapshot. On each further one, the client names a file of that snapshot, and gets its content.
+//! The first stream of the connection has the snapshot. On each further one, the client names a
+//! file of that snapshot, and gets its content.
 
 use std::net::SocketAddr;
 use std::sync::Arc;
@@ -122,7 +123,8 @@ impl RemoteFile {
     }
 }
 
-/// Sends a snapshot, and then each of its files that the client asks for. Returns when the client has closed the connection, or is too slow.
+/// Sends a snapshot, and then each of its files that the client asks for. Returns when the client
+/// has closed the connection, or is too slow.
 pub(super) async fn send_region(
     connection: &Connection,
     mut send: SendStream,

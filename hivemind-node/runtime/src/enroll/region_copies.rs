@@ -19,7 +19,8 @@ use super::{EnrollError, ask_all};
 /// The maximum number of members to ask, unless more have a copy in use.
 const MAX_ASKED_HOSTS: usize = 256;
 
-/// The members to ask. In a large cluster, these are the ones that take part in regions or may vote, and some others.
+/// The members to ask. In a large cluster, these are the ones that take part in regions or may
+/// vote, and some others.
 pub fn likely_hosts_of_copies(state: &ClusterState) -> Vec<&MemberInfo> {
     let mut members: Vec<&MemberInfo> = state
         .members()
@@ -46,8 +47,9 @@ pub fn likely_hosts_of_copies(state: &ClusterState) -> Vec<&MemberInfo> {
     members
 }
 
-/// Asks the hosts at these addresses, all at once. The client is a member with this identity, or knows only the CAs of the cluster. In the
-/// second case, the hosts name only the regions in `state`. Returns one answer of each host.
+/// Asks the hosts at these addresses, all at once. The client is a member with this identity, or
+/// knows only the CAs of the cluster. In the second case, the hosts name only the regions in
+/// `state`. Returns one answer of each host.
 pub async fn ask_for_copies(
     client: Result<&NodeIdentity, &[CertificateDer<'static>]>,
     addresses: impl IntoIterator<Item = SocketAddr>,
@@ -90,7 +92,8 @@ fn copies_in(response: EnrollmentResponse) -> Option<HostCopies> {
     }
 }
 
-/// Asks members of the first release for their copies of one Raft group. This node follows `generation`.
+/// Asks members of the first release for their copies of one Raft group. This node follows
+/// `generation`.
 pub async fn ask_for_copies_of_group(
     identity: &NodeIdentity,
     members: Vec<&MemberInfo>,

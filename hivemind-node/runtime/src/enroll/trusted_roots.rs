@@ -1,4 +1,5 @@
-//! Decides which CAs a node trusts after a CA rotation. It accepts a new CA only if a CA that it already trusts has signed it.
+//! Decides which CAs a node trusts after a CA rotation. It accepts a new CA only if a CA that it
+//! already trusts has signed it.
 
 use hivemind_core::cluster_state::TrustedCas;
 use hivemind_core::wire::certificate_authority::CertificateBytes;
@@ -11,10 +12,12 @@ pub fn ca_certificate(bytes: &CertificateBytes) -> CertificateDer<'static> {
     CertificateDer::from(bytes.as_bytes().to_vec())
 }
 
-/// Returns the new list of trusted CA certificates, the current CA first. Returns `None` if the list does not change.
+/// Returns the new list of trusted CA certificates, the current CA first. Returns `None` if the
+/// list does not change.
 ///
-/// A CA is accepted if it is in `known`, or if a cross certificate connects it to one of them. The previous CA is accepted if the current
-/// one is trusted, because then the cluster state is trusted too.
+/// A CA is accepted if it is in `known`, or if a cross certificate connects it to one of them. The
+/// previous CA is accepted if the current one is trusted, because then the cluster state is trusted
+/// too.
 pub(super) fn updated_roots(
     cas: &TrustedCas,
     known: &[CertificateDer<'static>],

@@ -1,7 +1,8 @@
 //! Opens and accepts [`Tunnel`]s. Each is a stream of an enrollment connection between two members.
 //!
-//! The client starts a stream with [`EnrollmentRequest::Tunnel`], and the server confirms it with one byte. Until then, the client can still
-//! choose another member, because it has sent no request.
+//! The client starts a stream with [`EnrollmentRequest::Tunnel`], and the server confirms it with
+//! one byte. Until then, the client can still choose another member, because it has sent no
+//! request.
 
 use std::net::SocketAddr;
 use std::time::Duration;
@@ -18,7 +19,8 @@ use super::protocol::EnrollmentRequest;
 use crate::handle::NodeHandle;
 use crate::handle::tunnels::Tunnel;
 
-/// How long a member may take to accept a tunnel, and a client to begin one, besides some round trips.
+/// How long a member may take to accept a tunnel, and a client to begin one, besides some round
+/// trips.
 const OPEN_TIMEOUT: Duration = Duration::from_secs(2);
 /// The number of tunnels that one connection can have at once.
 const MAX_STREAMS: u32 = 64;
@@ -31,8 +33,8 @@ const KEPT_CONNECTIONS_OF_VOTER: usize = 1_024;
 
 #[doc(hidden)]
 impl NodeHandle {
-    /// Opens a tunnel to the first of these members that accepts one. Those to which this node has a connection come first. Tries at most
-    /// `attempts` new connections.
+    /// Opens a tunnel to the first of these members that accepts one. Those to which this node has
+    /// a connection come first. Tries at most `attempts` new connections.
     pub async fn open_tunnel(&self, members: &[&MemberInfo], attempts: usize) -> Option<Tunnel> {
         let mut kept = self.tunnels.lock().connections.clone();
         kept.retain(|(key, _)| members.iter().any(|member| member.key == *key));
@@ -84,7 +86,8 @@ impl NodeHandle {
         None
     }
 
-    /// Opens a tunnel whose connection ends with it. A voter has no room for a lasting connection of every host.
+    /// Opens a tunnel whose connection ends with it. A voter has no room for a lasting connection
+    /// of every host.
     pub async fn open_single_tunnel(&self, member: &MemberInfo) -> Option<Tunnel> {
         let mut client = EnrollmentClient::member(&self.identity()).ok()?;
         client.round_trip = self.transport.round_trip_to(&member.key);
@@ -125,7 +128,8 @@ async fn open(connection: &Connection) -> Option<Tunnel> {
     })
 }
 
-/// Passes the tunnels of a connection to the server, until the client is not a member any more. `first` has begun already.
+/// Passes the tunnels of a connection to the server, until the client is not a member any more.
+/// `first` has begun already.
 pub(super) async fn accept_tunnels(
     node: &NodeHandle,
     key: PublicKey,

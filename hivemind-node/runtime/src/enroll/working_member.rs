@@ -9,7 +9,8 @@ use hivemind_core::ids::ClusterId;
 use super::enrollment_client::{EnrollmentClient, ExpectedCa};
 use super::error::EnrollError;
 
-/// The first of these addresses at which a node of this cluster hears a leader. Any CA is accepted, so use the answer only to refuse.
+/// The first of these addresses at which a node of this cluster hears a leader. Any CA is accepted,
+/// so use the answer only to refuse.
 ///
 /// # Errors
 /// [`EnrollError`] if a socket cannot be opened.

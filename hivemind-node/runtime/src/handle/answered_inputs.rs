@@ -1,4 +1,5 @@
-//! The inputs that the state machine answers at once. Each method fails with [`ReadError::Stopped`] if the node has stopped.
+//! The inputs that the state machine answers at once. Each method fails with [`ReadError::Stopped`]
+//! if the node has stopped.
 
 use hivemind_core::ids::{GroupId, NodeId};
 use hivemind_core::internal::CopyChoice;

@@ -1,6 +1,8 @@
-//! The parts of a region's backup that an administrator has sent to this node: its files of records, and then its head.
+//! The parts of a region's backup that an administrator has sent to this node: its files of
+//! records, and then its head.
 //!
-//! Each part becomes a file of records. Its name is its hash, and the node deletes it when nothing uses it, also after a crash.
+//! Each part becomes a file of records. Its name is its hash, and the node deletes it when nothing
+//! uses it, also after a crash.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -37,8 +39,8 @@ impl BackupUploads {
         self.uploads.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Writes a piece, and waits for the disk. Returns false if the piece neither begins a part nor continues one. That ends the upload,
-    /// as an error does.
+    /// Writes a piece, and waits for the disk. Returns false if the piece neither begins a part nor
+    /// continues one. That ends the upload, as an error does.
     pub(crate) fn add(&self, region: RegionName, piece: &Piece) -> Result<bool, FileError> {
         let known = self.lock().remove(&region);
         let mut upload = known.unwrap_or_else(|| Upload {

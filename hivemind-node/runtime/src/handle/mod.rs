@@ -65,7 +65,8 @@ use crate::problem_board::ProblemBoard;
 use crate::reconciler::{ApplyStatus, LateHandle};
 use crate::seeds::Seed;
 
-/// Reads a node's state and sends requests to it. Cheap to clone. A handle does not keep the node running.
+/// Reads a node's state and sends requests to it. Cheap to clone. A handle does not keep the node
+/// running.
 #[derive(Clone, Debug)]
 pub struct NodeHandle {
     pub(crate) requests: mpsc::Sender<Request>,
@@ -125,7 +126,8 @@ impl NodeHandle {
         self.view.borrow().clone()
     }
 
-    /// Waits for a view that this handle has not returned yet. Returns `None` when the node has stopped. Cancel safe.
+    /// Waits for a view that this handle has not returned yet. Returns `None` when the node has
+    /// stopped. Cancel safe.
     pub async fn changed(&mut self) -> Option<Arc<View>> {
         loop {
             self.view.changed().await.ok()?;
@@ -152,8 +154,8 @@ impl NodeHandle {
         self.node_status(status)
     }
 
-    /// Waits until `reached` accepts the status. A change of only the transport's or an `Apply`'s counters does not trigger a check.
-    /// Returns `None` if the node stops first.
+    /// Waits until `reached` accepts the status. A change of only the transport's or an `Apply`'s
+    /// counters does not trigger a check. Returns `None` if the node stops first.
     pub async fn wait_for_status(
         &self,
         mut reached: impl FnMut(&NodeStatus) -> bool,
@@ -184,8 +186,9 @@ impl NodeHandle {
         }
     }
 
-    /// Publishes a section, or several at once: `publish(&section)`, `publish((&host, &service))`. It replaces the node's last section of
-    /// the same kind. When this returns, the section is durable on this node, and spreads to the subscribers. That works without a quorum.
+    /// Publishes a section, or several at once: `publish(&section)`, `publish((&host, &service))`.
+    /// It replaces the node's last section of the same kind. When this returns, the section is
+    /// durable on this node, and spreads to the subscribers. That works without a quorum.
     ///
     /// # Errors
     /// [`NodePublishError`].
@@ -200,7 +203,8 @@ impl NodeHandle {
         Ok(received.await.map_err(|_| NodePublishError::Stopped)??)
     }
 
-    /// Waits until the view includes everything that was committed before this call. A [`NodeHandle::view`] after it is linearizable.
+    /// Waits until the view includes everything that was committed before this call. A
+    /// [`NodeHandle::view`] after it is linearizable.
     ///
     /// # Errors
     /// [`ReadError`].
@@ -230,7 +234,8 @@ impl NodeHandle {
         reason.ok().flatten().unwrap_or(StopReason::Killed)
     }
 
-    /// The object of this type that one of the node's roles offers. `None` if there is no such role, or if it has not started.
+    /// The object of this type that one of the node's roles offers. `None` if there is no such
+    /// role, or if it has not started.
     pub fn role_handle<T: Send + Sync + 'static>(&self) -> Option<Arc<T>> {
         self.role_handles
             .iter()
@@ -238,7 +243,8 @@ impl NodeHandle {
             .find_map(|handle| Arc::clone(handle).downcast().ok())
     }
 
-    /// A client of the region with this name, which writes in the name of this node. Every cluster has the region `global`.
+    /// A client of the region with this name, which writes in the name of this node. Every cluster
+    /// has the region `global`.
     pub fn region(&self, name: &str) -> RegionClient {
         RegionClient::of_node(
             Arc::new(self.clone()),
@@ -256,7 +262,8 @@ impl NodeHandle {
         self.stopped.borrow().is_none()
     }
 
-    /// Time since the node last heard from the leader. `None` if it has not since its start. It may be slightly too long.
+    /// Time since the node last heard from the leader. `None` if it has not since its start. It may
+    /// be slightly too long.
     pub fn time_since_leader_contact(&self) -> Option<Duration> {
         let heard = self.driver_status.borrow().last_leader_heartbeat?;
         Some(Instant::now().saturating_duration_since(self.clock.instant(heard)))
@@ -267,8 +274,8 @@ impl NodeHandle {
         self.clock.now().time.since_origin()
     }
 
-    /// The lasting problems of the whole cluster, and whether these are all. Otherwise no voter that knows them all answered. `None` if the
-    /// node has stopped.
+    /// The lasting problems of the whole cluster, and whether these are all. Otherwise no voter
+    /// that knows them all answered. `None` if the node has stopped.
     pub async fn problems(&self) -> Option<(Vec<MemberProblem>, bool)> {
         let (response, received) = oneshot::channel();
         self.requests
@@ -326,8 +333,9 @@ impl NodeHandle {
         received.await.map_err(|_| ReadError::Stopped)
     }
 
-    /// The snapshot of a region and its files, if this node has a copy, and a majority of the region's voters confirms that it is current.
-    /// A state machine that waits for its program needs no confirmation.
+    /// The snapshot of a region and its files, if this node has a copy, and a majority of the
+    /// region's voters confirms that it is current. A state machine that waits for its program
+    /// needs no confirmation.
     pub(crate) async fn region_backup(
         &self,
         group: GroupId,
@@ -435,7 +443,8 @@ impl NodeHandle {
         self.propose_operation(command.into()).await
     }
 
-    /// Proposes an operation to the control plane, through another voter if one does not answer. It is applied at most once.
+    /// Proposes an operation to the control plane, through another voter if one does not answer. It
+    /// is applied at most once.
     pub async fn propose_operation(&self, operation: ControlOperation) -> Outcome {
         let (response, received) = oneshot::channel();
         if self
@@ -452,7 +461,8 @@ impl NodeHandle {
         received.await.unwrap_or(Outcome::OutcomeUnknown)
     }
 
-    /// Proposes a command to a Raft group of [`NodeBuilder::raft_group`](super::NodeBuilder::raft_group). It is applied at most once.
+    /// Proposes a command to a Raft group of
+    /// [`NodeBuilder::raft_group`](super::NodeBuilder::raft_group). It is applied at most once.
     pub async fn propose_to_group(
         &self,
         group: GroupId,
@@ -480,7 +490,8 @@ impl NodeHandle {
         received.await.unwrap_or(GroupOutcome::Unknown)
     }
 
-    /// Asks about the data of such a group, on a voter if this node has no copy. `None`: no voter could answer.
+    /// Asks about the data of such a group, on a voter if this node has no copy. `None`: no voter
+    /// could answer.
     pub(crate) async fn query_group(
         &self,
         group: GroupId,
@@ -500,8 +511,9 @@ impl NodeHandle {
         received.await.ok()?
     }
 
-    /// Waits until all voters have applied the events up to `index`, so that a change of rights is in effect for all records. Returns the voters
-    /// that have not confirmed it after three seconds.
+    /// Waits until all voters have applied the events up to `index`, so that a change of rights is
+    /// in effect for all records. Returns the voters that have not confirmed it after three
+    /// seconds.
     pub async fn confirm_at_voters(&self, index: Index) -> Vec<NodeId> {
         let (response, received) = oneshot::channel();
         if self
@@ -515,8 +527,8 @@ impl NodeHandle {
         received.await.unwrap_or_default()
     }
 
-    /// The current data of such a group: everything that was committed before this call. `None` if this node has no copy, or if the group
-    /// has no quorum.
+    /// The current data of such a group: everything that was committed before this call. `None` if
+    /// this node has no copy, or if the group has no quorum.
     pub async fn read_group<D: ReplicatedData>(&self, group: GroupId) -> Option<D> {
         let (response, received) = oneshot::channel();
         self.requests
@@ -566,7 +578,8 @@ impl NodeHandle {
         received.await.map_err(|_| ReadError::Stopped)
     }
 
-    /// Like [`NodeHandle::query`], but the function may change the machine. The driver carries out the effects.
+    /// Like [`NodeHandle::query`], but the function may change the machine. The driver carries out
+    /// the effects.
     #[deprecated(
         since = "0.1.2",
         note = "use the method of the handle for that change, such as `delete_region_copy`"
@@ -598,13 +611,15 @@ impl NodeHandle {
         }
     }
 
-    /// Sets these times for the whole cluster. Only voters may, and the times must pass [`Timing::check`].
+    /// Sets these times for the whole cluster. Only voters may, and the times must pass
+    /// [`Timing::check`].
     pub async fn set_timing(&self, timing: Timing) -> Outcome {
         self.propose_operation(ControlOperation::SetTiming { timing })
             .await
     }
 
-    /// A number that changes when this machine reboots. `None` if the system does not show its boot id.
+    /// A number that changes when this machine reboots. `None` if the system does not show its boot
+    /// id.
     pub fn boot(&self) -> Option<u64> {
         self.boot
     }
@@ -624,7 +639,8 @@ impl NodeHandle {
         received.await.ok()?
     }
 
-    /// All hosts that were admitted, members or not. `None` if this node is not a voter or has stopped.
+    /// All hosts that were admitted, members or not. `None` if this node is not a voter or has
+    /// stopped.
     pub async fn admitted(&self) -> Option<Vec<EnrolledKey>> {
         let (response, received) = oneshot::channel();
         self.requests
@@ -634,7 +650,8 @@ impl NodeHandle {
         received.await.ok()?
     }
 
-    /// The operators' decisions about which members vote. `None` if this node is not a voter or has stopped.
+    /// The operators' decisions about which members vote. `None` if this node is not a voter or has
+    /// stopped.
     pub async fn voter_overrides(&self) -> Option<Vec<(NodeId, VoterOverride)>> {
         let (response, received) = oneshot::channel();
         self.requests

@@ -1,4 +1,5 @@
-//! Keeps several pieces of one transfer under way, so that the link does not idle during a confirmation.
+//! Keeps several pieces of one transfer under way, so that the link does not idle during a
+//! confirmation.
 
 use std::collections::VecDeque;
 use std::future::poll_fn;
@@ -12,7 +13,8 @@ use tokio::time::{Instant, sleep_until};
 
 use super::NodeHandle;
 
-/// The link of a ship can become slow at any time, and a larger piece could then take a whole contact.
+/// The link of a ship can become slow at any time, and a larger piece could then take a whole
+/// contact.
 const MAX_BYTES_ABOARD: u64 = 64 << 10;
 
 /// The size of the largest piece for this node.
@@ -57,7 +59,8 @@ impl<'a, T, E> Pipeline<'a, T, E> {
         self.unsent.end = self.unsent.start;
     }
 
-    /// Starts pieces with `send`, which gets their offset and length. Returns the oldest one with its reply, or `None` after the last one.
+    /// Starts pieces with `send`, which gets their offset and length. Returns the oldest one with
+    /// its reply, or `None` after the last one.
     pub(crate) async fn next<F>(
         &mut self,
         size: &mut PieceSize,
@@ -169,7 +172,8 @@ mod tests {
 
     use super::*;
 
-    /// The bytes that are confirmed in a contact of 20 virtual seconds, with a round trip of 600 ms.
+    /// The bytes that are confirmed in a contact of 20 virtual seconds, with a round trip of 600
+    /// ms.
     async fn contact(size: &mut PieceSize, bytes_per_ms: u64) -> u64 {
         let cut_at = Instant::now() + Duration::from_secs(20);
         let free_at = Cell::new(Instant::now());

@@ -1,4 +1,5 @@
-//! A node can be degraded for a while after its link has returned. A write that succeeds meanwhile shows that reads will succeed too.
+//! A node can be degraded for a while after its link has returned. A write that succeeds meanwhile
+//! shows that reads will succeed too.
 
 use std::time::Duration;
 
@@ -8,7 +9,8 @@ use tokio::time::{Instant, sleep_until};
 /// Within this time, a node notices that its link has returned.
 const LIFETIME: Duration = Duration::from_secs(40);
 
-/// When the region `global` has last applied a command of this node while that was degraded. Clones share it.
+/// When the region `global` has last applied a command of this node while that was degraded. Clones
+/// share it.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct RecentCommit(watch::Sender<Option<Instant>>);
 

@@ -1,4 +1,5 @@
-//! Sends the requests of a [`RegionClient`] through this node. The node finds the voters, and repeats requests that were lost.
+//! Sends the requests of a [`RegionClient`] through this node. The node finds the voters, and
+//! repeats requests that were lost.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -54,7 +55,8 @@ impl Link for NodeHandle {
                 Query::Newest { .. } | Query::Records { .. } => {
                     ask_copy_or_voters(self, client, query, consistency).await
                 }
-                // A table has no queued events, so the client can search its copy by time. That also works without a voter.
+                // A table has no queued events, so the client can search its copy by time. That
+                // also works without a voter.
                 Query::RevisionBefore { stream, .. }
                     if self.table_copies.has_copy(client.region(), stream) =>
                 {
@@ -111,7 +113,8 @@ pub(super) fn request(client: &RegionClient, body: impl Into<Bytes>) -> GroupReq
     }
 }
 
-/// Returns the encoded result. Every operation of every route passes here, so none can forget its features or its `Idempotency-Key`.
+/// Returns the encoded result. Every operation of every route passes here, so none can forget its
+/// features or its `Idempotency-Key`.
 pub(super) async fn propose(
     node: &NodeHandle,
     client: &RegionClient,
@@ -189,7 +192,8 @@ fn conclude(
     operation: &Operation,
     outcome: GroupOutcome,
 ) -> Result<Bytes, ClientError> {
-    // A leader of an earlier version cannot decode such an operation, so only this node can give the reason.
+    // A leader of an earlier version cannot decode such an operation, so only this node can give
+    // the reason.
     if matches!(outcome, GroupOutcome::Invalid)
         && let Err(refusal) = operation.check_released_lengths()
     {
@@ -206,7 +210,8 @@ fn conclude(
     result_of(outcome)
 }
 
-/// The futures that wait for a change are boxed, because their state would make each read several times larger.
+/// The futures that wait for a change are boxed, because their state would make each read several
+/// times larger.
 async fn ask_copy_or_voters(
     node: &NodeHandle,
     client: &RegionClient,
@@ -279,7 +284,8 @@ async fn ask_copy_or_voters(
     }
 }
 
-/// Ends when this node knows that a read with a quorum will fail. A reader that accepts older data need not wait for that failure.
+/// Ends when this node knows that a read with a quorum will fail. A reader that accepts older data
+/// need not wait for that failure.
 pub async fn until_offline(node: &NodeHandle, region: &Arc<str>) {
     // The link may just have returned.
     sleep(OFFLINE_GRACE).await;

@@ -1,4 +1,5 @@
-//! The calls of a node that take the released types of requests to regions. They convert, and use its [`Link`].
+//! The calls of a node that take the released types of requests to regions. They convert, and use
+//! its [`Link`].
 
 use std::sync::Arc;
 

@@ -1,7 +1,8 @@
 //! The files of runs that this host has fetched, in whole or in part.
 //!
-//! Each run has a folder with its offer, the content, and a checksum for each piece. The pieces before the first wrong checksum are the only
-//! state of a download. So a crash and damage have the same remedy, and no other host copies the damage.
+//! Each run has a folder with its offer, the content, and a checksum for each piece. The pieces
+//! before the first wrong checksum are the only state of a download. So a crash and damage have the
+//! same remedy, and no other host copies the damage.
 
 use std::collections::BTreeMap;
 use std::fs::{self, DirBuilder, File};
@@ -24,7 +25,8 @@ use tokio::task::spawn_blocking;
 
 const OFFER: &str = "offer";
 const CONTENT: &str = "content";
-/// For each piece: its end in the content, and the start of its SHA-256 hash. Both have eight bytes.
+/// For each piece: its end in the content, and the start of its SHA-256 hash. Both have eight
+/// bytes.
 const CHECKSUMS: &str = "checksums";
 const ENTRY_BYTES: usize = 16;
 
@@ -109,7 +111,8 @@ impl LocalFile {
     pub(crate) async fn check(self: &Arc<Self>, budget: DiskBudget) -> io::Result<u64> {
         self.on_disk(move |file| {
             if !file.path().exists() {
-                // The command gets a copy. Without room for that, the file would cross the link in vain.
+                // The command gets a copy. Without room for that, the file would cross the link in
+                // vain.
                 budget.check(DiskUse::RunFiles, 2 * file.signed.bytes())?;
                 DirBuilder::new()
                     .recursive(true)

@@ -1,4 +1,5 @@
-//! Lets watchers of the same records share one query, so that a change costs a voter the same for one and for 10,000 of them.
+//! Lets watchers of the same records share one query, so that a change costs a voter the same for
+//! one and for 10,000 of them.
 
 use std::collections::HashMap;
 use std::sync::{Arc, Mutex, PoisonError, Weak};
@@ -28,7 +29,8 @@ struct Wait {
 pub(crate) struct SharedWaits(Arc<Mutex<HashMap<Key, Weak<Wait>>>>);
 
 impl SharedWaits {
-    /// The answer for a watcher at `position`. `ask` asks for the records after a revision. The answer may have no records. Cancel safe.
+    /// The answer for a watcher at `position`. `ask` asks for the records after a revision. The
+    /// answer may have no records. Cancel safe.
     pub(super) async fn ask<F: Future<Output = Answer>>(
         &self,
         key: Key,
@@ -93,7 +95,8 @@ mod tests {
 
     use super::*;
 
-    /// The positions that were asked for watchers at 5, 7 and 3, and the revisions that each one got. The stream has the records 4, 6 and 8.
+    /// The positions that were asked for watchers at 5, 7 and 3, and the revisions that each one
+    /// got. The stream has the records 4, 6 and 8.
     async fn watch(through: u64, has_gap: bool) -> (Vec<u64>, [Vec<u64>; 3]) {
         let (waits, asked) = (SharedWaits::default(), Mutex::new(Vec::new()));
         let ask = async |from: Revision| {

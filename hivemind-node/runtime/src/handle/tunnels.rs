@@ -27,7 +27,8 @@ pub(crate) struct Tunnels(Arc<Mutex<TunnelEnds>>);
 pub(crate) struct TunnelEnds {
     /// Gets the tunnels that other members open.
     pub(crate) server: Option<mpsc::Sender<Tunnel>>,
-    /// The last connections that this node has opened, each with the key of its member. Further tunnels need no handshake.
+    /// The last connections that this node has opened, each with the key of its member. Further
+    /// tunnels need no handshake.
     pub(crate) connections: Vec<(PublicKey, Connection)>,
     /// The members that have a connection to this node, by the [`Tunnel::peer`] of its tunnels.
     pub(crate) clients: BTreeMap<SocketAddr, PublicKey>,
@@ -41,7 +42,8 @@ impl Tunnels {
 
 #[doc(hidden)]
 impl super::NodeHandle {
-    /// Returns the tunnels that members open from now on, instead of the former receiver. Without a receiver, they are refused.
+    /// Returns the tunnels that members open from now on, instead of the former receiver. Without a
+    /// receiver, they are refused.
     pub fn accept_tunnels(&self) -> mpsc::Receiver<Tunnel> {
         let (sender, tunnels) = mpsc::channel(QUEUE);
         self.tunnels.lock().server = Some(sender);

@@ -1,6 +1,8 @@
-//! Checks the addresses that nodes advertise. A host with a wrong address seems to work as long as it connects to the others itself.
+//! Checks the addresses that nodes advertise. A host with a wrong address seems to work as long as
+//! it connects to the others itself.
 //!
-//! Each node checks whether its machine still has its addresses. Voters also check whether each member answers at them.
+//! Each node checks whether its machine still has its addresses. Voters also check whether each
+//! member answers at them.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::{IpAddr, SocketAddr};
@@ -17,9 +19,11 @@ use tokio::time::sleep;
 use crate::enroll::answers_at;
 use crate::handle::NodeHandle;
 
-/// The time between two checks. Each has one more member, those with new addresses, and all that did not answer before.
+/// The time between two checks. Each has one more member, those with new addresses, and all that
+/// did not answer before.
 const CHECK_INTERVAL: Duration = Duration::from_secs(5);
-/// A member without an answer is a problem after this number of checks. A failed member is removed sooner.
+/// A member without an answer is a problem after this number of checks. A failed member is removed
+/// sooner.
 const MIN_FAILURES: u32 = 3;
 /// While this many members do not answer, no further ones are checked.
 const MAX_SILENT: usize = 8;
@@ -55,11 +59,9 @@ impl AddressMonitor {
             if let Some(member) = view.member(view.node) {
                 let lost = self.lost_address(&mut own, &member.addresses).await;
                 let problem = lost.map(|ip| {
-                    format!(
-                        "this machine does not have the address {ip}, at which the other hosts try to reach it; correct `addresses` in its \
+                    format!("this machine does not have the address {ip}, at which the other hosts try to reach it; correct `addresses` in its \
                          settings, and restart the daemon. If the settings are right already, no other \
-                         host has heard of the change: add the new address of a voter to `seeds`, and restart the daemon"
-                    )
+                         host has heard of the change: add the new address of a voter to `seeds`, and restart the daemon")
                 });
                 self.handle.problems.set(
                     ProblemKind::Unreachable,
@@ -147,8 +149,9 @@ impl AddressMonitor {
         }
     }
 
-    /// The first advertised address that this machine has lost. Private addresses can be translated on the way too (NAT), so an address that
-    /// the machine never had counts only if nobody can reach it there.
+    /// The first advertised address that this machine has lost. Private addresses can be translated
+    /// on the way too (NAT), so an address that the machine never had counts only if nobody can
+    /// reach it there.
     async fn lost_address(
         &self,
         own: &mut OwnAddresses,

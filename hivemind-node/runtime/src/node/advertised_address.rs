@@ -8,7 +8,8 @@ use hivemind_net::source_address;
 
 use crate::seeds::Seed;
 
-/// The file in the data folder of an embedded node on a ship, with the address from which it last reached the cluster.
+/// The file in the data folder of an embedded node on a ship, with the address from which it last
+/// reached the cluster.
 const ADDRESS_FILE: &str = "address";
 
 /// Addresses to advertise. Port 0 stands for the port that the node listens on.
@@ -29,8 +30,8 @@ impl AdvertisedAddresses {
     }
 }
 
-/// The configured addresses, or else the address to listen on, or if that is a wildcard, the address from which this machine reaches a
-/// seed. `None` if there is no such address.
+/// The configured addresses, or else the address to listen on, or if that is a wildcard, the
+/// address from which this machine reaches a seed. `None` if there is no such address.
 pub fn advertised_addresses(
     configured: Vec<SocketAddr>,
     listen: SocketAddr,
@@ -48,7 +49,8 @@ pub fn advertised_addresses(
     Some(AdvertisedAddresses(vec![SocketAddr::new(ip, 0)]))
 }
 
-/// Stores the address that the routes of a ship's host gave. Returns the stored one while the link and its route are gone.
+/// Stores the address that the routes of a ship's host gave. Returns the stored one while the link
+/// and its route are gone.
 pub(super) fn kept_aboard(
     routed: Option<AdvertisedAddresses>,
     folder: &Path,
@@ -70,8 +72,9 @@ pub(super) fn kept_aboard(
     Some(AdvertisedAddresses(vec![SocketAddr::new(ip, 0)]))
 }
 
-/// The address from which this machine reaches the first of `peers` that it has a route to, or else the address of its default route.
-/// A stable IPv6 address takes the place of a temporary or deprecated one.
+/// The address from which this machine reaches the first of `peers` that it has a route to, or else
+/// the address of its default route. A stable IPv6 address takes the place of a temporary or
+/// deprecated one.
 pub fn own_address(peers: impl Iterator<Item = SocketAddr>) -> Option<IpAddr> {
     // Documentation addresses (RFC 5737, RFC 3849) stand for the rest of the world.
     let elsewhere = [

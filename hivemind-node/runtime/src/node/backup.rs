@@ -61,8 +61,9 @@ impl<E: Into<NodeBackupError>> From<E> for StartBackupError {
 }
 
 impl NodeHandle {
-    /// The content of a backup file with the current state of the cluster, or with the state in a copy of `global` that this node has set
-    /// aside. If there is a passphrase, it contains the CA's private key, encrypted with it. It lacks the files of records whose hashes are in
+    /// The content of a backup file with the current state of the cluster, or with the state in a
+    /// copy of `global` that this node has set aside. If there is a passphrase, it contains the
+    /// CA's private key, encrypted with it. It lacks the files of records whose hashes are in
     /// `saved`. It has no removed record, so this reads all files that have one.
     pub async fn start_backup(
         &self,
@@ -167,7 +168,8 @@ impl NodeHandle {
         Ok(source)
     }
 
-    /// Adds the regions of which this node has no current copy. A region is left out if it has no majority, or if none of its voters sends it.
+    /// Adds the regions of which this node has no current copy. A region is left out if it has no
+    /// majority, or if none of its voters sends it.
     async fn add_other_regions(
         &self,
         mut backup: Backup,
@@ -198,7 +200,8 @@ impl NodeHandle {
         Ok(backup)
     }
 
-    /// The state machines that are not regions yet. The cluster state does not list them, so this asks the voters.
+    /// The state machines that are not regions yet. The cluster state does not list them, so this
+    /// asks the voters.
     async fn hosts_of_fixed_groups(
         &self,
         view: &View,

@@ -176,103 +176,115 @@ impl NodeBuilder {
         .bootstrap()
     }
 
-    /// Joins the cluster with the token in this file, which `hivemind token create` printed. The file is only read if the data folder has
-    /// no certificate yet, so you can delete it after the first start.
+    /// Joins the cluster with the token in this file, which `hivemind token create` printed. The
+    /// file is only read if the data folder has no certificate yet, so you can delete it after the
+    /// first start.
     pub fn token_file(mut self, path: impl Into<PathBuf>) -> Self {
         self.identity = IdentitySource::DataFolder(FirstCertificate::TokenFile(path.into()));
         self
     }
 
-    /// Joins the cluster with this token. It is only used if the data folder has no certificate yet.
+    /// Joins the cluster with this token. It is only used if the data folder has no certificate
+    /// yet.
     pub fn token(mut self, token: JoinToken) -> Self {
         self.identity = IdentitySource::DataFolder(FirstCertificate::Token(token));
         self
     }
 
-    /// Creates a cluster at the first start, with this node as its first voter. The node keeps the certificate authority (CA) in its data
-    /// folder.
+    /// Creates a cluster at the first start, with this node as its first voter. The node keeps the
+    /// certificate authority (CA) in its data folder.
     #[doc(hidden)]
     pub fn new_cluster(mut self, authority: impl Into<Arc<CertificateAuthority>>) -> Self {
         self.identity = IdentitySource::DataFolder(FirstCertificate::NewCluster(authority.into()));
         self.bootstrap()
     }
 
-    /// Publishes that this machine runs a service, with the addresses that the node [advertises](Self::advertise). DNS servers of the
-    /// cluster then answer for `NAME.service.hive`. To publish other addresses, declare and publish a `HostSection` yourself.
+    /// Publishes that this machine runs a service, with the addresses that the node
+    /// [advertises](Self::advertise). DNS servers of the cluster then answer for
+    /// `NAME.service.hive`. To publish other addresses, declare and publish a `HostSection`
+    /// yourself.
     pub fn offers(mut self, service: Service) -> Self {
         self.offers.push(service);
         self
     }
 
-    /// Declares that the program publishes sections of this type with [`NodeHandle::publish`](super::NodeHandle::publish). A role can
-    /// declare them instead.
+    /// Declares that the program publishes sections of this type with
+    /// [`NodeHandle::publish`](super::NodeHandle::publish). A role can declare them instead.
     pub fn publishes<S: Section>(mut self) -> Self {
         self.publishes.push(S::kind());
         self
     }
 
-    /// Installs a role: a [`Role`](hivemind_core::role::Role) alone, a pair `(role, apply)` with the [`Apply`](hivemind_core::role::Apply)
-    /// that has effects outside the node, or what a [`RoleDescriptor`](hivemind_core::role::RoleDescriptor) created.
+    /// Installs a role: a [`Role`](hivemind_core::role::Role) alone, a pair `(role, apply)` with
+    /// the [`Apply`](hivemind_core::role::Apply) that has effects outside the node, or what a
+    /// [`RoleDescriptor`](hivemind_core::role::RoleDescriptor) created.
     pub fn role(mut self, role: impl Into<InstalledRole>) -> Self {
         self.roles.push(role.into());
         self
     }
 
-    /// The commands that others may [run](crate::runs) on this node, and its labels. The node needs a data folder for that. Default: none.
+    /// The commands that others may [run](crate::runs) on this node, and its labels. The node needs
+    /// a data folder for that. Default: none.
     pub fn commands(mut self, commands: Commands) -> Self {
         self.commands = commands;
         self
     }
 
-    /// The UDP address to listen on for other nodes. Default: `[::]:6550`. Port 0 lets the system choose.
+    /// The UDP address to listen on for other nodes. Default: `[::]:6550`. Port 0 lets the system
+    /// choose.
     pub fn listen(mut self, address: SocketAddr) -> Self {
         self.listen = address;
         self
     }
 
-    /// The addresses that other nodes connect to, best first. Port 0 stands for the port that the node listens on. Default: the listen
-    /// address, or if that is a wildcard, the address from which this machine reaches the cluster.
+    /// The addresses that other nodes connect to, best first. Port 0 stands for the port that the
+    /// node listens on. Default: the listen address, or if that is a wildcard, the address from
+    /// which this machine reaches the cluster.
     pub fn advertise(mut self, addresses: impl IntoIterator<Item = SocketAddr>) -> Self {
         self.advertise = addresses.into_iter().collect();
         self
     }
 
-    /// The site of the node: the data centre, zone or ship whose hosts have a fast network between them. Default: the site that its join token fixes,
-    /// or none.
+    /// The site of the node: the data centre, zone or ship whose hosts have a fast network between
+    /// them. Default: the site that its join token fixes, or none.
     pub fn site(mut self, site: impl Into<Option<SiteName>>) -> Self {
         self.site = site.into();
         self
     }
 
-    /// Whether the roles of this node keep an instance whose daemon restarts or is silent, while its port accepts connections. The node
-    /// tries these ports itself. Default: yes.
+    /// Whether the roles of this node keep an instance whose daemon restarts or is silent, while
+    /// its port accepts connections. The node tries these ports itself. Default: yes.
     pub fn keep_silent_instances(mut self, keeps: bool) -> Self {
         self.keeps_silent_instances = keeps;
         self
     }
 
-    /// Whether nodes outside its [site](Self::site) cannot connect to this one. It then opens these connections itself, and cannot be a
-    /// [voter](Self::voter). Without a site, it cannot take part in a region either, and only its roles use the
-    /// [advertised](Self::advertise) addresses. Default: no.
+    /// Whether nodes outside its [site](Self::site) cannot connect to this one. It then opens these
+    /// connections itself, and cannot be a [voter](Self::voter). Without a site, it cannot take
+    /// part in a region either, and only its roles use the [advertised](Self::advertise) addresses.
+    /// Default: no.
     pub fn behind_nat(mut self, is_behind_nat: bool) -> Self {
         self.is_behind_nat = is_behind_nat;
         self
     }
 
-    /// Addresses or DNS names of members through which the node joins, besides those in its join token. It resolves the names repeatedly
-    /// until it is a member. A name that does not resolve does not delay the start.
+    /// Addresses or DNS names of members through which the node joins, besides those in its join
+    /// token. It resolves the names repeatedly until it is a member. A name that does not resolve
+    /// does not delay the start.
     pub fn seeds<S: Into<Seed>>(mut self, seeds: impl IntoIterator<Item = S>) -> Self {
         self.seeds = seeds.into_iter().map(Into::into).collect();
         self
     }
 
-    /// Whether the node may become a voter. It then also keeps the key of the certificate authority, so trust its machine. Default: no.
+    /// Whether the node may become a voter. It then also keeps the key of the certificate
+    /// authority, so trust its machine. Default: no.
     pub fn voter(mut self, eligible: bool) -> Self {
         self.voter = eligible;
         self
     }
 
-    /// Takes part in a region: the node may become a voter of it, and then keeps all its records. Default: none.
+    /// Takes part in a region: the node may become a voter of it, and then keeps all its records.
+    /// Default: none.
     pub fn region(mut self, name: RegionName) -> Self {
         self.roles.push(InstalledRole::new(RegionHost { name }));
         self
@@ -280,21 +292,25 @@ impl NodeBuilder {
 
     /// Installs a [`StateMachine`]. It starts with this state, which must be the same on all hosts.
     ///
-    /// A new cluster has the state machines of its first node. In a running one, `hivemind region create NAME --state-machine` adds one.
-    /// The node can hold it if it is a [`voter`](Self::voter), or has its name as a [`region`](Self::region). Otherwise, it only sends requests.
+    /// A new cluster has the state machines of its first node. In a running one,
+    /// `hivemind region create NAME --state-machine` adds one. The node can hold it if it is a
+    /// [`voter`](Self::voter), or has its name as a [`region`](Self::region). Otherwise, it only
+    /// sends requests.
     pub fn state_machine(mut self, initial: impl StateMachine) -> Self {
         self.state_machines.push(Installation::new(initial));
         self
     }
 
-    /// Keeps the node's key and data in this folder, and creates it if it is missing. Each start with the same folder is the same member.
+    /// Keeps the node's key and data in this folder, and creates it if it is missing. Each start
+    /// with the same folder is the same member.
     pub fn data_dir(mut self, folder: impl Into<PathBuf>) -> Self {
         self.storage = Some(StorageLocation::Folder(folder.into()));
         self
     }
 
-    /// Keeps the data in memory only: each start is a new member. The name stays reserved for the old key until the old membership has
-    /// ended. To return under the same name at once, use the same [`identity`](Self::identity).
+    /// Keeps the data in memory only: each start is a new member. The name stays reserved for the
+    /// old key until the old membership has ended. To return under the same name at once, use the
+    /// same [`identity`](Self::identity).
     pub fn in_memory(mut self) -> Self {
         self.storage = Some(StorageLocation::Memory);
         self
@@ -307,15 +323,16 @@ impl NodeBuilder {
         self
     }
 
-    /// Uses the node's own key and a certificate that this CA issues at each start. For tests and for programs that keep the CA themselves.
+    /// Uses the node's own key and a certificate that this CA issues at each start. For tests and
+    /// for programs that keep the CA themselves.
     #[doc(hidden)]
     pub fn certificate_authority(mut self, authority: Arc<CertificateAuthority>) -> Self {
         self.identity = IdentitySource::CertificateAuthority(authority);
         self
     }
 
-    /// Creates the cluster of the [`certificate_authority`](Self::certificate_authority) with this node as its first voter. Has no effect
-    /// if the node has data, so a restart may set it again.
+    /// Creates the cluster of the [`certificate_authority`](Self::certificate_authority) with this
+    /// node as its first voter. Has no effect if the node has data, so a restart may set it again.
     #[doc(hidden)]
     pub fn bootstrap(mut self) -> Self {
         self.bootstrap = true;
@@ -323,44 +340,48 @@ impl NodeBuilder {
         self
     }
 
-    /// Whether the node requests a certificate with its IP addresses as soon as it is a member, and again when they change. Use it for a
-    /// node that serves HTTPS to other machines. Default: no, the addresses are added with the next renewal.
+    /// Whether the node requests a certificate with its IP addresses as soon as it is a member, and
+    /// again when they change. Use it for a node that serves HTTPS to other machines. Default: no,
+    /// the addresses are added with the next renewal.
     #[doc(hidden)]
     pub fn certify_addresses(mut self, certify: bool) -> Self {
         self.certify_addresses = certify;
         self
     }
 
-    /// Runs without a role that cannot start, for example because a port is in use, and tries again until it starts. Default: the node does
-    /// not start either.
+    /// Runs without a role that cannot start, for example because a port is in use, and tries again
+    /// until it starts. Default: the node does not start either.
     #[doc(hidden)]
     pub fn retry_roles(mut self) -> Self {
         self.retries_roles = true;
         self
     }
 
-    /// Installs a Raft group that replicates data of its own to the voters. All voters of the cluster must install the same groups from
-    /// the start.
+    /// Installs a Raft group that replicates data of its own to the voters. All voters of the
+    /// cluster must install the same groups from the start.
     #[doc(hidden)]
     pub fn raft_group(mut self, group: InstalledGroup) -> Self {
         self.groups.push(group);
         self
     }
 
-    /// The disk space for the [queued events](hivemind_client::RegionClient::queue) of each region, in bytes. Default: 256 MiB.
+    /// The disk space for the [queued events](hivemind_client::RegionClient::queue) of each region,
+    /// in bytes. Default: 256 MiB.
     pub fn max_queue_size(mut self, bytes: u64) -> Self {
         self.max_queue_bytes = bytes;
         self
     }
 
-    /// Limits the node's copies of tables to some folders of keys. A read of other keys needs a voter. Default: all keys.
+    /// Limits the node's copies of tables to some folders of keys. A read of other keys needs a
+    /// voter. Default: all keys.
     pub fn copy_prefixes(mut self, prefixes: CopyPrefixes) -> Self {
         self.copy_prefixes = prefixes;
         self
     }
 
-    /// On a ship: limits the node to the services of other sites with these names, so that changes of others do not cross the link. Give all
-    /// nodes of a ship the same names. It has no effect ashore. Default: `["*"]`, which stands for all.
+    /// On a ship: limits the node to the services of other sites with these names, so that changes
+    /// of others do not cross the link. Give all nodes of a ship the same names. It has no effect
+    /// ashore. Default: `["*"]`, which stands for all.
     pub fn remote_services(mut self, names: impl IntoIterator<Item = impl AsRef<str>>) -> Self {
         self.remote_services = RemoteServices::new(names);
         self
@@ -379,16 +400,18 @@ impl NodeBuilder {
         self
     }
 
-    /// Runs the connections to other nodes and the state machine on this tokio runtime, and everything else on the one that calls
-    /// [`start`](Self::start). With a runtime of one thread for each node, busy roles and programs cannot delay the protocol, and a request costs
-    /// less CPU time. Default: everything runs on the caller's runtime.
+    /// Runs the connections to other nodes and the state machine on this tokio runtime, and
+    /// everything else on the one that calls [`start`](Self::start). With a runtime of one thread
+    /// for each node, busy roles and programs cannot delay the protocol, and a request costs less
+    /// CPU time. Default: everything runs on the caller's runtime.
     pub fn protocol_runtime(mut self, runtime: Handle) -> Self {
         self.protocol_runtime = Some(runtime);
         self
     }
 
-    /// Starts the node: opens its storage, gets a certificate if it has none, binds its address, starts its roles, and begins to join the cluster. Call it in
-    /// a tokio runtime with time and io. The node is usually not a member yet when this returns: see
+    /// Starts the node: opens its storage, gets a certificate if it has none, binds its address,
+    /// starts its roles, and begins to join the cluster. Call it in a tokio runtime with time and
+    /// io. The node is usually not a member yet when this returns: see
     /// [`NodeHandle::joined`](super::NodeHandle::joined).
     ///
     /// # Errors
@@ -397,7 +420,8 @@ impl NodeBuilder {
         self.start_boxed().await
     }
 
-    /// Each crate that awaits an `async fn` compiles its body again. Behind this function, only this crate compiles it.
+    /// Each crate that awaits an `async fn` compiles its body again. Behind this function, only
+    /// this crate compiles it.
     #[inline(never)]
     fn start_boxed(self) -> Pin<Box<dyn Future<Output = Result<Node, NodeStartError>> + Send>> {
         Box::pin(self.open_and_start())
@@ -590,7 +614,8 @@ impl NodeBuilder {
         if reads_services && self.keeps_silent_instances {
             driver.await_source(Source::Ports, SourceState::Stored);
         }
-        // The node offers its stored config as soon as it is a member, which can be long before a role publishes a new one.
+        // The node offers its stored config as soon as it is a member, which can be long before a
+        // role publishes a new one.
         if !chooses_addresses
             && let Some(stored) = driver.own_section(&HostSection::kind())
             && let Some(sections) = moved_host_section(
@@ -601,8 +626,8 @@ impl NodeBuilder {
         {
             driver.publish_first(sections);
         }
-        // If the node has another address than before, or than the cluster knows, its data folder may be a copy, or there is one. The other
-        // process may still run.
+        // If the node has another address than before, or than the cluster knows, its data folder
+        // may be a copy, or there is one. The other process may still run.
         let mut former_addresses = driver.addresses_of(&transport.public());
         let voters = driver.voters_other_than(&transport.public());
         let known_to_voters = if is_aboard {

@@ -52,9 +52,9 @@ pub enum CaRotationError {
 
 #[doc(hidden)]
 impl NodeHandle {
-    /// Creates a new CA and announces it. All nodes then trust both CAs. The new one starts to issue certificates when a majority of the
-    /// voters has its key, and every node soon gets a new certificate. The former CA stays trusted until
-    /// [`retire_former_ca`](Self::retire_former_ca).
+    /// Creates a new CA and announces it. All nodes then trust both CAs. The new one starts to
+    /// issue certificates when a majority of the voters has its key, and every node soon gets a new
+    /// certificate. The former CA stays trusted until [`retire_former_ca`](Self::retire_former_ca).
     ///
     /// # Errors
     /// [`CaRotationError`].
@@ -62,7 +62,8 @@ impl NodeHandle {
         let ca_keys = self.ca_keys.clone().ok_or(CaRotationError::NotHeld)?;
         let _guard = ca_keys.rotation_lock.lock().await;
         let current = self.current_ca_for_rotation()?;
-        // An earlier attempt may have created a CA that can still be announced. Its key must not be lost, so use it again.
+        // An earlier attempt may have created a CA that can still be announced. Its key must not be
+        // lost, so use it again.
         let unannounced = ca_keys.next().filter(|next| {
             next.cross_certificate().is_some_and(|cross_certificate| {
                 is_cross_certificate(cross_certificate, current.certificate(), next.certificate())
@@ -110,8 +111,9 @@ impl NodeHandle {
         }
     }
 
-    /// Stops trusting the former CA. Nodes with a certificate from it can no longer connect. The control plane refuses this before
-    /// [`CA_OVERLAP`](hivemind_core::wire::command::CA_OVERLAP) has passed, unless `early` is set.
+    /// Stops trusting the former CA. Nodes with a certificate from it can no longer connect. The
+    /// control plane refuses this before [`CA_OVERLAP`](hivemind_core::wire::command::CA_OVERLAP)
+    /// has passed, unless `early` is set.
     pub async fn retire_former_ca(&self, early: bool) -> Outcome {
         self.propose_operation(ControlOperation::RetireCa { early })
             .await
@@ -135,7 +137,8 @@ fn announce_command(
     })
 }
 
-/// Writes the new CA's key to disk. This happens before the announcement, so that the key cannot be lost.
+/// Writes the new CA's key to disk. This happens before the announcement, so that the key cannot be
+/// lost.
 async fn store_next(
     ca_keys: Arc<CaKeyStore>,
     next: Arc<CertificateAuthority>,

@@ -1,4 +1,5 @@
-//! Watches the disk with the data folder: tells the regions their room, and reports what an operator must repair.
+//! Watches the disk with the data folder: tells the regions their room, and reports what an
+//! operator must repair.
 
 use std::path::PathBuf;
 use std::sync::{Arc, OnceLock};
@@ -70,11 +71,10 @@ impl DiskMonitor {
 
     fn report_failures(&self) {
         let folder = self.folder.display();
-        let of_cache = self.cache_failure.get().map(|error| {
-            format!(
-                "cannot write the cache in {folder}: {error}. The node would start without its last view; repair that, and restart the daemon"
-            )
-        });
+        let of_cache = self
+            .cache_failure
+            .get()
+            .map(|error| format!("cannot write the cache in {folder}: {error}. The node would start without its last view; repair that, and restart the daemon"));
         self.node.set_problem(ProblemKind::Storage, of_cache);
         self.node.set_problems_of(
             "damaged files",

@@ -17,12 +17,13 @@ use thiserror::Error;
 use crate::enroll::{EnrollError, OtherSiteError, TokenFileError};
 use crate::handle::NodePublishError;
 
-/// Any error, for the `main` function of a program: `fn main() -> Result<(), hivemind_node::Error>` prints its text. The operator `?`
-/// converts all other errors to it.
+/// Any error, for the `main` function of a program: `fn main() -> Result<(), hivemind_node::Error>`
+/// prints its text. The operator `?` converts all other errors to it.
 pub struct Error(Box<dyn std::error::Error + Send + Sync>);
 
 impl Error {
-    /// The original error, if it has this type. For example, [`Node::run_until_signal`](super::Node::run_until_signal) returns a
+    /// The original error, if it has this type. For example,
+    /// [`Node::run_until_signal`](super::Node::run_until_signal) returns a
     /// [`StopReason`](crate::StopReason).
     pub fn downcast_ref<E: std::error::Error + 'static>(&self) -> Option<&E> {
         self.0.downcast_ref()
@@ -53,7 +54,8 @@ impl fmt::Debug for Error {
 #[derive(Debug, Error)]
 #[non_exhaustive]
 pub enum NodeStartError {
-    /// The name of a [`StateMachine`](crate::StateMachine) is not valid, or cannot be told from another one.
+    /// The name of a [`StateMachine`](crate::StateMachine) is not valid, or cannot be told from
+    /// another one.
     #[error(
         "choose another name for the state machine `{0}`: 1 to 24 characters of a-z, 0-9, '-' and '_', and unlike `global` and the others"
     )]
@@ -125,7 +127,8 @@ pub enum NodeStartError {
         /// The address of the running node.
         address: SocketAddr,
     },
-    /// [`Node::create`](super::Node::create) has an empty data folder, but one of its seeds is a member of a cluster.
+    /// [`Node::create`](super::Node::create) has an empty data folder, but one of its seeds is a
+    /// member of a cluster.
     #[error(
         "the seed {address} is a member of a cluster, so this node creates no second one; if its data folder is lost, use `Node::join` with a new token"
     )]

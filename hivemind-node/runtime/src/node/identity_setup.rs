@@ -42,7 +42,8 @@ pub(super) enum FirstCertificate {
     NewCluster(Arc<CertificateAuthority>),
 }
 
-/// The site that the join token gives a node, now or at an earlier start. A new node must not have another one as its `own`.
+/// The site that the join token gives a node, now or at an earlier start. A new node must not have
+/// another one as its `own`.
 pub(super) fn site_of_token(
     source: &IdentitySource,
     location: &StorageLocation,
@@ -64,7 +65,8 @@ pub(super) fn site_of_token(
     Ok(token.site().cloned())
 }
 
-/// Opens the storage on a blocking thread. A new data folder gets the key of `identity`, or a new one.
+/// Opens the storage on a blocking thread. A new data folder gets the key of `identity`, or a new
+/// one.
 pub(super) async fn open_storage(
     location: StorageLocation,
     identity: &IdentitySource,

@@ -32,7 +32,8 @@ const ANNOUNCE_TIMEOUT: Duration = Duration::from_secs(5);
 const TRANSFER_TIMEOUT: Duration = Duration::from_secs(3);
 /// Maximum time for a node to notice that it has left.
 const LEAVE_TIMEOUT: Duration = Duration::from_secs(5);
-/// The extra time for queued events at a shutdown. With the last report and the leave, it fits into the 30 s of the systemd unit.
+/// The extra time for queued events at a shutdown. With the last report and the leave, it fits into
+/// the 30 s of the systemd unit.
 const SHUTDOWN_DELIVERY_TIMEOUT: Duration = Duration::from_secs(17);
 /// Maximum number of addresses that an error lists.
 const MAX_LISTED: usize = 4;
@@ -80,7 +81,8 @@ pub enum MembershipError {
     /// No majority of the voters confirmed the change in time. It may still happen.
     #[error("no majority of the voters answered in time")]
     OutcomeUnknown,
-    /// The node cannot leave, because this number of its queued events would never arrive. Nothing changed.
+    /// The node cannot leave, because this number of its queued events would never arrive. Nothing
+    /// changed.
     #[error(
         "this host still has queued events ({0}); wait until they are delivered, and retry or drop the refused ones"
     )]
@@ -88,8 +90,8 @@ pub enum MembershipError {
 }
 
 impl NodeHandle {
-    /// Waits until the node is a member, and returns its view. After 30 s without success it returns the reason; the node then continues to
-    /// try, and you can call this again.
+    /// Waits until the node is a member, and returns its view. After 30 s without success it
+    /// returns the reason; the node then continues to try, and you can call this again.
     ///
     /// # Errors
     /// [`JoinError`].
@@ -109,10 +111,12 @@ impl NodeHandle {
         }
     }
 
-    /// Ends the node's membership. The node then stops with [`HaltReason::Left`]. To join again, it needs an empty data folder and a new
-    /// token. An [ephemeral](Node::is_ephemeral) node only needs its token.
+    /// Ends the node's membership. The node then stops with [`HaltReason::Left`]. To join again, it
+    /// needs an empty data folder and a new token. An [ephemeral](Node::is_ephemeral) node only
+    /// needs its token.
     ///
-    /// It first waits up to 4 s for the delivery of its queued events, and does not leave if any remain.
+    /// It first waits up to 4 s for the delivery of its queued events, and does not leave if any
+    /// remain.
     ///
     /// # Errors
     /// [`MembershipError`]. The node continues to run.
@@ -143,7 +147,8 @@ impl NodeHandle {
         }
     }
 
-    /// Tells the cluster that this node restarts: its names and services stay in DNS until it returns, for at most `grace`.
+    /// Tells the cluster that this node restarts: its names and services stay in DNS until it
+    /// returns, for at most `grace`.
     ///
     /// # Errors
     /// [`MembershipError`].
@@ -156,8 +161,9 @@ impl NodeHandle {
         announced.unwrap_or(Err(MembershipError::OutcomeUnknown))
     }
 
-    /// Tells the cluster that the applications of this machine stop too, so that clients do not keep its instances. Call it before
-    /// [`announce_restart`](Self::announce_restart). It needs the role `host`.
+    /// Tells the cluster that the applications of this machine stop too, so that clients do not
+    /// keep its instances. Call it before [`announce_restart`](Self::announce_restart). It needs
+    /// the role `host`.
     pub async fn announce_shutdown(&self) {
         let Some(registry) = self.role_handle::<ServiceRegistry>() else {
             return;
@@ -168,7 +174,8 @@ impl NodeHandle {
         drop(timeout(ANNOUNCE_TIMEOUT, registry.change(request)).await);
     }
 
-    /// Transfers leadership to another voter if this node is the leader, so that the cluster need not wait for an election.
+    /// Transfers leadership to another voter if this node is the leader, so that the cluster need
+    /// not wait for an election.
     pub async fn transfer_leadership(&self) {
         let status = self.status().machine;
         if status.phase != Phase::Member || status.leader != Some(status.node) {
@@ -211,7 +218,8 @@ impl NodeHandle {
     }
 }
 
-/// Removes the certificate of an ephemeral host if its admission ends. Its next start then uses the join token again.
+/// Removes the certificate of an ephemeral host if its admission ends. Its next start then uses the
+/// join token again.
 pub(super) async fn remove_certificate_when_gone(node: NodeHandle, folder: PathBuf) {
     let is_gone = matches!(
         node.stopped().await,
@@ -226,8 +234,9 @@ pub(super) async fn remove_certificate_when_gone(node: NodeHandle, folder: PathB
 }
 
 impl Node {
-    /// Leaves the cluster because the machine shuts down. It waits for at most 5 s, and only logs a failure: the cluster forgets an
-    /// [ephemeral](Self::is_ephemeral) node anyway. Before that, its queue refuses new events, and delivers the others for up to 20 s.
+    /// Leaves the cluster because the machine shuts down. It waits for at most 5 s, and only logs a
+    /// failure: the cluster forgets an [ephemeral](Self::is_ephemeral) node anyway. Before that,
+    /// its queue refuses new events, and delivers the others for up to 20 s.
     pub async fn leave_for_shutdown(&self) {
         let queue = EventQueue::of(self.handle());
         let count = queue.close().await;
@@ -257,12 +266,13 @@ impl Node {
         }
     }
 
-    /// Stops the node for a restart. The cluster keeps its names and services in DNS until it returns, for at most `grace` (up to one hour).
-    /// If the node leads the cluster, another voter takes over first.
+    /// Stops the node for a restart. The cluster keeps its names and services in DNS until it
+    /// returns, for at most `grace` (up to one hour). If the node leads the cluster, another voter
+    /// takes over first.
     ///
     /// # Errors
-    /// The node stops in any case. [`MembershipError`] says that the cluster may not know of the restart; it then removes the services when
-    /// it notices that the node is gone.
+    /// The node stops in any case. [`MembershipError`] says that the cluster may not know of the
+    /// restart; it then removes the services when it notices that the node is gone.
     pub async fn stop_for(self, grace: Duration) -> Result<(), MembershipError> {
         let announced = self.announce_restart(grace).await;
         self.transfer_leadership().await;
@@ -270,8 +280,9 @@ impl Node {
         announced
     }
 
-    /// Runs the node until the process gets SIGTERM or SIGINT. Then it [stops for a restart](Self::stop_for) of up to
-    /// [`DEFAULT_RESTART_GRACE`]. At SIGTERM, an [ephemeral](Self::is_ephemeral) node leaves the cluster instead.
+    /// Runs the node until the process gets SIGTERM or SIGINT. Then it
+    /// [stops for a restart](Self::stop_for) of up to [`DEFAULT_RESTART_GRACE`]. At SIGTERM, an
+    /// [ephemeral](Self::is_ephemeral) node leaves the cluster instead.
     ///
     /// # Errors
     /// The node has stopped by itself. The error contains the [`StopReason`].

@@ -43,7 +43,8 @@ use crate::handle::NodeHandle;
 use hivemind_supervisor::TaskTracker;
 use hivemind_transport::{PartitionFilter, Transport};
 
-/// A running node. It has all methods of its [`NodeHandle`]. Dropping it kills it like [`Node::kill`], but does not wait.
+/// A running node. It has all methods of its [`NodeHandle`]. Dropping it kills it like
+/// [`Node::kill`], but does not wait.
 #[derive(Debug)]
 pub struct Node {
     handle: NodeHandle,
@@ -55,18 +56,22 @@ pub struct Node {
 }
 
 impl Node {
-    /// Configures a node that joins a cluster, and keeps its data in this folder. Only the first start needs a join token: see
-    /// [`token_file`](NodeBuilder::token_file). Each start with the same folder is the same member.
+    /// Configures a node that joins a cluster, and keeps its data in this folder. Only the first
+    /// start needs a join token: see [`token_file`](NodeBuilder::token_file). Each start with the
+    /// same folder is the same member.
     ///
     /// Node names have up to 63 characters: lower-case letters, digits and hyphens.
     pub fn join(name: &str, folder: impl Into<PathBuf>) -> NodeBuilder {
         NodeBuilder::with_name(name).data_dir(folder)
     }
 
-    /// Configures the first node of a new cluster. It is a voter, and admits others with [`create_token`](NodeHandle::create_token).
+    /// Configures the first node of a new cluster. It is a voter, and admits others with
+    /// [`create_token`](NodeHandle::create_token).
     ///
-    /// Only a start with an empty folder creates a cluster; later ones are the same member. So if the folder is lost, use [`Node::join`].
-    /// Name the other voters as [`seeds`](NodeBuilder::seeds): the node then refuses to create a second cluster while one of them runs.
+    /// Only a start with an empty folder creates a cluster; later ones are the same member. So if
+    /// the folder is lost, use [`Node::join`]. Name the other voters as
+    /// [`seeds`](NodeBuilder::seeds): the node then refuses to create a second cluster while one of
+    /// them runs.
     ///
     /// ```
     /// # use hivemind_runtime as hivemind_node;
@@ -123,17 +128,19 @@ impl Node {
         self.transport.filter()
     }
 
-    /// Stops gracefully: writes queued data, closes connections, and waits up to 5 seconds for each `Apply` that is running. The node stays
-    /// a member until the others notice that it is gone: see [`stop_for`](Self::stop_for) and [`leave`](NodeHandle::leave). Returns why the
-    /// node stopped, which may have been earlier.
+    /// Stops gracefully: writes queued data, closes connections, and waits up to 5 seconds for each
+    /// `Apply` that is running. The node stays a member until the others notice that it is gone:
+    /// see [`stop_for`](Self::stop_for) and [`leave`](NodeHandle::leave). Returns why the node
+    /// stopped, which may have been earlier.
     ///
-    /// Each [`StateMachine`](crate::StateMachine) first stores a snapshot, so that the next program replays no command. The node waits for
-    /// that for at most a minute.
+    /// Each [`StateMachine`](crate::StateMachine) first stores a snapshot, so that the next program
+    /// replays no command. The node waits for that for at most a minute.
     pub async fn stop(self) -> StopReason {
         self.shut_down(ShutdownMode::Graceful).await
     }
 
-    /// Stops like a crash: peers get no notice, and queued data is lost. Waits until all tasks have ended and the port is free.
+    /// Stops like a crash: peers get no notice, and queued data is lost. Waits until all tasks have
+    /// ended and the port is free.
     pub async fn kill(self) -> StopReason {
         self.shut_down(ShutdownMode::Abrupt).await
     }

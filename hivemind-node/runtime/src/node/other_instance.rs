@@ -5,7 +5,8 @@ use std::net::{SocketAddr, UdpSocket};
 
 use hivemind_net::is_local_address;
 
-/// Whether another process may listen at `address`, while this one listens at `own`. A search at a silent address delays the start.
+/// Whether another process may listen at `address`, while this one listens at `own`. A search at a
+/// silent address delays the start.
 pub(super) fn may_listen_at(address: SocketAddr, own: SocketAddr) -> bool {
     // The settings of a cloned machine have the addresses of the original, so they prove nothing.
     if !is_local_address(address.ip()) {
@@ -16,7 +17,8 @@ pub(super) fn may_listen_at(address: SocketAddr, own: SocketAddr) -> bool {
     !is_own_socket && !is_closed(address).unwrap_or(false)
 }
 
-/// Whether the kernel refuses a datagram to a port of this machine. Binding the port instead could take it from a program that starts.
+/// Whether the kernel refuses a datagram to a port of this machine. Binding the port instead could
+/// take it from a program that starts.
 fn is_closed(address: SocketAddr) -> io::Result<bool> {
     let socket = UdpSocket::bind((address.ip(), 0))?;
     socket.connect(address)?;

@@ -1,4 +1,5 @@
-//! Tells the cluster if the machine has rebooted since the node last ran. The programs that held its sessions and bound entries are gone then.
+//! Tells the cluster if the machine has rebooted since the node last ran. The programs that held
+//! its sessions and bound entries are gone then.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -43,7 +44,8 @@ fn saved_boot(path: &Path) -> Option<u64> {
     u64::from_str_radix(text.trim(), 16).ok()
 }
 
-/// Reports a reboot, if there was one, and then saves the current boot. Like each supervised task, it returns when the node stops.
+/// Reports a reboot, if there was one, and then saves the current boot. Like each supervised task,
+/// it returns when the node stops.
 pub(super) async fn report_reboot(node: NodeHandle, folder: Option<PathBuf>) {
     tokio::join!(
         report_and_save(&node, folder.clone()),
@@ -91,7 +93,8 @@ async fn propose_until_applied(node: &NodeHandle, reboot: Reboot) {
             .await
         {
             Outcome::Committed { position } => {
-                // A session that is created with an older view would count as one of the former boot.
+                // A session that is created with an older view would count as one of the former
+                // boot.
                 node.wait_for_view(|view| view.cluster_state.position().index >= position.index)
                     .await;
                 return;

@@ -1,4 +1,5 @@
-//! Guards a first node that has lost its data folder. Its own disk cannot tell that from the first start, so only other hosts can.
+//! Guards a first node that has lost its data folder. Its own disk cannot tell that from the first
+//! start, so only other hosts can.
 
 use std::time::Duration;
 
@@ -28,8 +29,8 @@ pub(super) async fn check_seeds(
     }
 }
 
-/// Shows a problem if the hosts of another cluster connect while this node is alone in its own. They are not authenticated, so that
-/// must not stop the node.
+/// Shows a problem if the hosts of another cluster connect while this node is alone in its own.
+/// They are not authenticated, so that must not stop the node.
 pub(super) async fn report_other_cluster(node: NodeHandle) {
     const PART: &str = "second cluster";
     while node.is_running()

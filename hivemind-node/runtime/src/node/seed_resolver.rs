@@ -1,4 +1,5 @@
-//! Resolves the DNS names of the seeds periodically, as long as the node has no contact to its cluster.
+//! Resolves the DNS names of the seeds periodically, as long as the node has no contact to its
+//! cluster.
 
 use std::net::SocketAddr;
 use std::time::Duration;
@@ -74,7 +75,8 @@ impl SeedResolver {
         needs_seeds(&self.handle.status().machine)
     }
 
-    /// Resolves all names concurrently. Reports each change immediately, so that a slow name does not delay the others.
+    /// Resolves all names concurrently. Reports each change immediately, so that a slow name does
+    /// not delay the others.
     async fn resolve_names(&mut self) {
         let (indexes, names): (Vec<usize>, Vec<Seed>) = self
             .seeds
@@ -95,7 +97,8 @@ impl SeedResolver {
                         self.report_addresses().await;
                     }
                 }
-                // A member may only lack its link, so it does not log failures. Keep the old addresses, since they may still be valid.
+                // A member may only lack its link, so it does not log failures. Keep the old
+                // addresses, since they may still be valid.
                 Err(error)
                     if is_searching_phase(self.handle.status().machine.phase)
                         && !resolved.has_failed =>

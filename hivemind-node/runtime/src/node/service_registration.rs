@@ -1,4 +1,5 @@
-//! What a node publishes without a role of the program: the services of its machine, and sections that the program declared.
+//! What a node publishes without a role of the program: the services of its machine, and sections
+//! that the program declared.
 
 use std::net::{IpAddr, SocketAddr};
 
@@ -23,7 +24,8 @@ pub(super) struct OfferedServices {
 }
 
 impl OfferedServices {
-    /// Checks the services. Returns `None` if there are none. `declared` lists what the program publishes itself.
+    /// Checks the services. Returns `None` if there are none. `declared` lists what the program
+    /// publishes itself.
     pub(super) fn new(
         services: Vec<Service>,
         declared: &[SectionKind],
@@ -59,7 +61,8 @@ impl OfferedServices {
     }
 }
 
-/// The section that replaces the `stored` addresses of a host which has moved from `former` to `advertised`. `None` if they are still right.
+/// The section that replaces the `stored` addresses of a host which has moved from `former` to
+/// `advertised`. `None` if they are still right.
 pub(super) fn moved_host_section(
     stored: &[u8],
     former: &[SocketAddr],
@@ -72,7 +75,8 @@ pub(super) fn moved_host_section(
     if stored.is_empty() || stored == addresses || addresses.iter().any(IpAddr::is_loopback) {
         return None;
     }
-    // Addresses that an operator has named in a host file stay. The cluster knows no former address of a host behind NAT.
+    // Addresses that an operator has named in a host file stay. The cluster knows no former address
+    // of a host behind NAT.
     let is_outdated = if former.is_empty() {
         stored
             .iter()
@@ -98,8 +102,8 @@ pub(super) fn unique_addresses(advertised: &[SocketAddr]) -> Vec<IpAddr> {
     addresses
 }
 
-/// Declares what the node publishes without a role of the program. It has the name of the role `host`, which publishes the same from
-/// files, so that a join token for hosts admits it.
+/// Declares what the node publishes without a role of the program. It has the name of the role
+/// `host`, which publishes the same from files, so that a join token for hosts admits it.
 pub(super) struct Publisher {
     publishes: Vec<SectionKind>,
 }
@@ -129,7 +133,8 @@ impl Role for Publisher {
     fn desired(&self, _view: &View) {}
 }
 
-/// Adds to the services of this host that it is ephemeral, which only the voters know otherwise. Runs until the node stops.
+/// Adds to the services of this host that it is ephemeral, which only the voters know otherwise.
+/// Runs until the node stops.
 pub(super) async fn mark_as_ephemeral(node: &NodeHandle) {
     loop {
         let seq = node.status().machine.own_seq;

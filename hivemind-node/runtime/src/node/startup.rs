@@ -51,17 +51,20 @@ use crate::registry;
 use crate::runs::{AgentInputs, Commands, spawn_agent};
 use crate::seeds::Seed;
 
-/// A refused copy of the data folder stays a problem for this time. The copy has stopped, but may be started again.
+/// A refused copy of the data folder stays a problem for this time. The copy has stopped, but may
+/// be started again.
 const COPY_LIFETIME: Duration = Duration::from_secs(180);
 /// Requests that may wait for the driver.
 const REQUEST_QUEUE: usize = 256;
-/// Messages about backups that may wait for their tasks. A voter asks again if a message does not fit.
+/// Messages about backups that may wait for their tasks. A voter asks again if a message does not
+/// fit.
 const BACKUP_QUEUE: usize = 32;
 
 /// The outer half of a role, and what it needs to start if that has failed.
 type OuterHalf = (Box<dyn AnyApply>, Option<LateStart>);
 
-/// The outer halves of a node's roles, which are started before the node, and the queue for their requests to it.
+/// The outer halves of a node's roles, which are started before the node, and the queue for their
+/// requests to it.
 pub(super) struct StartedRoles {
     /// `None` for a role without an outer half.
     applies: Vec<Option<OuterHalf>>,
@@ -77,8 +80,9 @@ pub(super) struct StartedRoles {
 }
 
 impl StartedRoles {
-    /// Starts the roles one after the other. If one fails, and `retries` is set, the node runs without it, and the role tries again until it
-    /// starts. Otherwise, this stops the roles before it, and returns the error.
+    /// Starts the roles one after the other. If one fails, and `retries` is set, the node runs
+    /// without it, and the role tries again until it starts. Otherwise, this stops the roles before
+    /// it, and returns the error.
     pub(super) async fn start(
         roles: &mut [InstalledRole],
         name: &NodeName,
@@ -183,7 +187,8 @@ fn publisher(requests: mpsc::Sender<Request>) -> Publisher {
     })
 }
 
-/// Spawns the driver, on `protocol_runtime` if there is one, the reconcilers, and the tasks that run commands.
+/// Spawns the driver, on `protocol_runtime` if there is one, the reconcilers, and the tasks that
+/// run commands.
 pub(super) fn spawn_node(
     driver: Driver,
     incoming: Inbox,
@@ -415,7 +420,8 @@ pub(super) fn spawn_copy_monitor(node: &Node, addresses: &[SocketAddr]) {
     }));
 }
 
-/// Spawns the tasks for the registry. If the roles of this node read services, they get the registered ones too.
+/// Spawns the tasks for the registry. If the roles of this node read services, they get the
+/// registered ones too.
 pub(super) fn spawn_registry_tasks(
     node: &Node,
     reads_services: bool,
@@ -446,7 +452,8 @@ pub(super) fn spawn_own_services_report(node: &Node) {
         |node| {
             Box::pin(async move {
                 if let Some(host) = node.role_handle::<ServiceRegistry>() {
-                    // The role answers only after it has published. If it fails, it reports that itself.
+                    // The role answers only after it has published. If it fails, it reports that
+                    // itself.
                     drop(host.change(ChangeRequest::default()).await);
                 }
                 node.send_input(MachineInput::SourceChanged {
@@ -471,7 +478,8 @@ pub(super) struct CertificateTasks {
     pub(super) certify_addresses: bool,
 }
 
-/// Spawns the tasks that serve enrollments, sync the CA keys between voters, and renew the node's certificate.
+/// Spawns the tasks that serve enrollments, sync the CA keys between voters, and renew the node's
+/// certificate.
 pub(super) fn spawn_certificate_tasks(node: &Node, parts: CertificateTasks) {
     let CertificateTasks {
         name,

@@ -1,4 +1,5 @@
-//! Creates join tokens and API credentials. The secret is generated here and shown once; the cluster only stores its hash or public key.
+//! Creates join tokens and API credentials. The secret is generated here and shown once; the
+//! cluster only stores its hash or public key.
 
 use std::fmt;
 use std::time::Duration;
@@ -43,7 +44,8 @@ pub struct JoinTokenRequest {
 }
 
 impl JoinTokenRequest {
-    /// A token for this number of hosts, which is valid for an hour. They may publish and read all sections, and read all records.
+    /// A token for this number of hosts, which is valid for an hour. They may publish and read all
+    /// sections, and read all records.
     pub fn for_hosts(uses: u32) -> Self {
         let roles = ["host", "observer"]
             .map(|name| RolePermissions::unrestricted(RoleSpec::new(name).name))
@@ -60,7 +62,8 @@ impl JoinTokenRequest {
         }
     }
 
-    /// The same for nodes that may [vote](crate::NodeBuilder::voter). They may do everything with records.
+    /// The same for nodes that may [vote](crate::NodeBuilder::voter). They may do everything with
+    /// records.
     pub fn for_voters(uses: u32) -> Self {
         let mut request = JoinTokenRequest::for_hosts(uses);
         request.permissions.voter = true;
@@ -92,7 +95,8 @@ pub enum SecretCreationError {
     /// The node is not a member yet. Nothing changed.
     #[error("this node is not a member yet; try again when it is")]
     NotAMember,
-    /// The command was refused, or its outcome is unknown. In the second case, create another one and revoke the unused one.
+    /// The command was refused, or its outcome is unknown. In the second case, create another one
+    /// and revoke the unused one.
     #[error("{}", describe(.0))]
     NotCommitted(Outcome),
 }
@@ -137,7 +141,8 @@ impl CredentialSecret {
         hash(&[secret.as_bytes()])
     }
 
-    /// A short text with which the owner of a secret can tell whether the credential with this id has it.
+    /// A short text with which the owner of a secret can tell whether the credential with this id
+    /// has it.
     #[doc(hidden)]
     pub fn fingerprint(id: &str, secret_hash: &Digest256) -> String {
         HEXLOWER.encode(&hash(&[id.as_bytes(), &secret_hash.0[..]]).0[..4])
@@ -181,8 +186,9 @@ impl NewCredential {
 }
 
 impl NodeHandle {
-    /// Creates a join token for ephemeral hosts, which cannot vote. The cluster forgets a host that has been down for `forget_after`: 1 s to 30
-    /// days. The uses of the token are the number of hosts that it admits at a time. Only voters can do this, with the feature `hosts-2`.
+    /// Creates a join token for ephemeral hosts, which cannot vote. The cluster forgets a host that
+    /// has been down for `forget_after`: 1 s to 30 days. The uses of the token are the number of
+    /// hosts that it admits at a time. Only voters can do this, with the feature `hosts-2`.
     ///
     /// # Errors
     /// [`SecretCreationError`].
@@ -210,8 +216,9 @@ impl NodeHandle {
         Ok(token)
     }
 
-    /// Creates a join token whose hosts are all in this site. With `forget_after`, they are [ephemeral](Self::create_ephemeral_token). Only
-    /// voters can do this, with the feature `sites`.
+    /// Creates a join token whose hosts are all in this site. With `forget_after`, they are
+    /// [ephemeral](Self::create_ephemeral_token). Only voters can do this, with the feature
+    /// `sites`.
     ///
     /// # Errors
     /// [`SecretCreationError`].
@@ -229,7 +236,8 @@ impl NodeHandle {
             Some(forget_after) => self.create_ephemeral_token(request, forget_after).await?,
             None => self.create_token(request).await?,
         };
-        // Only this function has the secret until the site is fixed, so no host can join without it.
+        // Only this function has the secret until the site is fixed, so no host can join without
+        // it.
         match self
             .propose_creation(ControlOperation::FixTokenSite {
                 id: token.id(),
@@ -243,7 +251,8 @@ impl NodeHandle {
         }
     }
 
-    /// Creates a join token. Only voters can do this, and the cluster does not store its secret. [`Node::create`](crate::Node::create) has an example.
+    /// Creates a join token. Only voters can do this, and the cluster does not store its secret.
+    /// [`Node::create`](crate::Node::create) has an example.
     ///
     /// # Errors
     /// [`SecretCreationError`].
@@ -309,8 +318,8 @@ impl NodeHandle {
 
 #[doc(hidden)]
 impl NodeHandle {
-    /// Creates a credential with an optional lifetime. With `adopted`, it has this secret instead of a new one. All versions know a secret
-    /// only by its hash, so that needs no feature.
+    /// Creates a credential with an optional lifetime. With `adopted`, it has this secret instead
+    /// of a new one. All versions know a secret only by its hash, so that needs no feature.
     ///
     /// # Errors
     /// [`SecretCreationError`]. It is refused if another credential has the secret.
@@ -354,7 +363,8 @@ impl NodeHandle {
         if Command::try_from(whole.clone()).is_ok() {
             return self.propose_creation(whole).await.map(|()| created);
         }
-        // These grants do not fit into the operation. They come second, so the credential never exists without its lifetime.
+        // These grants do not fit into the operation. They come second, so the credential never
+        // exists without its lifetime.
         self.propose_creation(issue(Grants::default())).await?;
         match self
             .propose_creation(ControlOperation::ChangeCredential { id, right, grants })
@@ -366,7 +376,8 @@ impl NodeHandle {
         }
     }
 
-    /// Creates a credential that reads only metrics and lists of targets. Without `ttl`, it does not expire.
+    /// Creates a credential that reads only metrics and lists of targets. Without `ttl`, it does
+    /// not expire.
     ///
     /// # Errors
     /// [`SecretCreationError`].
@@ -392,7 +403,8 @@ impl NodeHandle {
         self.issue_credential_by(None, issue).await
     }
 
-    /// Creates a credential by the operation that `issue` returns for its id and the hash of its secret.
+    /// Creates a credential by the operation that `issue` returns for its id and the hash of its
+    /// secret.
     ///
     /// # Errors
     /// [`SecretCreationError`].
@@ -429,7 +441,8 @@ impl NodeHandle {
         Ok(rotated)
     }
 
-    /// Looks up a secret in this node's view, and returns what it permits except for records. `None`: it is unknown, or has ended.
+    /// Looks up a secret in this node's view, and returns what it permits except for records.
+    /// `None`: it is unknown, or has ended.
     pub fn right_of(&self, secret: &str) -> Option<(CredentialId, Option<Right>)> {
         let view = self.view()?;
         let known = view
@@ -439,7 +452,8 @@ impl NodeHandle {
         Some((known.id, known.credential.right))
     }
 
-    /// Waits for a moment until the view has a committed change. The outcome of a proposal can arrive before that.
+    /// Waits for a moment until the view has a committed change. The outcome of a proposal can
+    /// arrive before that.
     pub async fn wait_until_visible(&self, position: Position) {
         // The change stays committed if this node is cut off or stops.
         let _ = timeout(

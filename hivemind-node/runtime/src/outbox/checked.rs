@@ -18,11 +18,13 @@ use super::repair::{format_line, parse_line, repair};
 
 /// The file with the index of the oldest item.
 const START: &str = "start";
-/// The file with the index after the last confirmed item. It shows if the end of the outbox is missing.
+/// The file with the index after the last confirmed item. It shows if the end of the outbox is
+/// missing.
 const END: &str = "end";
 const MAX_ITEM_BYTES: usize = 1 << 20;
 
-/// An [`Outbox`] of items. A reader gets `None` in the place of each damaged or missing item. All methods block.
+/// An [`Outbox`] of items. A reader gets `None` in the place of each damaged or missing item. All
+/// methods block.
 #[derive(Debug)]
 pub(crate) struct CheckedOutbox<T> {
     folder: PathBuf,
@@ -65,7 +67,8 @@ impl<T: Serialize + DeserializeOwned> CheckedOutbox<T> {
         (format_line(0, "").len() + BASE64.encode_len(codec::encode(item).len())) as u64
     }
 
-    /// Adds all items, or none. The caller asks the budget, because only it knows whether they are new or move.
+    /// Adds all items, or none. The caller asks the budget, because only it knows whether they are
+    /// new or move.
     pub(crate) fn add(&mut self, items: &[T]) -> io::Result<()> {
         if items.is_empty() {
             return Ok(());

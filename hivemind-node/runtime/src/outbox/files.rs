@@ -24,9 +24,11 @@ const POSITION: &str = "position";
 /// The file with the number of the event with the index 0.
 const NUMBERING: &str = "numbering";
 
-/// A queue of events on disk. Each event is a line, and has an index. The files are named after the index of their first event.
+/// A queue of events on disk. Each event is a line, and has an index. The files are named after the
+/// index of their first event.
 ///
-/// A killed process loses nothing. A machine that loses power can lose what was added since the last sync.
+/// A killed process loses nothing. A machine that loses power can lose what was added since the
+/// last sync.
 #[derive(Debug)]
 pub struct Outbox {
     folder: PathBuf,
@@ -203,7 +205,8 @@ impl Outbox {
         Ok(())
     }
 
-    /// Prepares to send the oldest events: makes them durable, so that no other event ever gets their numbers.
+    /// Prepares to send the oldest events: makes them durable, so that no other event ever gets
+    /// their numbers.
     pub fn begin_sending(&mut self, count: usize) -> io::Result<()> {
         self.sync()?;
         self.sent = self.sent.max(self.start.0 + count as u64);

@@ -1,6 +1,8 @@
-//! Events on disk that the cluster does not have yet: syslog messages, and the events that programs have queued.
+//! Events on disk that the cluster does not have yet: syslog messages, and the events that programs
+//! have queued.
 //!
-//! Each domain of syslog and each region has an outbox with a limit of its own, so none delays or displaces the events of another.
+//! Each domain of syslog and each region has an outbox with a limit of its own, so none delays or
+//! displaces the events of another.
 
 mod checked;
 mod files;
@@ -11,5 +13,6 @@ pub use files::{Batch, Outbox};
 
 /// The folder with all outboxes, in the data folder.
 pub const FOLDER: &str = "outbox";
-/// The folder in it with those of the regions. No domain can have this name, which ends with the number of the format.
+/// The folder in it with those of the regions. No domain can have this name, which ends with the
+/// number of the format.
 pub const QUEUE_FOLDER: &str = ".queue-1";

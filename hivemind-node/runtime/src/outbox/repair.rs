@@ -1,7 +1,7 @@
 //! The checksums of lines, and the repair of an outbox whose lines have them.
 //!
-//! A line is `CHECKSUM INDEX CONTENT`. A repair puts a line without content in the place of each damaged or missing line. So all
-//! others keep their indexes, and the reader learns of each loss.
+//! A line is `CHECKSUM INDEX CONTENT`. A repair puts a line without content in the place of each
+//! damaged or missing line. So all others keep their indexes, and the reader learns of each loss.
 
 use std::collections::BTreeMap;
 use std::io;
@@ -27,7 +27,8 @@ pub(super) fn parse_line(line: &[u8]) -> Option<(u64, &str)> {
     is_intact.then_some((u64::from_str_radix(index, 16).ok()?, content))
 }
 
-/// Gives each index from `start` to at least `end` an intact line. Without `start`, all lines count.
+/// Gives each index from `start` to at least `end` an intact line. Without `start`, all lines
+/// count.
 pub(super) fn repair(folder: &Path, start: Option<u64>, end: u64) -> io::Result<()> {
     let mut firsts: Vec<u64> = list_files(folder)?.into_keys().collect();
     let start = start.or(firsts.first().copied()).unwrap_or_default();

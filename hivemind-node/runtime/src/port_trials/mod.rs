@@ -1,6 +1,8 @@
-//! Tries the ports of instances whose daemons this node does not hear, and gives the results to the machine, for its view.
+//! Tries the ports of instances whose daemons this node does not hear, and gives the results to the
+//! machine, for its view.
 //!
-//! A trial opens a TCP connection and closes it without sending anything. While all hosts are heard, there are none.
+//! A trial opens a TCP connection and closes it without sending anything. While all hosts are
+//! heard, there are none.
 
 mod schedule;
 
@@ -38,7 +40,8 @@ pub(crate) struct PortProber {
 }
 
 impl PortProber {
-    /// Gives the machine its first input, so that the first answers of a node already have the silent hosts in its cache.
+    /// Gives the machine its first input, so that the first answers of a node already have the
+    /// silent hosts in its cache.
     pub(crate) async fn start(node: NodeHandle) -> Self {
         let mut prober = PortProber {
             node,
@@ -143,7 +146,8 @@ fn is_on_one_machine(view: &View) -> bool {
 }
 
 async fn carry_out(trial: Trial, is_one_machine: bool) -> (Trial, PortState) {
-    // In a cluster on a single machine, other addresses are only examples. They may belong to strangers.
+    // In a cluster on a single machine, other addresses are only examples. They may belong to
+    // strangers.
     let is_example = is_one_machine && !is_local_address(trial.port.ip());
     let state = if is_example {
         PortState::Closed

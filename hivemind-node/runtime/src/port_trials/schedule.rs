@@ -10,9 +10,11 @@ use hivemind_sections::internal::{HostTrials, PlannedHost, PortState, PortTrials
 use hivemind_supervisor::Backoff;
 use tokio::time::Instant;
 
-/// A port without a result counts as open for this time. With the rounds before and after it, that is less than a second.
+/// A port without a result counts as open for this time. With the rounds before and after it, that
+/// is less than a second.
 const FIRST_RESULT: Duration = Duration::from_millis(750);
-/// After a daemon has announced a restart, an open port counts as much as that daemon for this time.
+/// After a daemon has announced a restart, an open port counts as much as that daemon for this
+/// time.
 const RESTART: Duration = Duration::from_secs(10);
 /// The pauses between the trials of a port. They grow while it is closed.
 const PAUSES: Backoff = Backoff::new(Duration::from_millis(500), Duration::from_secs(8));
@@ -59,7 +61,8 @@ impl Schedule {
         self.hosts.retain(|name, _| plan.hosts.contains_key(name));
         for (name, plan) in plan.hosts {
             let host = self.hosts.entry(name).or_default();
-            // The time goes on after the end of the restart, because this node may reach the new daemon later than the voters do.
+            // The time goes on after the end of the restart, because this node may reach the new
+            // daemon later than the voters do.
             if plan.restart.is_some() && plan.restart != host.plan.restart {
                 host.just_stopped_until = Some(now + RESTART);
             }

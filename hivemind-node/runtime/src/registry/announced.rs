@@ -18,7 +18,8 @@ use imbl::ordmap::DiffItem;
 use super::instances::{EntryInstances, Target};
 use crate::handle::announcements::section::{self, Notice, Notices};
 
-/// Joins a key and a host to the key of an announcement. Several hosts can announce one name, and no name has this character.
+/// Joins a key and a host to the key of an announcement. Several hosts can announce one name, and
+/// no name has this character.
 const SEPARATOR: char = '@';
 
 #[derive(Default)]

@@ -1,5 +1,6 @@
-//! Deletes the hosts of the registry that are bound to a member, after this member has left, has rebooted, or has been down for too long.
-//! The entries of an ephemeral host follow when it is gone. The leader of the cluster does this.
+//! Deletes the hosts of the registry that are bound to a member, after this member has left, has
+//! rebooted, or has been down for too long. The entries of an ephemeral host follow when it is
+//! gone. The leader of the cluster does this.
 
 use std::sync::atomic::Ordering;
 use std::time::Duration;
@@ -18,9 +19,11 @@ use super::ephemeral_owner::EphemeralOwner;
 use super::instances::runs_on;
 use crate::handle::NodeHandle;
 
-/// The interval at which the leader looks whether the members have changed. Changes within this time share one search of the registry.
+/// The interval at which the leader looks whether the members have changed. Changes within this
+/// time share one search of the registry.
 const CHECK_INTERVAL: Duration = Duration::from_secs(1);
-/// The registry is also searched at this interval, because a member can write an entry at the moment when it leaves.
+/// The registry is also searched at this interval, because a member can write an entry at the
+/// moment when it leaves.
 const SEARCH_INTERVAL: Duration = Duration::from_mins(5);
 /// The number of entries in one answer.
 const PAGE: u32 = 1_000;
@@ -97,7 +100,8 @@ async fn search(node: &NodeHandle) -> Result<(), ClientError> {
     Ok(())
 }
 
-/// Whether an entry has outlived its host. The view of this node can be old, so a quorum must confirm that.
+/// Whether an entry has outlived its host. The view of this node can be old, so a quorum must
+/// confirm that.
 async fn is_orphan(node: &NodeHandle, entry: &Entry) -> Result<bool, ClientError> {
     let Some(name) = entry.member() else {
         return Ok(false);
@@ -114,7 +118,8 @@ async fn is_orphan(node: &NodeHandle, entry: &Entry) -> Result<bool, ClientError
         if !entry.is_bound() {
             return false;
         }
-        // An entry without a boot is older than the feature, and so older than any report of a reboot.
+        // An entry without a boot is older than the feature, and so older than any report of a
+        // reboot.
         let reboot = view.cluster_state.last_reboot(&name);
         is_gone(view, &name)
             || reboot.is_some_and(|reboot| entry.boot().is_none_or(|boot| boot == reboot.former))
@@ -126,13 +131,15 @@ async fn is_orphan(node: &NodeHandle, entry: &Entry) -> Result<bool, ClientError
     Ok(node.view().is_some_and(|view| has_ended(&view)))
 }
 
-/// Whether a view shows that the host with this name has left, or has been down for too long. A node that knows only a part of the cluster
-/// cannot tell. A host that is only cut off is not gone: its site still uses its entries.
+/// Whether a view shows that the host with this name has left, or has been down for too long. A
+/// node that knows only a part of the cluster cannot tell. A host that is only cut off is not gone:
+/// its site still uses its entries.
 pub fn is_gone(view: &View, name: &NodeName) -> bool {
     view.cluster_state.is_full() && !view.cluster_state.holds_local_ties_of(name)
 }
 
-/// If this node is ephemeral and the entry has an endpoint on it, lets the entry end when the node is gone.
+/// If this node is ephemeral and the entry has an endpoint on it, lets the entry end when the node
+/// is gone.
 pub fn tie_to_ephemeral_host(entry: &mut Entry, node: &NodeHandle) {
     let Some(view) = node
         .view()

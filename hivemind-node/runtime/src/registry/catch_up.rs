@@ -1,6 +1,7 @@
 //! Finds out when the copy of the registry has all that was written before the start of the node.
 //!
-//! The task that follows the table cannot tell: if nothing has changed, the voters let its query wait.
+//! The task that follows the table cannot tell: if nothing has changed, the voters let its query
+//! wait.
 
 use std::time::Duration;
 

@@ -1,4 +1,5 @@
-//! Ties the entries that an ephemeral host registers for itself to its key. Its name and its address may soon be those of another machine.
+//! Ties the entries that an ephemeral host registers for itself to its key. Its name and its
+//! address may soon be those of another machine.
 
 use hivemind_api::registry::Entry;
 use hivemind_core::ids::NodeName;
@@ -20,7 +21,8 @@ impl EphemeralOwner {
         })
     }
 
-    /// The host, whether it runs or is down. `None` if it is gone. Only for a view with all members.
+    /// The host, whether it runs or is down. `None` if it is gone. Only for a view with all
+    /// members.
     pub(super) fn find<'a>(&self, view: &'a View) -> Option<&'a MemberInfo> {
         view.cluster_state
             .host_by_name(&self.name)

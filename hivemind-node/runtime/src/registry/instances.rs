@@ -16,7 +16,8 @@ use crate::handle::announcements::section::member_in;
 /// The endpoint of a service that has several. The others are services of their own.
 const MAIN_ENDPOINT: &str = "http";
 
-/// The maximum size of a tag, and of all metadata. Each endpoint of an entry has a copy, on each node that reads services.
+/// The maximum size of a tag, and of all metadata. Each endpoint of an entry has a copy, on each
+/// node that reads services.
 const MAX_OPTION_BYTES: usize = 4096;
 
 /// Where an endpoint leads.
@@ -78,8 +79,8 @@ pub(super) struct EntryInstances {
 }
 
 impl EntryInstances {
-    /// The endpoints of a record that have a place in DNS: a valid name, a port, and an address or a host name. `None` if the record is not
-    /// a host of a service.
+    /// The endpoints of a record that have a place in DNS: a valid name, a port, and an address or
+    /// a host name. `None` if the record is not a host of a service.
     pub(super) fn of(record: &Record) -> Option<Self> {
         let path = EntryPath::of(&record.subject)?;
         let EntryPath::Host { service, .. } = &path else {
@@ -167,7 +168,8 @@ impl EntryInstances {
     }
 }
 
-/// Adds the fields `tags`, `meta` and `weight` of an entry. With another type, such a field means something else to its client.
+/// Adds the fields `tags`, `meta` and `weight` of an entry. With another type, such a field means
+/// something else to its client.
 fn add_options(service: &mut ServiceEntry, entry: &Entry) {
     for tag in entry
         .field::<Vec<String>>("tags")

@@ -1,4 +1,5 @@
-//! What a node does with the registry: it gives the registered services to its roles, and removes the hosts that are bound to a former member.
+//! What a node does with the registry: it gives the registered services to its roles, and removes
+//! the hosts that are bound to a former member.
 
 mod announced;
 mod bound_hosts;

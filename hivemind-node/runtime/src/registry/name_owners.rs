@@ -1,8 +1,9 @@
 //! Keeps the further endpoints of an entry out of the services of others.
 //!
-//! The endpoint `admin` of `srv/web` is the service `web-admin`, for which its writer needs no grant. So each source has a *claim* on the
-//! names that it publishes, which is as strong as the part of the name that its grant covers. A weaker claim counts only if its owner also
-//! has one of the strongest. Age plays no role, so all nodes decide alike.
+//! The endpoint `admin` of `srv/web` is the service `web-admin`, for which its writer needs no
+//! grant. So each source has a *claim* on the names that it publishes, which is as strong as the
+//! part of the name that its grant covers. A weaker claim counts only if its owner also has one of
+//! the strongest. Age plays no role, so all nodes decide alike.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;

@@ -1,4 +1,5 @@
-//! Finds the entries of the registry that lead to this node's host. A plain host has no copy of the registry.
+//! Finds the entries of the registry that lead to this node's host. A plain host has no copy of the
+//! registry.
 
 use hivemind_api::registry::{EntryPath, TABLE};
 use hivemind_client::internal::{Query, Refused as _, Requests as _};
@@ -60,7 +61,8 @@ pub async fn own_instances(
             return Ok(found);
         };
         after = Some(match EntryPath::of(&last.subject) {
-            // This skips the other hosts of another service. A further endpoint `admin` of `web` is the service `web-admin`.
+            // This skips the other hosts of another service. A further endpoint `admin` of `web` is
+            // the service `web-admin`.
             Some(EntryPath::Host { service, .. })
                 if !label.starts_with(&names::label(&service.to_string())) =>
             {

@@ -33,7 +33,8 @@ use crate::rollout_messages::{RolloutReply, RolloutRequest};
 /// The time between two looks at the methods, and between two looks while no command can run.
 const DESCRIBE_INTERVAL: Duration = Duration::from_secs(15);
 const FAILED_DESCRIBE_INTERVAL: Duration = Duration::from_secs(2);
-/// A description names all services. So a host pauses this long for each instance, and describes a series of registrations together.
+/// A description names all services. So a host pauses this long for each instance, and describes a
+/// series of registrations together.
 const PAUSE_PER_INSTANCE: Duration = Duration::from_micros(500);
 /// The pauses after the cluster did not accept the description.
 const RETRIES: Backoff = Backoff::new(Duration::from_millis(500), Duration::from_secs(60));
@@ -116,7 +117,8 @@ struct Executors {
     from_rollouts: mpsc::Receiver<RolloutReply>,
     transfers: Transfers,
     commands: watch::Receiver<Commands>,
-    /// The nonces of the last runs that had to start, and whether the service has them. A run stays with its executor if the settings change.
+    /// The nonces of the last runs that had to start, and whether the service has them. A run stays
+    /// with its executor if the settings change.
     owners: VecDeque<(u128, bool)>,
 }
 
@@ -256,7 +258,8 @@ async fn describe_host(
         description
             .labels
             .insert(format!("{VERSION_LABEL}{}", env!("CARGO_PKG_VERSION")));
-        // The next rollout must select this host and start with it, even if the broken release has removed its instances.
+        // The next rollout must select this host and start with it, even if the broken release has
+        // removed its instances.
         description.labels.extend(
             services
                 .rollout_drains

@@ -1,7 +1,8 @@
 //! The copy of a run's file that its command gets.
 //!
-//! The executor may be root, and does not trust the daemon that has fetched the file. So it hashes exactly the bytes that it copies.
-//! The command can also change or move its copy, while other hosts still fetch the original. All functions block.
+//! The executor may be root, and does not trust the daemon that has fetched the file. So it hashes
+//! exactly the bytes that it copies. The command can also change or move its copy, while other
+//! hosts still fetch the original. All functions block.
 
 use std::fs::{self, DirBuilder, File, Permissions};
 use std::io::{self, Read as _, Write as _};
@@ -19,7 +20,8 @@ use thiserror::Error;
 
 use super::signing_key::random_bytes;
 
-/// Other users cannot enter the folder of the executor, so their copies are here. Unlike `/tmp`, it is on a disk.
+/// Other users cannot enter the folder of the executor, so their copies are here. Unlike `/tmp`, it
+/// is on a disk.
 const SHARED_FOLDER: &str = "/var/tmp";
 const BUFFER_BYTES: usize = 256 << 10;
 

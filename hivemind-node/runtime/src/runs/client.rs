@@ -67,9 +67,11 @@ pub struct Selection {
     pub admitted: u32,
 }
 
-/// Sends and reads runs. [`NodeHandle::runs`] and [`RunClient::over_http`] return one. Cheap to clone.
+/// Sends and reads runs. [`NodeHandle::runs`] and [`RunClient::over_http`] return one. Cheap to
+/// clone.
 ///
-/// Reading needs the grant `read global/runs`. Sending, cancelling and reading output need `write global/runs`.
+/// Reading needs the grant `read global/runs`. Sending, cancelling and reading output need
+/// `write global/runs`.
 #[derive(Clone, Debug)]
 pub struct RunClient {
     access: Access,
@@ -98,8 +100,9 @@ impl RunClient {
         }
     }
 
-    /// A client for a program without a node. It has all methods but [`hosts`](Self::hosts), [`list`](Self::list) and [`changes`](Self::changes),
-    /// whose results have fields that the HTTP API leaves out.
+    /// A client for a program without a node. It has all methods but [`hosts`](Self::hosts),
+    /// [`list`](Self::list) and [`changes`](Self::changes), whose results have fields that the HTTP
+    /// API leaves out.
     pub fn over_http(http: &HttpClient) -> Self {
         RunClient {
             access: Access::Http(http.clone()),
@@ -107,7 +110,8 @@ impl RunClient {
         }
     }
 
-    /// The same client with the grants of a credential. If that is revoked, no further target of its runs starts.
+    /// The same client with the grants of a credential. If that is revoked, no further target of
+    /// its runs starts.
     #[must_use]
     pub fn with_credential(self, secret: &str) -> Self {
         match self.access {
@@ -167,8 +171,8 @@ impl RunClient {
         Ok(hosts)
     }
 
-    /// Sends a file of up to 256 MiB to the voters, for [`RunSpec::file`]. They delete it with the end of its run, or if no run follows
-    /// within some minutes.
+    /// Sends a file of up to 256 MiB to the voters, for [`RunSpec::file`]. They delete it with the
+    /// end of its run, or if no run follows within some minutes.
     ///
     /// # Errors
     /// [`RunClientError`], also if the file changes meanwhile.
@@ -272,8 +276,8 @@ impl RunClient {
             .and_then(|secret| find_id(secret.hash())))
     }
 
-    /// Lets no further target start, and stops the commands that run. With `is_forced`, targets that are not reachable count as interrupted,
-    /// although their command may go on.
+    /// Lets no further target start, and stops the commands that run. With `is_forced`, targets
+    /// that are not reachable count as interrupted, although their command may go on.
     ///
     /// # Errors
     /// [`RunClientError`].
@@ -308,7 +312,8 @@ impl RunClient {
         }
     }
 
-    /// Some runs before one, the newest first, with a command whose subject matches the filter. Empty after the oldest one.
+    /// Some runs before one, the newest first, with a command whose subject matches the filter.
+    /// Empty after the oldest one.
     ///
     /// # Errors
     /// [`RunClientError`].
@@ -331,8 +336,8 @@ impl RunClient {
             .await?)
     }
 
-    /// A run, and its targets that have changed after a version: 0 at first, then [`RunChanges::through`]. With `wait`, this waits up to
-    /// two seconds for a change.
+    /// A run, and its targets that have changed after a version: 0 at first, then
+    /// [`RunChanges::through`]. With `wait`, this waits up to two seconds for a change.
     ///
     /// # Errors
     /// [`RunClientError`].
@@ -353,7 +358,8 @@ impl RunClient {
             .await?)
     }
 
-    /// Waits until all targets have ended, and returns their results. It also waits while no voter answers.
+    /// Waits until all targets have ended, and returns their results. It also waits while no voter
+    /// answers.
     ///
     /// # Errors
     /// [`RunClientError`].
@@ -398,8 +404,8 @@ impl RunClient {
         Ok(hosts)
     }
 
-    /// Reads a part of the output from a target, also while the command runs. The voters answer for the part that they
-    /// [keep](RunSpec::keeps_output).
+    /// Reads a part of the output from a target, also while the command runs. The voters answer for
+    /// the part that they [keep](RunSpec::keeps_output).
     ///
     /// # Errors
     /// [`RunClientError`].
@@ -419,7 +425,8 @@ impl RunClient {
         Ok(chunk)
     }
 
-    /// `None` after an error too: the question to the target reports a missing right or voter, and needs no feature.
+    /// `None` after an error too: the question to the target reports a missing right or voter, and
+    /// needs no feature.
     async fn kept_output(&self, id: RunId, host: NodeName, offset: u64) -> Option<OutputChunk> {
         // The node at the other end does that.
         if matches!(self.access, Access::Http(_)) {

@@ -22,7 +22,8 @@ use super::output_store::{OutputStore, Printed};
 use super::rollout::{DaemonLink, Halt, Turn};
 use crate::commands::{Call, Handler, Method};
 
-/// The exit status of a command that was stopped at one of its limits, as with the program `timeout`.
+/// The exit status of a command that was stopped at one of its limits, as with the program
+/// `timeout`.
 const LIMIT_STATUS: i32 = 124;
 /// The exit status of a handler that panicked, as for a Rust program.
 const PANIC_STATUS: i32 = 101;
@@ -253,7 +254,8 @@ async fn call_handler(
     }
 }
 
-/// The process of a method's executable, or of the program in the first argument. The error is for people.
+/// The process of a method's executable, or of the program in the first argument. The error is for
+/// people.
 fn process_of(
     id: RunId,
     spec: &RunSpec,

@@ -1,8 +1,9 @@
 //! Fetches the file of a run, and finds out how long this host must keep it.
 //!
-//! On a ship, one target at a time has the *turn* to fetch from the voters. The others copy each piece from it, so any of them can
-//! continue. A host first claims the turn, and then asks the others once more. Of two that claim it together, at least one sees the
-//! other and gives way. A failed request ends the turn, so a host with a broken link holds up no other.
+//! On a ship, one target at a time has the *turn* to fetch from the voters. The others copy each
+//! piece from it, so any of them can continue. A host first claims the turn, and then asks the
+//! others once more. Of two that claim it together, at least one sees the other and gives way. A
+//! failed request ends the turn, so a host with a broken link holds up no other.
 
 use std::future::pending;
 use std::io;
@@ -27,14 +28,18 @@ use crate::handle::NodeHandle;
 use crate::handle::pipeline::{Pipeline, max_piece};
 use crate::handle::run_files::LocalFile;
 
-/// The pause while another host fetches, or the link is down. It is random, so that two hosts do not give way to each other for ever.
+/// The pause while another host fetches, or the link is down. It is random, so that two hosts do
+/// not give way to each other for ever.
 const PAUSES: Backoff =
     Backoff::new(Duration::from_millis(500), Duration::from_millis(500)).with_jitter(50, 150);
-/// After this time, a host with the turn asks the others again. One with more of the file may have returned.
+/// After this time, a host with the turn asks the others again. One with more of the file may have
+/// returned.
 const TURN_TIME: Duration = Duration::from_secs(30);
-/// The pauses between the reports of progress. A long download has a slow link, on which their bytes count.
+/// The pauses between the reports of progress. A long download has a slow link, on which their
+/// bytes count.
 const REPORTS: Backoff = Backoff::new(Duration::from_secs(3), Duration::from_secs(20));
-/// The pauses between the questions whether the file is still needed. A target that is down can keep a run open for weeks.
+/// The pauses between the questions whether the file is still needed. A target that is down can
+/// keep a run open for weeks.
 const CHECKS: Backoff = Backoff::new(Duration::from_secs(1), Duration::from_secs(300));
 /// A disk that damages a file more often would only use up the link.
 const MAX_ATTEMPTS: usize = 3;
@@ -66,7 +71,8 @@ impl From<io::Error> for DownloadError {
     }
 }
 
-/// Whether a request can reach the voters. Others would only add to what a ship offers to its dead link.
+/// Whether a request can reach the voters. Others would only add to what a ship offers to its dead
+/// link.
 pub(super) fn has_link(view: &View) -> bool {
     !view.cluster_state.is_aboard(view.node) || view.home_voter_of(view.node).is_some()
 }
@@ -76,7 +82,8 @@ pub(super) fn can_pass(error: &ClientError) -> bool {
     error.is_temporary() || *error == ClientError::Unsupported
 }
 
-/// Returns when the file has its signed length, and is as it has arrived. The executor checks the signed hash.
+/// Returns when the file has its signed length, and is as it has arrived. The executor checks the
+/// signed hash.
 pub(super) async fn fetch(node: &NodeHandle, file: &Arc<LocalFile>) -> Result<(), DownloadError> {
     let (length, lengths) = watch::channel(file.check(node.disk_budget.clone()).await?);
     let mut download = Download {
@@ -131,7 +138,8 @@ impl Download<'_> {
             if let Share::Piece(bytes) = share {
                 self.append(bytes).await?;
             } else if !wants_turn {
-                // This host gets the turn only after a failure. Its requests may then pile up before a dead link, so they must be small.
+                // This host gets the turn only after a failure. Its requests may then pile up
+                // before a dead link, so they must be small.
                 self.size.failed();
                 sleep(PAUSES.delay_after(1)).await;
             } else if had_claimed {
@@ -222,7 +230,8 @@ pub(super) async fn keep(node: &NodeHandle, file: &LocalFile) {
     }
 }
 
-/// Returns when the run has ended on this host and its ship, or has expired. After that, no host starts its command.
+/// Returns when the run has ended on this host and its ship, or has expired. After that, no host
+/// starts its command.
 pub(super) async fn until_unneeded(node: &NodeHandle, file: &LocalFile) {
     let mut pauses = CHECKS;
     loop {

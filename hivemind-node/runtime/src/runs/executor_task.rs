@@ -1,4 +1,5 @@
-//! Drives the [`Executor`] of a host: writes its journal, and runs its commands. It runs in the node, or in the root service.
+//! Drives the [`Executor`] of a host: writes its journal, and runs its commands. It runs in the
+//! node, or in the root service.
 
 use std::collections::BTreeMap;
 use std::fs::DirBuilder;
@@ -29,9 +30,11 @@ use crate::commands::Commands;
 use crate::driver::{Clock, ToExecutor};
 use crate::rollout_messages::RolloutReply;
 
-/// The number of messages that wait in each direction. Further ones are dropped, and voters ask again.
+/// The number of messages that wait in each direction. Further ones are dropped, and voters ask
+/// again.
 pub(super) const QUEUE: usize = 256;
-/// The maximum number of commands, reads and writes that go on at once. Further requests for output are dropped.
+/// The maximum number of commands, reads and writes that go on at once. Further requests for output
+/// are dropped.
 const MAX_JOBS: usize = 128;
 /// The folder with the output of commands, beside the journal.
 const OUTPUT_FOLDER: &str = "output";
@@ -91,7 +94,8 @@ impl ExecutorTask {
         }
     }
 
-    /// Handles requests until their channel is closed. Commands that still run are killed then, and also if the future is dropped.
+    /// Handles requests until their channel is closed. Commands that still run are killed then, and
+    /// also if the future is dropped.
     pub(super) async fn run(
         mut self,
         mut requests: mpsc::Receiver<ToExecutor>,
@@ -108,7 +112,8 @@ impl ExecutorTask {
                 },
                 Some(ended) = self.jobs.join_next() => match ended.map_err(JoinError::try_into_panic) {
                     Ok(job) => self.handle_job(job),
-                    // The executor would wait for this job for ever. A new one continues from the journal.
+                    // The executor would wait for this job for ever. A new one continues from the
+                    // journal.
                     Err(Ok(panic)) => std::panic::resume_unwind(panic),
                     // The runtime shuts down.
                     Err(Err(_cancelled)) => {}
@@ -328,7 +333,8 @@ fn read_journal(folder: &Path) -> Result<Journal, String> {
     ))
 }
 
-/// On a full disk, the output of all commands but the `running` ones makes room. So a command can still repair the host.
+/// On a full disk, the output of all commands but the `running` ones makes room. So a command can
+/// still repair the host.
 fn write_journal(folder: Option<&Path>, journal: &[u8], running: &[u128]) -> Result<(), String> {
     let folder = folder.ok_or(
         "this node has no data folder, so it could not remember that it has started a command",

@@ -1,7 +1,8 @@
 //! The standard input of a command, as a part of the signed run.
 //!
-//! The input is the last environment variable. The folder of the run begins with a path that cannot exist, so a host that does not know about
-//! input refuses the command. Only `shellcommand` may have variables and a folder, so no other method can get input.
+//! The input is the last environment variable. The folder of the run begins with a path that cannot
+//! exist, so a host that does not know about input refuses the command. Only `shellcommand` may
+//! have variables and a folder, so no other method can get input.
 
 use std::fs::File;
 use std::io::{self, Seek as _, Write as _};

@@ -42,7 +42,8 @@ impl OutputStore {
         self.folder.join(format!("{nonce:032x}"))
     }
 
-    /// Writes the output of a command until the channel is closed, or has brought more than `limit` bytes. A full disk does not stop it.
+    /// Writes the output of a command until the channel is closed, or has brought more than `limit`
+    /// bytes. A full disk does not stop it.
     pub(super) fn write(
         &self,
         nonce: u128,

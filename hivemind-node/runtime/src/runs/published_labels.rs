@@ -1,4 +1,5 @@
-//! Passes the labels of this host to the role that publishes its services, so that all readers of services know them.
+//! Passes the labels of this host to the role that publishes its services, so that all readers of
+//! services know them.
 
 use hivemind_sections::catalog::{ChangeRequest, HostServices};
 use hivemind_sections::{Section as _, ServiceRegistry};
@@ -7,7 +8,8 @@ use tokio::sync::watch;
 use crate::commands::Commands;
 use crate::handle::NodeHandle;
 
-/// Never returns. The role forgets the labels in a crash, so this looks at each new version of the config.
+/// Never returns. The role forgets the labels in a crash, so this looks at each new version of the
+/// config.
 pub(super) async fn publish_labels(node: &NodeHandle, mut commands: watch::Receiver<Commands>) {
     // After an orderly restart, the role continues with the former labels.
     let mut has_sent_any = !published_labels(node).await.is_empty();

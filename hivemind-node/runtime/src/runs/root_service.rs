@@ -1,7 +1,8 @@
 //! The connection between a daemon and the root service that runs its commands.
 //!
-//! The service trusts the daemon no more than the daemon trusts the voters: it has its own settings and journal, and verifies each signature.
-//! Each message is its length in four bytes, and its encoding.
+//! The service trusts the daemon no more than the daemon trusts the voters: it has its own settings
+//! and journal, and verifies each signature. Each message is its length in four bytes, and its
+//! encoding.
 
 use std::io;
 use std::path::PathBuf;
@@ -23,7 +24,8 @@ const MAX_MESSAGE_BYTES: usize = 1 << 20;
 /// The minimum time between two attempts to connect.
 const CONNECT_INTERVAL: Duration = Duration::from_secs(1);
 
-/// Passes messages in both directions, until the connection fails or a channel is closed. `first` is sent before the others.
+/// Passes messages in both directions, until the connection fails or a channel is closed. `first`
+/// is sent before the others.
 async fn exchange<Out: Serialize, In: DeserializeOwned>(
     mut stream: UnixStream,
     (mut first, outgoing): (Option<Out>, &mut mpsc::Receiver<Out>),
@@ -60,7 +62,8 @@ async fn exchange<Out: Serialize, In: DeserializeOwned>(
     }
 }
 
-/// In the daemon: passes requests to the service, and connects again when there is the next one. `socket` returns the current path.
+/// In the daemon: passes requests to the service, and connects again when there is the next one.
+/// `socket` returns the current path.
 pub(super) async fn connect(
     socket: impl Fn() -> PathBuf,
     mut requests: mpsc::Receiver<ToExecutor>,
@@ -88,8 +91,9 @@ pub(super) async fn connect(
     }
 }
 
-/// In the service: runs the commands of the daemon that connects. They go on while it restarts. If `exits_when_idle` is set, this returns
-/// when no command runs and no daemon is connected, so that the next connection starts the service in its newest version.
+/// In the service: runs the commands of the daemon that connects. They go on while it restarts. If
+/// `exits_when_idle` is set, this returns when no command runs and no daemon is connected, so that
+/// the next connection starts the service in its newest version.
 pub async fn serve(
     listener: tokio::net::UnixListener,
     folder: PathBuf,

@@ -1,4 +1,5 @@
-//! The key with which an operator signs runs. It stays on the operator's machine: no node ever gets it.
+//! The key with which an operator signs runs. It stays on the operator's machine: no node ever gets
+//! it.
 
 use std::fmt;
 use std::str::FromStr;
@@ -17,7 +18,8 @@ use thiserror::Error;
 /// The start of the text. The public half has none, so a secret key cannot be mistaken for it.
 const PREFIX: &str = "hivemind-signing-key-";
 
-/// A secret Ed25519 key. Parse the content of the file that `hivemind signing-key` creates, or generate one.
+/// A secret Ed25519 key. Parse the content of the file that `hivemind signing-key` creates, or
+/// generate one.
 pub struct SigningKey([u8; 32]);
 
 /// A text is not a [`SigningKey`].

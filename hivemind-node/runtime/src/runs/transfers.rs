@@ -1,13 +1,16 @@
-//! Holds two reports of the executor back, until the data that belongs to them has crossed the link.
+//! Holds two reports of the executor back, until the data that belongs to them has crossed the
+//! link.
 //!
 //! | report | waits until | so |
 //! |---|---|---|
 //! | taken | the file of the run is here | a host fetches only for runs that it allows, and a restart meanwhile interrupts nothing |
 //! | ended | the voters have the end of the output | the output of an ended command can be read without the link |
 //!
-//! The step that starts a command also waits, for a last check of the file. That may have been on the disk for days.
+//! The step that starts a command also waits, for a last check of the file. That may have been on
+//! the disk for days.
 //!
-//! Voters repeat each step, and the executor then repeats its report. So a held report may be lost at any time.
+//! Voters repeat each step, and the executor then repeats its report. So a held report may be lost
+//! at any time.
 
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
@@ -195,7 +198,8 @@ impl Transfers {
         });
     }
 
-    /// Waits for the next message that a transfer releases. `None` if there are no transfers. Cancel safe.
+    /// Waits for the next message that a transfer releases. `None` if there are no transfers.
+    /// Cancel safe.
     pub(super) async fn next(&mut self) -> Option<Released> {
         loop {
             let released = match self
@@ -233,7 +237,8 @@ impl Transfers {
                 });
                 let order = self.orders.get(&nonce)?.clone();
                 match order.step {
-                    // The executor decides again, because it may have restarted, or have other settings by now.
+                    // The executor decides again, because it may have restarted, or have other
+                    // settings by now.
                     Step::Offer => Some(Released::ToExecutor(ToExecutor::Order(order))),
                     Step::Start { .. } => {
                         self.started.insert(nonce);

@@ -1,7 +1,9 @@
-//! Holds the state of a program, so that the node can clone, decode and drop it without running any code of the program.
+//! Holds the state of a program, so that the node can clone, decode and drop it without running any
+//! code of the program.
 //!
-//! Clones of a cell share one state. The first cell that changes or encodes it gets a real clone. A cell that comes from a snapshot keeps the
-//! bytes until its state is needed. The group does both in advance, [as a job](StateCell::preparation).
+//! Clones of a cell share one state. The first cell that changes or encodes it gets a real clone. A
+//! cell that comes from a snapshot keeps the bytes until its state is needed. The group does both
+//! in advance, [as a job](StateCell::preparation).
 
 use std::panic::resume_unwind;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -11,7 +13,8 @@ use hivemind_types::caught_panic::catch_panic;
 
 use super::StateMachine;
 
-/// A panic leaves nothing half done that is used again: a query changes nothing, and a replica stops after one in a command.
+/// A panic leaves nothing half done that is used again: a query changes nothing, and a replica
+/// stops after one in a command.
 fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
     mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }
@@ -21,7 +24,8 @@ fn unwind(message: String) -> ! {
     resume_unwind(Box::new(message))
 }
 
-/// It is locked while the program works on it. The error is the panic of a `clone`, after which the replica has taken the state.
+/// It is locked while the program works on it. The error is the panic of a `clone`, after which the
+/// replica has taken the state.
 struct State<M: StateMachine>(Mutex<Result<M, String>>);
 
 impl<M: StateMachine> Drop for State<M> {
@@ -65,7 +69,8 @@ enum WithoutClone {
     TakeState,
 }
 
-/// The content of one cell, which its preparation can reach too. It is never locked while code of the program runs.
+/// The content of one cell, which its preparation can reach too. It is never locked while code of
+/// the program runs.
 struct Slot<M: StateMachine>(Mutex<Content<M>>);
 
 impl<M: StateMachine> Slot<M> {
@@ -76,7 +81,8 @@ impl<M: StateMachine> Slot<M> {
         };
         let restored = catch_panic(|| M::restore(&snapshot))
             .map_err(|message| format!("its `restore` panicked: {message}"))?;
-        let state = restored.ok_or("its `restore` refuses the snapshot, which another version of the program may have written")?;
+        let state =
+            restored.ok_or("its `restore` refuses the snapshot, which another version of the program may have written")?;
         *lock(&self.0) = Content::new(state);
         self.decoded()
     }
@@ -101,7 +107,8 @@ impl<M: StateMachine> Slot<M> {
     }
 }
 
-/// The state of a program. Only `new`, `read`, `change` and `append_snapshot` run its code. The last three pass its panics on.
+/// The state of a program. Only `new`, `read`, `change` and `append_snapshot` run its code. The
+/// last three pass its panics on.
 pub(super) struct StateCell<M: StateMachine> {
     slot: Arc<Slot<M>>,
     /// The snapshot of the initial state, until that changes.
@@ -116,7 +123,8 @@ impl<M: StateMachine> Clone for StateCell<M> {
 
 impl<M: StateMachine> StateCell<M> {
     pub(super) fn new(initial: M) -> Self {
-        // A group begins with a snapshot, on the thread of the protocol. A panic repeats there, and becomes a problem.
+        // A group begins with a snapshot, on the thread of the protocol. A panic repeats there, and
+        // becomes a problem.
         let snapshot = catch_panic(|| initial.snapshot()).ok();
         StateCell::with(Content::new(initial), snapshot.map(Bytes::from))
     }
@@ -132,7 +140,8 @@ impl<M: StateMachine> StateCell<M> {
         }
     }
 
-    /// The restore or clone that the next change needs. Only for the cell of a replica, which must not change until the work has ended.
+    /// The restore or clone that the next change needs. Only for the cell of a replica, which must
+    /// not change until the work has ended.
     pub(super) fn preparation(&self) -> Option<Box<dyn FnOnce() -> Result<(), String> + Send>> {
         if lock(&self.slot.0).is_exclusive() {
             return None;

@@ -1,4 +1,5 @@
-//! Converts the commands, queries and results of a program to JSON and back. A panic in its code for that is an error.
+//! Converts the commands, queries and results of a program to JSON and back. A panic in its code
+//! for that is an error.
 
 use hivemind_types::caught_panic::catch_panic;
 use serde::de::DeserializeOwned;
@@ -8,7 +9,8 @@ use serde_json::Error;
 pub(super) fn encode<T: Serialize>(value: &T) -> Result<Vec<u8>, String> {
     guarded("Serialize", || {
         let json = serde_json::to_vec(value)?;
-        // serde_json writes that for a float that is not finite, so `Some(f64::NAN)` would arrive as `None`.
+        // serde_json writes that for a float that is not finite, so `Some(f64::NAN)` would arrive
+        // as `None`.
         if json.windows(4).any(|word| word == b"null") {
             value.serialize(FloatCheck)?;
         }

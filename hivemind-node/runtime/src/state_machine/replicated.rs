@@ -23,7 +23,8 @@ pub enum StateMachineError {
         "the state machine does not answer; try again. It must exist in the cluster, and a majority of its voters must run"
     )]
     Unavailable,
-    /// The request is invalid, too large, or not permitted, or the query has panicked. Nothing was changed.
+    /// The request is invalid, too large, or not permitted, or the query has panicked. Nothing was
+    /// changed.
     #[error("{0}")]
     Refused(String),
     /// There was no answer in time.
@@ -31,7 +32,8 @@ pub enum StateMachineError {
         "the state machine did not answer in time, so the command may have been applied or not; query it before you try again"
     )]
     OutcomeUnknown,
-    /// The command was applied, but its result is too large, has another type, or has no form in JSON.
+    /// The command was applied, but its result is too large, has another type, or has no form in
+    /// JSON.
     #[error("the command was applied, but {0}; do not send it again")]
     OutputLost(String),
 }
@@ -64,7 +66,8 @@ impl NodeHandle {
 }
 
 impl<M: StateMachine> Replicated<M> {
-    /// Applies a command at most once, and returns its result. It is then on the disks of a majority. The node repeats it at a new leader.
+    /// Applies a command at most once, and returns its result. It is then on the disks of a
+    /// majority. The node repeats it at a new leader.
     ///
     /// # Errors
     /// [`StateMachineError`].
@@ -95,7 +98,8 @@ impl<M: StateMachine> Replicated<M> {
         Err(StateMachineError::Refused(refusal))
     }
 
-    /// Answers a query from a state that has all commands that were acknowledged before (linearizable).
+    /// Answers a query from a state that has all commands that were acknowledged before
+    /// (linearizable).
     ///
     /// # Errors
     /// [`StateMachineError::Unavailable`] and [`StateMachineError::Refused`].
@@ -149,7 +153,8 @@ impl<M: StateMachine> Replicated<M> {
         Some(self.node.view()?.member(leader)?.name.clone())
     }
 
-    /// The voters that keep the state. It survives the failure of fewer than half of them. Only voters know them.
+    /// The voters that keep the state. It survives the failure of fewer than half of them. Only
+    /// voters know them.
     pub async fn voters(&self) -> Vec<NodeName> {
         let status = self
             .node

@@ -12,7 +12,8 @@ use super::{Replicated, StateMachine, StateMachineError};
 
 const TIMEOUT: Duration = Duration::from_secs(5);
 const POLL_INTERVAL: Duration = Duration::from_millis(20);
-/// A voter that has just started does not answer, so the question is repeated after this many polls.
+/// A voter that has just started does not answer, so the question is repeated after this many
+/// polls.
 const POLLS_PER_SURVEY: u32 = 100;
 
 /// The version of a [`StateMachine`], and what keeps it from rising.
@@ -23,12 +24,14 @@ pub struct StateMachineVersion {
     pub current: u32,
     /// The highest version that one of its voters supports.
     pub newest: u32,
-    /// If that is a later one: the voters that run an older program, or do not answer. Hosts that are about to vote count too.
+    /// If that is a later one: the voters that run an older program, or do not answer. Hosts that
+    /// are about to vote count too.
     pub held_back_by: Vec<NodeName>,
 }
 
 impl<M: StateMachine> Replicated<M> {
-    /// The version, as one voter knows it now. Both numbers are 1 until the cluster has enabled the feature `v0-1-3`.
+    /// The version, as one voter knows it now. Both numbers are 1 until the cluster has enabled the
+    /// feature `v0-1-3`.
     ///
     /// # Errors
     /// [`StateMachineError::Unavailable`] if no voter answers.

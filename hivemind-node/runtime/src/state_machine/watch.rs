@@ -35,7 +35,8 @@ impl<M: StateMachine> Replicated<M> {
         })
     }
 
-    /// Returns the first answer to a query that meets a condition. It asks at once, and again after each change. Cancel safe.
+    /// Returns the first answer to a query that meets a condition. It asks at once, and again after
+    /// each change. Cancel safe.
     ///
     /// # Errors
     /// Those of [`Replicated::query`].
@@ -55,8 +56,8 @@ impl<M: StateMachine> Replicated<M> {
 }
 
 impl<M: StateMachine> StateWatch<M> {
-    /// The first call answers at once. Each later one waits for a command that the last answer may lack. One answer can cover several
-    /// commands, and can equal the last one. Cancel safe.
+    /// The first call answers at once. Each later one waits for a command that the last answer may
+    /// lack. One answer can cover several commands, and can equal the last one. Cancel safe.
     ///
     /// # Errors
     /// Those of [`Replicated::query`]. The watch stays valid, and misses nothing.

@@ -1,5 +1,5 @@
-//! Runs a real cluster in a test: several nodes in one process, connected by QUIC over loopback, with temporary data folders (feature
-//! `testing`).
+//! Runs a real cluster in a test: several nodes in one process, connected by QUIC over loopback,
+//! with temporary data folders (feature `testing`).
 //!
 //! ```
 //! # use hivemind_runtime as hivemind_node;
@@ -19,8 +19,8 @@
 //! # }
 //! ```
 //!
-//! The cluster removes a failed voter only if another node can replace it. To test this, start more nodes than voters and make all of them
-//! eligible to vote with [`TestClusterOptions::configure`].
+//! The cluster removes a failed voter only if another node can replace it. To test this, start more
+//! nodes than voters and make all of them eligible to vote with [`TestClusterOptions::configure`].
 
 mod options;
 mod test_node;
@@ -93,7 +93,8 @@ pub enum TestClusterError {
     },
 }
 
-/// Real nodes in this process, named `node1`, `node2` and so on. Dropping the cluster kills all nodes and deletes their data.
+/// Real nodes in this process, named `node1`, `node2` and so on. Dropping the cluster kills all
+/// nodes and deletes their data.
 pub struct TestCluster {
     // Dropped before the data folder.
     nodes: BTreeMap<NodeName, TestNode>,
@@ -104,7 +105,8 @@ pub struct TestCluster {
 }
 
 impl TestCluster {
-    /// Starts this many nodes, of which the first three may vote. Waits until each node knows all others.
+    /// Starts this many nodes, of which the first three may vote. Waits until each node knows all
+    /// others.
     ///
     /// # Errors
     /// [`TestClusterError`].
@@ -189,7 +191,8 @@ impl TestCluster {
         })
     }
 
-    /// Starts another node, which joins through the others. It may not be a member yet when this returns. The first node creates the cluster.
+    /// Starts another node, which joins through the others. It may not be a member yet when this
+    /// returns. The first node creates the cluster.
     ///
     /// # Errors
     /// [`TestClusterError::Start`], also if a running node has this name.
@@ -209,7 +212,8 @@ impl TestCluster {
         node
     }
 
-    /// The builder with which [`restart`](Self::restart) starts a node. With another folder and address, it starts an impostor or a clone.
+    /// The builder with which [`restart`](Self::restart) starts a node. With another folder and
+    /// address, it starts an impostor or a clone.
     ///
     /// # Errors
     /// [`TestClusterError::NoSuchNode`].
@@ -239,7 +243,8 @@ impl TestCluster {
         }
     }
 
-    /// Gives each node the addresses of all others as seeds, so that it can restart while any other one runs.
+    /// Gives each node the addresses of all others as seeds, so that it can restart while any other
+    /// one runs.
     fn set_seeds(&mut self) {
         let listening: Vec<_> = self
             .nodes
@@ -300,8 +305,8 @@ impl TestCluster {
         None
     }
 
-    /// Waits until `reached` accepts the views, at most for [`TestClusterOptions::patience`]. Checks again after each change of a view.
-    /// `what` describes the condition in the error.
+    /// Waits until `reached` accepts the views, at most for [`TestClusterOptions::patience`].
+    /// Checks again after each change of a view. `what` describes the condition in the error.
     ///
     /// # Errors
     /// [`TestClusterError::Timeout`], with the state of each node.
@@ -352,7 +357,8 @@ impl TestCluster {
         Ok(())
     }
 
-    /// Starts a node again with its data and address. Kills it first if it is running. The node may not be a member yet when this returns.
+    /// Starts a node again with its data and address. Kills it first if it is running. The node may
+    /// not be a member yet when this returns.
     ///
     /// # Errors
     /// [`TestClusterError::NoSuchNode`], [`TestClusterError::Start`].
@@ -365,10 +371,12 @@ impl TestCluster {
         factory.run(self.find_mut(name)?, false, &changed).await
     }
 
-    /// Drops all traffic between these nodes and all others, as a network partition would. A restart of a node ends its isolation.
+    /// Drops all traffic between these nodes and all others, as a network partition would. A
+    /// restart of a node ends its isolation.
     ///
     /// # Errors
-    /// [`TestClusterError::NoSuchNode`], [`TestClusterError::NotRunning`]. Then no node is isolated.
+    /// [`TestClusterError::NoSuchNode`], [`TestClusterError::NotRunning`]. Then no node is
+    /// isolated.
     pub fn isolate(&self, names: &[&str]) -> Result<(), TestClusterError> {
         let nodes: Vec<&Node> = names
             .iter()

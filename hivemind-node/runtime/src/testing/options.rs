@@ -78,23 +78,24 @@ impl TestClusterOptions {
         self
     }
 
-    /// Settings of the cluster protocols. Default: [`Settings::one_machine`]. [`voters`](Self::voters) overrides their number of voters.
+    /// Settings of the cluster protocols. Default: [`Settings::one_machine`].
+    /// [`voters`](Self::voters) overrides their number of voters.
     #[must_use]
     pub fn settings(mut self, settings: Settings) -> Self {
         self.settings = settings;
         self
     }
 
-    /// The timeout of [`TestCluster::wait_for`]. Default: one minute, so that a busy computer does not fail a test. A shorter value does
-    /// not shorten the timeout of the start.
+    /// The timeout of [`TestCluster::wait_for`]. Default: one minute, so that a busy computer does
+    /// not fail a test. A shorter value does not shorten the timeout of the start.
     #[must_use]
     pub fn patience(mut self, patience: Duration) -> Self {
         self.patience = patience;
         self
     }
 
-    /// Changes the builder of each node, for example to add roles. Called with the node's name at every start. Name, storage, certificate,
-    /// address and seeds are set already.
+    /// Changes the builder of each node, for example to add roles. Called with the node's name at
+    /// every start. Name, storage, certificate, address and seeds are set already.
     #[must_use]
     pub fn configure(
         mut self,
@@ -104,7 +105,8 @@ impl TestClusterOptions {
         self
     }
 
-    /// Starts the nodes, and waits until each node knows all others and the voters vote. Call it in a tokio runtime with time and io.
+    /// Starts the nodes, and waits until each node knows all others and the voters vote. Call it in
+    /// a tokio runtime with time and io.
     ///
     /// # Errors
     /// [`TestClusterError`].
@@ -112,7 +114,8 @@ impl TestClusterOptions {
         TestCluster::start_with(self).await
     }
 
-    /// A cluster in which the test starts each node itself, with [`TestCluster::add`]. The number of nodes is ignored.
+    /// A cluster in which the test starts each node itself, with [`TestCluster::add`]. The number
+    /// of nodes is ignored.
     ///
     /// # Errors
     /// [`TestClusterError::Folder`], [`TestClusterError::Authority`].

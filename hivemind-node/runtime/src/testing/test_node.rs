@@ -13,7 +13,8 @@ use tokio::sync::watch;
 use super::TestClusterError;
 use crate::node::{Node, NodeBuilder};
 
-/// Every test cluster has the same id. Each has its own CA, so nodes of different clusters reject each other.
+/// Every test cluster has the same id. Each has its own CA, so nodes of different clusters reject
+/// each other.
 const CLUSTER: ClusterId = ClusterId(0x7e57);
 
 /// Changes the builder of a node before it starts.
@@ -112,8 +113,8 @@ impl NodeFactory {
     }
 }
 
-/// A different loopback address for each cluster. The system assigns ports per address, so other clusters do not take the ports of nodes
-/// that are down.
+/// A different loopback address for each cluster. The system assigns ports per address, so other
+/// clusters do not take the ports of nodes that are down.
 fn unique_loopback_address() -> IpAddr {
     static CLUSTERS: AtomicU8 = AtomicU8::new(1);
     let [.., high, low] = std::process::id().to_be_bytes();

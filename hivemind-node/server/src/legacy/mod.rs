@@ -7,7 +7,8 @@ use axum::response::Response;
 pub use hivemind_api::legacy::{self as names, NAMES};
 use serde_json::Value;
 
-/// The operations that the old version had too. `*` stands for one segment of the path after `/api/v1/`.
+/// The operations that the old version had too. `*` stands for one segment of the path after
+/// `/api/v1/`.
 const OLD_OPERATIONS: &str = "admitted ca ca/retire ca/rotate configs configs/* credentials credentials/*/revoke events features \
     features/*/enable leader/transfer members members/* members/*/evict members/*/history members/*/leave neighborhoods services status \
     tokens tokens/*/revoke voters voters/*/add voters/*/remove";
@@ -47,7 +48,8 @@ pub(crate) enum Translation {
 }
 
 impl Translation {
-    /// Replaces a former route with today's. It always works, and responds with the former names. Other routes add them if `is_on`.
+    /// Replaces a former route with today's. It always works, and responds with the former names.
+    /// Other routes add them if `is_on`.
     pub(crate) fn of_request(head: &mut Parts, is_on: bool) -> Self {
         let query = |uri: &Uri| {
             uri.query()

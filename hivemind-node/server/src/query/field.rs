@@ -1,4 +1,5 @@
-//! The parameters that can be fields of a route's query. Each has its description, its parser and its default in one place.
+//! The parameters that can be fields of a route's query. Each has its description, its parser and
+//! its default in one place.
 
 use std::time::Duration;
 

@@ -1,7 +1,9 @@
 //! The query of a request. It has two parts:
 //!
-//! - What one handler reads is a type of its route, declared with [`route_query`]. The fields of that type are also its description.
-//! - The [`RequestOptions`] say how a request is carried out. The router and the access to regions obey them for all routes.
+//! - What one handler reads is a type of its route, declared with [`route_query`]. The fields of
+//!   that type are also its description.
+//! - The [`RequestOptions`] say how a request is carried out. The router and the access to regions
+//!   obey them for all routes.
 
 pub(crate) mod field;
 mod options;
@@ -20,7 +22,8 @@ pub(crate) trait RouteQuery: Sized + Send + Sync + 'static {
     fn parse(text: &QueryText<'_>) -> Result<Self, ApiError>;
 }
 
-/// Declares a struct that is a [`RouteQuery`]. Each field names its parameter in [`field`], which must have the same type.
+/// Declares a struct that is a [`RouteQuery`]. Each field names its parameter in [`field`], which
+/// must have the same type.
 macro_rules! route_query {
     ($(#[$meta:meta])* $visibility:vis struct $name:ident { $($field:ident: $type:ty = $parameter:ident,)+ }) => {
         $(#[$meta])*

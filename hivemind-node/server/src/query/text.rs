@@ -37,7 +37,8 @@ impl<'a> QueryText<'a> {
         Ok(text)
     }
 
-    /// The name is not enough to find a value: `after`, for example, is a key for one route and a revision for another.
+    /// The name is not enough to find a value: `after`, for example, is a key for one route and a
+    /// revision for another.
     fn value_of(&self, wanted: &Parameter) -> Option<&str> {
         let (_, value) = self
             .values
@@ -46,7 +47,8 @@ impl<'a> QueryText<'a> {
         Some(value)
     }
 
-    /// Parses a parameter, if the client has sent it. The error of `parse` continues a sentence that starts with the name.
+    /// Parses a parameter, if the client has sent it. The error of `parse` continues a sentence
+    /// that starts with the name.
     pub(super) fn parse<T>(
         &self,
         parameter: &Parameter,

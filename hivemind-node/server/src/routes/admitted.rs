@@ -145,7 +145,8 @@ fn role_names(roles: &[RolePermissions]) -> Vec<String> {
     roles.iter().map(|role| role.name.to_string()).collect()
 }
 
-/// Evicts, drains or resumes the admitted host with this name, which is not a member. Returns `None` if this node does not know one.
+/// Evicts, drains or resumes the admitted host with this name, which is not a member. Returns
+/// `None` if this node does not know one.
 pub(super) async fn change(
     request: &RequestContext,
     view: &View,
@@ -217,9 +218,12 @@ pub(super) async fn change(
             None,
         );
     }
-    let position =
-        commit(request, command, &format!("the outcome is unknown; check `{name}` with `hivemind members --all` before you try again"))
-            .await?;
+    let position = commit(
+        request,
+        command,
+        &format!("the outcome is unknown; check `{name}` with `hivemind members --all` before you try again"),
+    )
+    .await?;
     tracing::info!(host = %name, %key, ?action, %position, "changed an admitted host over HTTP");
     let token = match token {
         Some(token) if action == Action::Evict => Some(
@@ -410,7 +414,8 @@ async fn set_permissions(request: &RequestContext) -> Result<Response, ApiError>
             before.iter().map(|role| &role.name).collect(),
             names.iter().collect(),
         );
-        // A change of only the regions must not lift the limits that a join token has set for the roles.
+        // A change of only the regions must not lift the limits that a join token has set for the
+        // roles.
         let keeps_limits = old != new
             && old
                 .symmetric_difference(&new)

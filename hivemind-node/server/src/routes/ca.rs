@@ -105,7 +105,8 @@ async fn hosts_without_current_ca(request: &RequestContext) -> Result<Vec<String
     Ok(names.iter().map(ToString::to_string).collect())
 }
 
-/// Whether a restore has created the current CA. The former one has not signed it, so absent hosts need their old certificates to learn of it.
+/// Whether a restore has created the current CA. The former one has not signed it, so absent hosts
+/// need their old certificates to learn of it.
 fn is_ca_from_restore(view: &View) -> bool {
     let state = &view.cluster_state;
     state

@@ -1,4 +1,5 @@
-//! What the changes of several resources share: proposals, dry runs, grants, and the creation and revocation of secrets.
+//! What the changes of several resources share: proposals, dry runs, grants, and the creation and
+//! revocation of secrets.
 
 use std::sync::Arc;
 

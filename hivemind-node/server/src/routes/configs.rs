@@ -30,8 +30,27 @@ use crate::request_context::RequestContext;
 use crate::response;
 
 pub(super) const ROUTES: &[Route] = &[
-    Operation::read::<Configs>("/api/v1/configs", "listConfigs", "The configs that hosts publish, sorted by host").stream("All configs as events `config`, then `synced`, then changes as events `config` and `removed`. A resumed stream begins with `gap`.").expert(Expert::KnowsConfigs).handled(&WithQuery(|request, query| Box::pin(configs(request, query)))),
-    Operation::read::<ConfigDetail>("/api/v1/configs/{name}", "getConfig", "The config of one host").path_parameters(&[MEMBER_NAME]).problems(LOOKUP_PROBLEMS).expert(Expert::KnowsConfigs).handled(&WithQuery(|request, query| Box::pin(config(request, query)))),
+    Operation::read::<Configs>(
+        "/api/v1/configs",
+        "listConfigs",
+        "The configs that hosts publish, sorted by host",
+    )
+    .stream("All configs as events `config`, then `synced`, then changes as events `config` and `removed`. A resumed stream begins with `gap`.")
+    .expert(Expert::KnowsConfigs)
+    .handled(&WithQuery(|request, query| {
+        Box::pin(configs(request, query))
+    })),
+    Operation::read::<ConfigDetail>(
+        "/api/v1/configs/{name}",
+        "getConfig",
+        "The config of one host",
+    )
+    .path_parameters(&[MEMBER_NAME])
+    .problems(LOOKUP_PROBLEMS)
+    .expert(Expert::KnowsConfigs)
+    .handled(&WithQuery(|request, query| {
+        Box::pin(config(request, query))
+    })),
 ];
 
 async fn configs(request: &RequestContext, query: &ListQuery) -> Result<Response, ApiError> {
@@ -140,7 +159,8 @@ fn summary(member: &MemberInfo, signed: &SignedConfig) -> Config {
     }
 }
 
-/// Sends all configs and then their changes. A slow client gets only the latest config of each host.
+/// Sends all configs and then their changes. A slow client gets only the latest config of each
+/// host.
 async fn write_configs(
     mut writer: EventStreamWriter,
     mut handle: NodeHandle,

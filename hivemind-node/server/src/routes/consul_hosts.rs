@@ -1,4 +1,5 @@
-//! Lists the hosts with the role `consul_api`, and asks one of them which program has the ports of Consul.
+//! Lists the hosts with the role `consul_api`, and asks one of them which program has the ports of
+//! Consul.
 
 use axum::response::Response;
 use hivemind_api::internal::{ConsulHost, ConsulHosts};

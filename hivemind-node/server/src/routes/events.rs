@@ -24,12 +24,15 @@ pub(super) const LAST_EVENT_ID: HeaderName = HeaderName::from_static("last-event
 /// Events that are read at once for a stream.
 const BATCH_SIZE: usize = 64;
 
-pub(super) const ROUTES: &[Route] =
-    &[Operation::read::<EventPage>("/api/v1/events", "listEvents", "The events of the cluster that this node has")
-        .stream(
-            "New events, named `log`. An event `gap` reports missing ones. Event ids are positions; `Last-Event-ID` resumes the stream.",
-        )
-        .handled(&WithQuery(|request, query| Box::pin(events(request, query))))];
+pub(super) const ROUTES: &[Route] = &[Operation::read::<EventPage>(
+    "/api/v1/events",
+    "listEvents",
+    "The events of the cluster that this node has",
+)
+.stream("New events, named `log`. An event `gap` reports missing ones. Event ids are positions; `Last-Event-ID` resumes the stream.")
+.handled(&WithQuery(|request, query| {
+    Box::pin(events(request, query))
+}))];
 
 route_query! {
     struct EventsQuery {
@@ -76,8 +79,8 @@ async fn events(request: &RequestContext, query: &EventsQuery) -> Result<Respons
     Ok(response::with_view_headers(app, &view, response))
 }
 
-/// The client has seen a later position than this node knows. Either this node is behind, or the position is of another cluster. A quorum
-/// tells how far the log goes.
+/// The client has seen a later position than this node knows. Either this node is behind, or the
+/// position is of another cluster. A quorum tells how far the log goes.
 async fn catch_up(request: &RequestContext) -> Result<(), ApiError> {
     request.wait_for_quorum().await?;
     wait_for_history(request, request.view()?.cluster_state.position().index).await

@@ -109,7 +109,8 @@ impl Survey {
         }
     }
 
-    /// Whether a member votes in a group. The voters of the cluster must do so in the control plane and in the region `global`.
+    /// Whether a member votes in a group. The voters of the cluster must do so in the control plane
+    /// and in the region `global`.
     pub(super) fn is_voter(&self, group: GroupId, node: NodeId) -> bool {
         if self.other_ship(group).is_some() {
             return self
@@ -175,7 +176,8 @@ impl Survey {
         request: &RequestContext,
         name: &RegionName,
     ) -> Result<GroupId, ApiError> {
-        // An entry of the cluster state has a higher id than an unlisted state machine with its name.
+        // An entry of the cluster state has a higher id than an unlisted state machine with its
+        // name.
         let found = self
             .names
             .iter()
@@ -201,7 +203,8 @@ impl Survey {
             .collect()
     }
 
-    /// The hosts that keep the data of a state machine for its first voter. They run no copy, and that is not a failure.
+    /// The hosts that keep the data of a state machine for its first voter. They run no copy, and
+    /// that is not a failure.
     fn holders(&self, group: GroupId) -> BTreeSet<NodeId> {
         match self.view.cluster_state.regions().get(&group) {
             Some(region)
@@ -343,7 +346,8 @@ impl Survey {
             .collect()
     }
 
-    /// The newest that any voter knows. `None` if none has answered, or if the group is not compared.
+    /// The newest that any voter knows. `None` if none has answered, or if the group is not
+    /// compared.
     pub(super) fn comparison(&self, group: GroupId) -> Option<CopyComparison> {
         let answers = surveyed_comparisons(self.health(group)?);
         let mut comparison = CopyComparison::default();
@@ -425,9 +429,11 @@ impl Survey {
             StopObstacle::VotersUnknown => {
                 format!("this host has no copy of {title}, so it cannot be certain; ask a voter")
             }
-            _ if unready.is_empty() => format!(
-                "{title} has too few voters to continue without it; add hosts, or accept the pause"
-            ),
+            _ if unready.is_empty() => {
+                format!(
+                    "{title} has too few voters to continue without it; add hosts, or accept the pause"
+                )
+            }
             _ => format!(
                 "{title} has no majority without it; wait for {}, or see `hivemind problems`",
                 unready.join(" and ")
@@ -444,8 +450,9 @@ fn unlisted_state_machines(machine: &Machine) -> Vec<(GroupId, String)> {
     unlisted.map(|status| (status.group, status.name)).collect()
 }
 
-/// Refuses to remove a member whose copy works, while stopped copies leave its group without a majority. The leader of the cluster refuses
-/// the same if hosts have failed, but it cannot see a stopped copy.
+/// Refuses to remove a member whose copy works, while stopped copies leave its group without a
+/// majority. The leader of the cluster refuses the same if hosts have failed, but it cannot see a
+/// stopped copy.
 pub(super) async fn keep_last_working_copy(
     request: &RequestContext,
     view: &View,

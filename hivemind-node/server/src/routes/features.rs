@@ -116,7 +116,8 @@ fn known_features(view: &View) -> BTreeSet<FeatureName> {
         .collect()
 }
 
-/// The error for a feature that no member knows, so that no upgrade would help. `None` if this node does not know all members.
+/// The error for a feature that no member knows, so that no upgrade would help. `None` if this node
+/// does not know all members.
 fn unknown_feature(view: &View, feature: &FeatureName) -> Option<ApiError> {
     let known = known_features(view);
     if known.contains(feature) || !view.cluster_state.is_full() {

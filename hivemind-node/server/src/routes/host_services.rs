@@ -1,4 +1,5 @@
-//! Changes the services of the node's own host. A route selects them by name, or by id. For those by id, the grant `register NAME` is enough.
+//! Changes the services of the node's own host. A route selects them by name, or by id. For those
+//! by id, the grant `register NAME` is enough.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -78,16 +79,34 @@ pub(super) const ROUTES: &[Route] = &[
     .required_json::<ServiceRegistration>()
     .problems(BODY_PROBLEMS)
     .handled_by(|request| Box::pin(add_service(request))),
-    action("/api/v1/host/services/{service}/remove", "removeService", "Remove a registered service of this node's host")
-        .handled_by(|request| Box::pin(remove(request, Addressing::Name))),
-    action("/api/v1/host/services/{service}/drain", "drainService", "Stop sending clients to a service of this node's host")
-        .optional_json::<DrainBody>()
-        .problems(BODY_PROBLEMS)
-        .handled_by(|request| Box::pin(drain(request, Addressing::Name))),
-    action("/api/v1/host/services/{service}/resume", "resumeService", "Put a drained service of this node's host back into the answers")
-        .handled(&WithQuery(|request, query| Box::pin(resume(request, query, Addressing::Name)))),
-    action("/api/v1/host/services/{service}/check", "checkService", "Start the checks of a service again. A dry run only reads its health")
-        .handled_by(|request| Box::pin(check(request, Addressing::Name))),
+    action(
+        "/api/v1/host/services/{service}/remove",
+        "removeService",
+        "Remove a registered service of this node's host",
+    )
+    .handled_by(|request| Box::pin(remove(request, Addressing::Name))),
+    action(
+        "/api/v1/host/services/{service}/drain",
+        "drainService",
+        "Stop sending clients to a service of this node's host",
+    )
+    .optional_json::<DrainBody>()
+    .problems(BODY_PROBLEMS)
+    .handled_by(|request| Box::pin(drain(request, Addressing::Name))),
+    action(
+        "/api/v1/host/services/{service}/resume",
+        "resumeService",
+        "Put a drained service of this node's host back into the answers",
+    )
+    .handled(&WithQuery(|request, query| {
+        Box::pin(resume(request, query, Addressing::Name))
+    })),
+    action(
+        "/api/v1/host/services/{service}/check",
+        "checkService",
+        "Start the checks of a service again. A dry run only reads its health",
+    )
+    .handled_by(|request| Box::pin(check(request, Addressing::Name))),
     action(
         "/api/v1/host/services/{service}/report",
         "reportService",
@@ -97,25 +116,47 @@ pub(super) const ROUTES: &[Route] = &[
     .required_json::<ReportBody>()
     .problems(BODY_PROBLEMS)
     .handled_by(|request| Box::pin(report(request, Addressing::Name))),
-    on_instance("/api/v1/host/instances/{id}/register", "putInstance", "Register or replace an instance with an id on this node's host")
-        .required_json::<InstanceRegistration>()
-        .handled_by(|request| Box::pin(add_instance(request))),
-    on_instance("/api/v1/host/instances/{id}/remove", "removeInstance", "Remove an instance with its checks")
-        .handled_by(|request| Box::pin(remove(request, Addressing::Id))),
-    on_instance("/api/v1/host/instances/{id}/drain", "drainInstance", "Stop sending clients to an instance")
-        .optional_json::<DrainBody>()
-        .handled_by(|request| Box::pin(drain(request, Addressing::Id))),
-    on_instance("/api/v1/host/instances/{id}/resume", "resumeInstance", "Put a drained instance back into the answers")
-        .handled(&WithQuery(|request, query| Box::pin(resume(request, query, Addressing::Id)))),
+    on_instance(
+        "/api/v1/host/instances/{id}/register",
+        "putInstance",
+        "Register or replace an instance with an id on this node's host",
+    )
+    .required_json::<InstanceRegistration>()
+    .handled_by(|request| Box::pin(add_instance(request))),
+    on_instance(
+        "/api/v1/host/instances/{id}/remove",
+        "removeInstance",
+        "Remove an instance with its checks",
+    )
+    .handled_by(|request| Box::pin(remove(request, Addressing::Id))),
+    on_instance(
+        "/api/v1/host/instances/{id}/drain",
+        "drainInstance",
+        "Stop sending clients to an instance",
+    )
+    .optional_json::<DrainBody>()
+    .handled_by(|request| Box::pin(drain(request, Addressing::Id))),
+    on_instance(
+        "/api/v1/host/instances/{id}/resume",
+        "resumeInstance",
+        "Put a drained instance back into the answers",
+    )
+    .handled(&WithQuery(|request, query| {
+        Box::pin(resume(request, query, Addressing::Id))
+    })),
     on_instance(
         "/api/v1/host/instances/{id}/check",
         "checkInstance",
         "Start the checks of an instance again. A dry run only reads its health",
     )
     .handled_by(|request| Box::pin(check(request, Addressing::Id))),
-    on_instance("/api/v1/host/instances/{id}/report", "reportInstance", "Set the result of its checks without a URL")
-        .required_json::<ReportBody>()
-        .handled_by(|request| Box::pin(report(request, Addressing::Id))),
+    on_instance(
+        "/api/v1/host/instances/{id}/report",
+        "reportInstance",
+        "Set the result of its checks without a URL",
+    )
+    .required_json::<ReportBody>()
+    .handled_by(|request| Box::pin(report(request, Addressing::Id))),
 ];
 
 /// How a route selects instances.
@@ -253,7 +294,8 @@ fn requester(request: &RequestContext, by: Addressing) -> Requester {
     requester
 }
 
-/// The instances of the registry on this host that a change may concern. The error says why they are not known.
+/// The instances of the registry on this host that a change may concern. The error says why they
+/// are not known.
 async fn in_registry(
     request: &RequestContext,
     view: &View,
@@ -261,7 +303,8 @@ async fn in_registry(
 ) -> Result<Vec<ServiceEntry>, ClientError> {
     let target = match change {
         Change::Drain(target, _) | Change::Remove(target) | Change::ResumeChecked(target) => target,
-        // They have no checks, and a client repeats this while it waits, so it does not ask the voters.
+        // They have no checks, and a client repeats this while it waits, so it does not ask the
+        // voters.
         Change::Recheck(_) => {
             return Ok(RegistryHost::of(view, view.node)
                 .unwrap_or_default()
@@ -308,18 +351,29 @@ async fn send(
     to_host.needs_released_format = !view.cluster_state.has_feature(SERVICES_2);
     let mut warning = None;
     let mut incomplete = false;
-    to_host.in_registry = in_registry(request, &view, &change).await.unwrap_or_else(|error| {
-        if matches!(change, Change::Drain(_, Some(_)) | Change::Remove(_)) {
-            // An id selects one instance, so a success has missed none. A ship must be able to deploy for weeks without its link.
-            incomplete = error.is_temporary() && by == Addressing::Name && !view.cluster_state.is_aboard(view.node);
-            let reason = if error == ClientError::Unavailable { "the voters did not answer in time".to_owned() } else { error.to_string() };
-            warning = Some(format!(
-                "cannot read the registry: {reason}; if it has this service on this host, repeat the command later. If this host is cut \
+    to_host.in_registry = in_registry(request, &view, &change)
+        .await
+        .unwrap_or_else(|error| {
+            if matches!(change, Change::Drain(_, Some(_)) | Change::Remove(_)) {
+                // An id selects one instance, so a success has missed none. A ship must be able to
+                // deploy for weeks without its link.
+                incomplete = error.is_temporary()
+                    && by == Addressing::Name
+                    && !view.cluster_state.is_aboard(view.node);
+                let reason = if error == ClientError::Unavailable {
+                    "the voters did not answer in time".to_owned()
+                } else {
+                    error.to_string()
+                };
+                warning = Some(format!(
+                    "cannot read the registry: {reason}; if it has this service on this host, repeat the command later. If this host is cut \
                  off, proxies may send requests here until the port closes"
-            ));
-        }
-        RegistryHost::of(&view, view.node).unwrap_or_default().entries
-    });
+                ));
+            }
+            RegistryHost::of(&view, view.node)
+                .unwrap_or_default()
+                .entries
+        });
     let unknown = |_| {
         ApiError::new(
             OutcomeUnknown,

@@ -1,4 +1,5 @@
-//! Says what a proxy does with the HTTP routes of a name. Only the proxy knows its certificates and its rules for publishers.
+//! Says what a proxy does with the HTTP routes of a name. Only the proxy knows its certificates and
+//! its rules for publishers.
 
 use axum::response::Response;
 use hivemind_api::model::{ProxyRoute, ProxyRoutes};

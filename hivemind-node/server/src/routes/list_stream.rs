@@ -1,4 +1,5 @@
-//! Streams a list: all items, and then each change. The client needs no other request to have the current list at any time.
+//! Streams a list: all items, and then each change. The client needs no other request to have the
+//! current list at any time.
 
 use std::sync::Arc;
 
@@ -19,8 +20,8 @@ use crate::event_stream::{self, Closed, EventStreamWriter};
 use crate::request_context::RequestContext;
 use crate::response;
 
-/// After each comparison of two lists, the stream rests for this multiple of the time that it took. So a stream uses at most a tenth of a
-/// processor, also in a large cluster with constant changes.
+/// After each comparison of two lists, the stream rests for this multiple of the time that it took.
+/// So a stream uses at most a tenth of a processor, also in a large cluster with constant changes.
 const REST_FACTOR: u32 = 9;
 /// The estimated memory of an item, in bytes.
 const ITEM_BYTES: usize = 512;
@@ -35,8 +36,8 @@ pub(super) struct ItemKind<T> {
     pub(super) is_complete: fn(&View) -> bool,
 }
 
-/// Starts a stream with the items in `view` and their later changes. Fails if this node will never know all items: no other member has taken
-/// the request then, but one may return.
+/// Starts a stream with the items in `view` and their later changes. Fails if this node will never
+/// know all items: no other member has taken the request then, but one may return.
 pub(super) fn start<T>(
     request: &RequestContext,
     query: &ListQuery,

@@ -1,4 +1,5 @@
-//! Says where the DNS servers and proxies listen. Only each of them knows that, so this node asks them. It needs no quorum.
+//! Says where the DNS servers and proxies listen. Only each of them knows that, so this node asks
+//! them. It needs no quorum.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -105,7 +106,8 @@ fn nearest_others(view: &View) -> Vec<MemberInfo> {
     members.retain(|member| {
         member.node != view.node && view.is_reachable(member.node) && !view.has_failed(member.node)
     });
-    // A plain host does not know the proxies that are down. Any DNS server or proxy does, and so does a voter.
+    // A plain host does not know the proxies that are down. Any DNS server or proxy does, and so
+    // does a voter.
     if members.is_empty() && !view.cluster_state.is_full() {
         return experts(Expert::KnowsMembers, view)
             .into_iter()

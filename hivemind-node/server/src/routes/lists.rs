@@ -35,7 +35,8 @@ pub(super) fn only_voters_know(view: &View, what: &str) -> ApiError {
     )
 }
 
-/// One page of `items`, which are sorted by key: those after `after`, and the key of the last one if there are more.
+/// One page of `items`, which are sorted by key: those after `after`, and the key of the last one
+/// if there are more.
 pub(super) fn page_of<T>(
     items: Vec<(String, T)>,
     after: Option<&str>,

@@ -1,4 +1,5 @@
-//! Lets the console crash, start and isolate nodes. Only the server of `hivemind-lite` has these routes.
+//! Lets the console crash, start and isolate nodes. Only the server of `hivemind-lite` has these
+//! routes.
 
 use axum::response::Response;
 use hivemind_api::model::ApiErrorKind;

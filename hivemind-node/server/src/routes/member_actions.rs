@@ -85,7 +85,8 @@ async fn member_action(request: &RequestContext, action: Action) -> Result<Respo
         (request.body()?, None)
     };
     if request.options.dry_run {
-        // A dry run checks the latest committed state. Without a quorum, the action itself would fail too.
+        // A dry run checks the latest committed state. Without a quorum, the action itself would
+        // fail too.
         request.wait_for_quorum().await?;
     }
     let view = request.view()?;
@@ -268,7 +269,8 @@ fn check(view: &View, action: Action, member: &MemberInfo) -> Result<(), Refusal
     }
 }
 
-/// Waits until the action is in effect. Raft changes the voters in separate steps after the command is committed.
+/// Waits until the action is in effect. Raft changes the voters in separate steps after the command
+/// is committed.
 async fn wait_until_in_effect(
     request: &RequestContext,
     action: Action,

@@ -28,15 +28,22 @@ pub(super) const MEMBER_NAME: Parameter = Parameter::in_path(
     &[Rule::Pattern("^[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?$")],
 );
 
-/// A host that failed before the feature `hosts-2` was enabled is listed for this time, in milliseconds.
+/// A host that failed before the feature `hosts-2` was enabled is listed for this time, in
+/// milliseconds.
 const FAILED_MS: u64 = 3 * 24 * 3_600_000;
 
 pub(super) const ROUTES: &[Route] = &[
-    Operation::read::<LocatedMembers>("/api/v1/members", "listMembers", "The members, sorted by name")
-        .stream("All members as events `member`, then `synced`, then changes as events `member` and `removed`.")
-        .problems(PARTIAL_LIST_PROBLEMS)
-        .expert(Expert::KnowsMembers)
-        .handled(&WithQuery(|request, query| Box::pin(members(request, query)))),
+    Operation::read::<LocatedMembers>(
+        "/api/v1/members",
+        "listMembers",
+        "The members, sorted by name",
+    )
+    .stream("All members as events `member`, then `synced`, then changes as events `member` and `removed`.")
+    .problems(PARTIAL_LIST_PROBLEMS)
+    .expert(Expert::KnowsMembers)
+    .handled(&WithQuery(|request, query| {
+        Box::pin(members(request, query))
+    })),
     Operation::read::<Located<Member>>("/api/v1/members/{name}", "getMember", "One member")
         .path_parameters(&[MEMBER_NAME])
         .problems(LOOKUP_PROBLEMS)
@@ -49,8 +56,12 @@ pub(super) const ROUTES: &[Route] = &[
     )
     .expert(Expert::KnowsMembers)
     .handled_by(|request| Box::pin(failed(request))),
-    Operation::read::<Neighborhoods>("/api/v1/neighborhoods", "listNeighborhoods", "The groups of members that probe each other")
-        .handled_by(|request| Box::pin(neighborhoods(request))),
+    Operation::read::<Neighborhoods>(
+        "/api/v1/neighborhoods",
+        "listNeighborhoods",
+        "The groups of members that probe each other",
+    )
+    .handled_by(|request| Box::pin(neighborhoods(request))),
 ];
 
 async fn members(request: &RequestContext, query: &ListQuery) -> Result<Response, ApiError> {
@@ -107,7 +118,8 @@ async fn failed(request: &RequestContext) -> Result<Response, ApiError> {
             DownHost::new(failure, Some(located_member(&view, &absent.member))),
         );
     }
-    // A voter that is down stays in the list of members. Besides, the history can be behind the view.
+    // A voter that is down stays in the list of members. Besides, the history can be behind the
+    // view.
     hosts.retain(|name, _| view.member_by_name(name).is_none());
     request.respond(&view, &hosts.into_values().collect::<DownHosts>())
 }

@@ -1,4 +1,5 @@
-//! Lists for the service discovery of Prometheus (`http_sd_configs`). A host that is down stays a target, so that alerts on `up` fire.
+//! Lists for the service discovery of Prometheus (`http_sd_configs`). A host that is down stays a
+//! target, so that alerts on `up` fire.
 
 use std::collections::BTreeMap;
 

@@ -30,7 +30,8 @@ use crate::request_context::{RequestContext, bad_body};
 
 /// How long to wait until the node is a member of the new generation.
 const MEMBER_TIMEOUT: Duration = Duration::from_secs(5);
-/// The number of members besides the voters to ask whether the cluster works. This voter may only be cut off from the other voters.
+/// The number of members besides the voters to ask whether the cluster works. This voter may only
+/// be cut off from the other voters.
 const MAX_ASKED_HOSTS: usize = 64;
 
 pub(super) const ROUTES: &[Route] = &[
@@ -239,7 +240,8 @@ fn other_voters(view: &View) -> impl Iterator<Item = &MemberInfo> {
     others.filter_map(|voter| view.member(voter))
 }
 
-/// Asks the other voters, and some other members, whether they hear a leader and how much they know. Returns those that answer.
+/// Asks the other voters, and some other members, whether they hear a leader and how much they
+/// know. Returns those that answer.
 async fn running_members<'v>(
     request: &RequestContext,
     view: &'v View,

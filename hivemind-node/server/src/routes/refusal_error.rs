@@ -7,7 +7,8 @@ use hivemind_core::wire::command::Refusal;
 use crate::api_error::ApiError;
 use crate::request_context::RequestContext;
 
-/// The error for a command that was refused, or would be in a dry run. It shows member names instead of ids if they are known.
+/// The error for a command that was refused, or would be in a dry run. It shows member names
+/// instead of ids if they are known.
 pub(super) fn refusal_error(request: &RequestContext, refusal: &Refusal) -> ApiError {
     let view = request.app.handle.view();
     let name_of = |node| {

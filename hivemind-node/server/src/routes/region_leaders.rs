@@ -171,7 +171,8 @@ fn choose_target(
     }
 }
 
-/// Repeats the request until `target` answers as the leader. `None` if this node cannot ask any more.
+/// Repeats the request until `target` answers as the leader. `None` if this node cannot ask any
+/// more.
 async fn move_leader(request: &RequestContext, group: GroupId, target: NodeId) -> Option<()> {
     let mut delays = TRANSFER_DELAYS;
     loop {

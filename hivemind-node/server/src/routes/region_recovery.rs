@@ -200,7 +200,8 @@ fn is_about_to_start(state: &ClusterState, name: &RegionName) -> bool {
     !region.has_started && (!region.voters.is_empty() || state.hosts_of_region(region).any(is_up))
 }
 
-/// Refuses a request that cannot help, because an entry of the region panics. The error has the way out.
+/// Refuses a request that cannot help, because an entry of the region panics. The error has the way
+/// out.
 pub(super) async fn refuse_entry_panic(
     request: &RequestContext,
     region: GroupId,
@@ -289,7 +290,8 @@ async fn copies_of<'a>(
     Ok((hosts, silent))
 }
 
-/// Directly after its start, a node has the cluster state of its cache. That may list it under a former id, so only its name identifies it.
+/// Directly after its start, a node has the cluster state of its cache. That may list it under a
+/// former id, so only its name identifies it.
 fn other_hosts<'a>(state: &'a ClusterState, own: &NodeName) -> Vec<&'a MemberInfo> {
     let site = state.member_by_name(own).and_then(|own| own.site());
     let on_own_ship = state
@@ -304,7 +306,8 @@ fn other_hosts<'a>(state: &'a ClusterState, own: &NodeName) -> Vec<&'a MemberInf
         .collect()
 }
 
-/// What the members of the first release have of the current Raft group of a region. They do not know the question for all copies.
+/// What the members of the first release have of the current Raft group of a region. They do not
+/// know the question for all copies.
 async fn copies_of_released_hosts(
     request: &RequestContext,
     view: &View,

@@ -1,4 +1,5 @@
-//! Lists the services that hosts publish or that programs have registered, and streams their changes.
+//! Lists the services that hosts publish or that programs have registered, and streams their
+//! changes.
 
 use std::collections::BTreeMap;
 
@@ -15,12 +16,17 @@ use crate::operation::{Expert, Operation, PARTIAL_LIST_PROBLEMS, Route};
 use crate::query::route_query;
 use crate::request_context::RequestContext;
 
-pub(super) const ROUTES: &[Route] =
-    &[Operation::read::<ServicePage<ListedInstance>>("/api/v1/services", "listServices", "The services that hosts publish")
-        .stream("All services as events `service`, then `synced`, then changes as events `service` and `removed`.")
-        .problems(PARTIAL_LIST_PROBLEMS)
-        .expert(Expert::KnowsConfigs)
-        .handled(&WithQuery(|request, query| Box::pin(services(request, query))))];
+pub(super) const ROUTES: &[Route] = &[Operation::read::<ServicePage<ListedInstance>>(
+    "/api/v1/services",
+    "listServices",
+    "The services that hosts publish",
+)
+.stream("All services as events `service`, then `synced`, then changes as events `service` and `removed`.")
+.problems(PARTIAL_LIST_PROBLEMS)
+.expert(Expert::KnowsConfigs)
+.handled(&WithQuery(|request, query| {
+    Box::pin(services(request, query))
+}))];
 
 route_query! {
     struct ServicesQuery {

@@ -1,4 +1,5 @@
-//! Renders the status page: the state of the cluster as HTML, without scripts. Browsers get the console instead, if the program has it.
+//! Renders the status page: the state of the cluster as HTML, without scripts. Browsers get the
+//! console instead, if the program has it.
 
 use std::fmt::{self, Write as _};
 

@@ -1,6 +1,7 @@
 //! Returns pages of the timeline, and streams new entries.
 //!
-//! The journal may come from another member. The changes of records are always read here, with the rights of the client.
+//! The journal may come from another member. The changes of records are always read here, with the
+//! rights of the client.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -28,12 +29,17 @@ const DEFAULT_SPAN_MS: u64 = 86_400_000;
 /// The minimum time between two reads of new changes of records.
 const PAUSE: Duration = Duration::from_millis(100);
 
-pub(super) const ROUTES: &[Route] =
-    &[Operation::read_records::<Timeline>("/api/v1/timeline", "getTimeline", "What has changed, the newest first")
-        .parameters(&[])
-        .stream("The first page as an event `page`, then new entries as events `entry`. An event `gap` reports that some were left out.")
-        .expert(Expert::KeepsJournal)
-        .handled(&WithQuery(|request, query| Box::pin(timeline(request, query))))];
+pub(super) const ROUTES: &[Route] = &[Operation::read_records::<Timeline>(
+    "/api/v1/timeline",
+    "getTimeline",
+    "What has changed, the newest first",
+)
+.parameters(&[])
+.stream("The first page as an event `page`, then new entries as events `entry`. An event `gap` reports that some were left out.")
+.expert(Expert::KeepsJournal)
+.handled(&WithQuery(|request, query| {
+    Box::pin(timeline(request, query))
+}))];
 
 /// Where the new entries of a journal come from.
 enum Source {
@@ -126,7 +132,8 @@ async fn journal_page(
 ) -> Result<(Timeline, Source), ApiError> {
     let view = request.view()?;
     if request.right(&view).is_none() {
-        let missing = vec!["changes of hosts and services are missing, because the credential lacks the right `read`".to_owned()];
+        let missing =
+            vec!["changes of hosts and services are missing, because the credential lacks the right `read`".to_owned()];
         return Ok((
             Timeline {
                 missing,
@@ -157,7 +164,9 @@ async fn journal_page(
         } else {
             "hosts and services"
         };
-        page.missing.push(format!("changes of {what} may be missing: no observer answers; give a voter the role `observer`"));
+        page.missing.push(format!(
+            "changes of {what} may be missing: no observer answers; give a voter the role `observer`"
+        ));
     }
     Ok((page, Source::Own(journal, seen)))
 }

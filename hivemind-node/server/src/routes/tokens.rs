@@ -254,7 +254,8 @@ async fn create_token(request: &RequestContext) -> Result<Response, ApiError> {
     )
 }
 
-/// The permissions of a role in a join token. `publishes` and `subscribes` limit roles that are not in `known`; `None` allows all kinds.
+/// The permissions of a role in a join token. `publishes` and `subscribes` limit roles that are not
+/// in `known`; `None` allows all kinds.
 pub(super) fn role_permissions(
     known: &[RoleSpec],
     name: SectionKind,

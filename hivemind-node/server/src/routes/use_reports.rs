@@ -1,4 +1,5 @@
-//! Receives the last uses of credentials from other members. The route is not a part of the API for clients.
+//! Receives the last uses of credentials from other members. The route is not a part of the API for
+//! clients.
 
 use axum::response::Response;
 use hivemind_api::model::ApiErrorKind;

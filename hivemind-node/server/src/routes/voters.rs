@@ -106,7 +106,8 @@ async fn voters(request: &RequestContext) -> Result<Response, ApiError> {
 async fn transfer_leadership(request: &RequestContext) -> Result<Response, ApiError> {
     let body: TransferBody = request.body()?;
     if request.options.dry_run {
-        // A dry run checks the latest committed state. Without a quorum, the transfer itself would fail too.
+        // A dry run checks the latest committed state. Without a quorum, the transfer itself would
+        // fail too.
         request.wait_for_quorum().await?;
     }
     let view = request.view()?;

@@ -19,7 +19,8 @@ pub struct ServiceHealth {
 }
 
 impl ServiceHealth {
-    /// Whether it has no healthy instance, although it should. It is not a fault if an operator drains all instances.
+    /// Whether it has no healthy instance, although it should. It is not a fault if an operator
+    /// drains all instances.
     pub fn is_lost(&self) -> bool {
         self.healthy == 0 && self.failing + self.down > 0
     }

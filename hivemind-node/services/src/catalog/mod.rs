@@ -1,7 +1,7 @@
 //! The members and service instances of a view, as the API shows them.
 //!
-//! A new view converts only the hosts that have changed, once for all readers. Two versions share their memory, so their differences are
-//! found quickly.
+//! A new view converts only the hosts that have changed, once for all readers. Two versions share
+//! their memory, so their differences are found quickly.
 
 mod health;
 mod instances;
@@ -34,11 +34,14 @@ pub struct Catalog {
     pub located: OrdMap<String, Arc<Located<Arc<Member>>>>,
     /// The instances, by a key that begins with `SERVICE/HOST/`.
     pub listed: OrdMap<String, Arc<ListedInstance>>,
-    /// The same, with the last instances of the hosts that are down. People and monitoring read this list.
+    /// The same, with the last instances of the hosts that are down. People and monitoring read
+    /// this list.
     pub with_down: OrdMap<String, Arc<ListedInstance>>,
-    /// The part of each instance that 0.1.1 has released, by the same key. It shares its memory with `listed`.
+    /// The part of each instance that 0.1.1 has released, by the same key. It shares its memory
+    /// with `listed`.
     pub instances: OrdMap<String, Arc<InstanceDetail>>,
-    /// By the same key. A kept instance of a host that is down is here even while it is not served, and so not listed.
+    /// By the same key. A kept instance of a host that is down is here even while it is not served,
+    /// and so not listed.
     ranks: OrdMap<String, instances::Rank>,
     /// With these, the removal of a host does not decode its config again.
     keys: OrdMap<NodeId, Arc<HostKeys>>,
@@ -101,7 +104,8 @@ impl SharedCatalog {
         }
     }
 
-    /// The catalog for clients in a site. It starts as a copy of this one, and shares most of its memory.
+    /// The catalog for clients in a site. It starts as a copy of this one, and shares most of its
+    /// memory.
     #[must_use]
     pub fn for_site(&self, site: Option<SiteName>) -> Self {
         let clients = Clients::In(site);
@@ -209,7 +213,8 @@ impl Catalog {
         services
     }
 
-    /// Adds hosts. Decides again which instances clients get, for their services and for `services`.
+    /// Adds hosts. Decides again which instances clients get, for their services and for
+    /// `services`.
     fn with_hosts(mut self, nodes: &BTreeSet<NodeId>, mut services: BTreeSet<String>) -> Self {
         let viewpoint = self.clients.viewpoint(&self.view);
         let mut added = BTreeMap::new();
@@ -307,7 +312,8 @@ impl Catalog {
         }
     }
 
-    /// The number of instances on the largest host that has got or lost some since an `earlier` version.
+    /// The number of instances on the largest host that has got or lost some since an `earlier`
+    /// version.
     pub(crate) fn largest_changed_host(&self, earlier: &Catalog) -> usize {
         differences(&earlier.keys, &self.keys)
             .into_iter()
@@ -316,7 +322,8 @@ impl Catalog {
             .unwrap_or(0)
     }
 
-    /// The services of which clients get an instance on a silent host, if only at the DNS name of a tag.
+    /// The services of which clients get an instance on a silent host, if only at the DNS name of a
+    /// tag.
     pub(crate) fn services_on_silent_hosts(&self) -> BTreeSet<&str> {
         let silent = self
             .ranks
@@ -376,7 +383,8 @@ pub fn has_all_configs(view: &View) -> bool {
         && !view.condition.stale
 }
 
-/// Whether clients can route by the services of this view. Like DNS, they follow a node that has started without the voters.
+/// Whether clients can route by the services of this view. Like DNS, they follow a node that has
+/// started without the voters.
 pub fn can_route(view: &View) -> bool {
     let is_subscriber = view
         .member(view.node)

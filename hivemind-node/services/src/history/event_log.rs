@@ -1,4 +1,5 @@
-//! Keeps the latest events of the cluster, so that clients can read pages and resume streams. A client learns of missing events as a gap.
+//! Keeps the latest events of the cluster, so that clients can read pages and resume streams. A
+//! client learns of missing events as a gap.
 
 use std::collections::VecDeque;
 use std::sync::Arc;
@@ -185,7 +186,8 @@ mod tests {
         bool,
     );
 
-    /// The bounds of the gap, the positions of the events, the next position, and whether there are more events.
+    /// The bounds of the gap, the positions of the events, the next position, and whether there are
+    /// more events.
     fn read_page(history: &EventLog, after: Option<Cursor>, limit: usize) -> Page {
         let found = history.after(after, limit);
         let events = found

@@ -1,4 +1,5 @@
-//! Finds what happened to each member, with a limit. The history of a former member stays available for a while.
+//! Finds what happened to each member, with a limit. The history of a former member stays available
+//! for a while.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
@@ -13,7 +14,8 @@ use super::occurrence::{Fact, Occurrence};
 
 /// Entries per member. Older ones are discarded.
 const MAX_ENTRIES: usize = 64;
-/// Members with a history. If there are more, the one without changes for the longest time is discarded.
+/// Members with a history. If there are more, the one without changes for the longest time is
+/// discarded.
 const MAX_MEMBERS: usize = 1024;
 /// Hosts that left whose services are remembered.
 const MAX_FORMER: usize = 256;
@@ -147,7 +149,8 @@ impl MemberIndex {
         let loss = since_return
             .clone()
             .find(|occurrence| is_loss(&occurrence.fact));
-        // Only neighbors notice the silence itself. Other nodes learn of it from the first event about it.
+        // Only neighbors notice the silence itself. Other nodes learn of it from the first event
+        // about it.
         loss.or_else(|| {
             since_return
                 .filter(|occurrence| is_failure(&occurrence.fact))

@@ -1,4 +1,5 @@
-//! The part of the recorder that runs on every node: events, reachability, reports of failures, and the quorum.
+//! The part of the recorder that runs on every node: events, reachability, reports of failures, and
+//! the quorum.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -23,7 +24,8 @@ pub(super) async fn follow(node: &NodeHandle, history: &History) {
     let mut events = node.events();
     let mut reports = node.reports();
     let mut views = node.clone();
-    // The driver sends an event before its view, so the feed can begin between the two. It answers a request only after both.
+    // The driver sends an event before its view, so the feed can begin between the two. It answers
+    // a request only after both.
     node.history().await;
     let Some(first) = node.wait_for_view(|_| true).await else {
         return;
@@ -69,7 +71,8 @@ struct Follower<'a> {
 }
 
 impl Follower<'_> {
-    /// Loads the events that the node already had, possibly from disk: the consecutive events up to `known`.
+    /// Loads the events that the node already had, possibly from disk: the consecutive events up to
+    /// `known`.
     fn load_past_events(&mut self, log: &[LogEvent], known: &Position) {
         let mut cursor = Cursor::of(known);
         let mut newest_first = Vec::new();
@@ -102,7 +105,8 @@ impl Follower<'_> {
         self.history.begin(cursor, oldest_first);
     }
 
-    /// Records the events that have already arrived, except those up to `known`. Returns false if the node has stopped.
+    /// Records the events that have already arrived, except those up to `known`. Returns false if
+    /// the node has stopped.
     async fn record_pending(&mut self, events: &mut Feed<AppliedEvent>, known: Index) -> bool {
         loop {
             tokio::select! {
@@ -209,7 +213,8 @@ impl Follower<'_> {
     }
 
     fn record_reachability(&self, old: &View, new: &View, now: Timestamp) {
-        // A member that was removed or marked as cut off also leaves the set, but it does not answer again.
+        // A member that was removed or marked as cut off also leaves the set, but it does not
+        // answer again.
         let members = new
             .unreachable
             .iter()

@@ -1,7 +1,8 @@
 //! What has happened in the cluster, as one node saw it.
 //!
-//! One task, [`record`], turns what the node sees into *occurrences*, and adds them to the [`History`]. Readers find them there in three
-//! ways: as events by position, by member, and in the timeline.
+//! One task, [`record`], turns what the node sees into *occurrences*, and adds them to the
+//! [`History`]. Readers find them there in three ways: as events by position, by member, and in the
+//! timeline.
 
 mod cursor;
 mod event_json;

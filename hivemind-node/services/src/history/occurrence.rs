@@ -66,7 +66,8 @@ pub(super) struct Whereabouts {
     pub(super) is_state_machine: bool,
 }
 
-/// A successful request of an administrator. It tells the author of a change, which the events of the log do not have.
+/// A successful request of an administrator. It tells the author of a change, which the events of
+/// the log do not have.
 #[derive(Debug, Default)]
 #[non_exhaustive]
 pub struct AdminRequest {

@@ -6,7 +6,8 @@ use std::time::Duration;
 use hivemind_core::internal::{Diagnosis, ProblemList, problem_tolerance};
 use tokio::time::Instant;
 
-/// A problem is missing for its tolerance, and for this time, while another member or a new process takes over its report.
+/// A problem is missing for its tolerance, and for this time, while another member or a new process
+/// takes over its report.
 const HANDOVER_TIME: Duration = Duration::from_secs(3);
 /// An effect may outlast its cause by this time before it is a problem of its own.
 const RECOVERY_TIME: Duration = Duration::from_secs(20);

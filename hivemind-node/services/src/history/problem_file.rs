@@ -1,4 +1,5 @@
-//! Saves the problems that the timeline shows as open. So a restart neither repeats their beginning nor loses their end.
+//! Saves the problems that the timeline shows as open. So a restart neither repeats their beginning
+//! nor loses their end.
 
 use std::io;
 

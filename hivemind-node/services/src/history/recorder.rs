@@ -23,10 +23,12 @@ use crate::catalog::{SharedCatalog, differences, has_all_configs};
 /// The minimum time between two looks at the view, and between two writes to the file.
 const PAUSE: Duration = Duration::from_millis(50);
 
-/// A look converts all instances of a changed host. This further pause for each lets one look cover a series of registrations.
+/// A look converts all instances of a changed host. This further pause for each lets one look cover
+/// a series of registrations.
 const PAUSE_PER_INSTANCE: Duration = Duration::from_micros(500);
 
-/// How often a voter looks at the problems of the cluster, and how often a failed write is repeated.
+/// How often a voter looks at the problems of the cluster, and how often a failed write is
+/// repeated.
 const INTERVAL: Duration = Duration::from_secs(2);
 
 /// How often another node asks the voters for the problems.

@@ -15,8 +15,8 @@ use super::timeline::{Journal, describe};
 
 /// What a node has recorded.
 ///
-/// The events, each member and the journal have their own limits. So a check that fails every second cannot push out the event after which
-/// a client resumes its stream.
+/// The events, each member and the journal have their own limits. So a check that fails every
+/// second cannot push out the event after which a client resumes its stream.
 #[derive(Debug)]
 pub struct History {
     started: Timestamp,
@@ -67,7 +67,8 @@ impl History {
         self.add(time, Fact::Requested(request));
     }
 
-    /// Begins with the events after `start` that the node already had. A reader sees all of them or none.
+    /// Begins with the events after `start` that the node already had. A reader sees all of them or
+    /// none.
     pub(super) fn begin(&self, start: Cursor, events: Vec<Occurrence>) {
         let mut indexes = self.lock();
         indexes.events.restart_at(start);
@@ -145,7 +146,8 @@ impl History {
         self.lock().events.is_behind(position)
     }
 
-    /// At most `limit` events after a position, or from the first one. A position [beyond the end](Self::is_behind) is reported as a gap.
+    /// At most `limit` events after a position, or from the first one. A position
+    /// [beyond the end](Self::is_behind) is reported as a gap.
     pub fn events_after(&self, position: Option<Cursor>, limit: usize) -> EventsAfter {
         self.lock().events.after(position, limit)
     }
@@ -175,7 +177,8 @@ impl History {
         self.lock().members.failed_hosts(since)
     }
 
-    /// When this node lost contact with a member, or the member announced a restart, in milliseconds since 1970.
+    /// When this node lost contact with a member, or the member announced a restart, in
+    /// milliseconds since 1970.
     pub fn lost_at(&self, name: &str) -> Option<u64> {
         self.lock().members.lost_at(name)
     }

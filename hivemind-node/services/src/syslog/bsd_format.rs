@@ -1,4 +1,5 @@
-//! The header of a syslog message in the older format (RFC 3164), as programs really send it: `[TIME [HOST]] [PROGRAM[PID]:] TEXT`.
+//! The header of a syslog message in the older format (RFC 3164), as programs really send it:
+//! `[TIME [HOST]] [PROGRAM[PID]:] TEXT`.
 
 use std::net::IpAddr;
 
@@ -45,7 +46,8 @@ pub(super) fn parse(text: &str, received: OffsetDateTime) -> BsdMessage<'_> {
     }
 }
 
-/// Reads a tag such as `backup[4711]:`. Without a header before it, a word counts as a tag only if it ends with a colon and a space.
+/// Reads a tag such as `backup[4711]:`. Without a header before it, a word counts as a tag only if
+/// it ends with a colon and a space.
 fn with_tag(text: &str, has_header: bool) -> BsdMessage<'_> {
     let (word, after_word) = text.split_once(' ').unwrap_or((text, ""));
     let tag = match word.split_once(':') {
@@ -82,13 +84,15 @@ fn with_tag(text: &str, has_header: bool) -> BsdMessage<'_> {
     }
 }
 
-/// Whether a text is a time in the format of RFC 3339. The library alone accepts any character in place of the `T`.
+/// Whether a text is a time in the format of RFC 3339. The library alone accepts any character in
+/// place of the `T`.
 pub(super) fn is_time(text: &str) -> bool {
     matches!(text.as_bytes().get("2026-12-24".len()), Some(b'T' | b't'))
         && OffsetDateTime::parse(text, &Rfc3339).is_ok()
 }
 
-/// Reads a time in the format of RFC 3339, or one such as `Dec 24 16:40:01`. That has the time zone of this machine, and the nearest year.
+/// Reads a time in the format of RFC 3339, or one such as `Dec 24 16:40:01`. That has the time zone
+/// of this machine, and the nearest year.
 fn split_time(text: &str, received: OffsetDateTime) -> Option<(String, &str)> {
     let (first, rest) = text.split_once(' ')?;
     if is_time(first) {

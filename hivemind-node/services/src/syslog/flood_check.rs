@@ -4,7 +4,8 @@ use std::time::Duration;
 
 use tokio::time::Instant;
 
-/// A domain floods the stream if it writes more than this within [`PERIOD`]: half of the stream's default size.
+/// A domain floods the stream if it writes more than this within [`PERIOD`]: half of the stream's
+/// default size.
 pub(super) const FLOOD_BYTES: usize = 32 << 20;
 const PERIOD: Duration = Duration::from_hours(1);
 

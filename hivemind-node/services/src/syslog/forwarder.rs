@@ -25,7 +25,8 @@ use super::{Counters, METHOD, stream};
 
 /// The maximum number of messages that are sent at once.
 const MAX_BATCH: u16 = 500;
-/// A server that has not acknowledged a batch after this time is reported. The node shows that only if it lasts.
+/// A server that has not acknowledged a batch after this time is reported. The node shows that only
+/// if it lasts.
 const SLOW: Duration = Duration::from_secs(1);
 /// A connection that ends sooner after a batch probably did not deliver it.
 const MIN_CONNECTION: Duration = Duration::from_secs(5);
@@ -83,13 +84,16 @@ impl Forwarder {
 
     fn report(&mut self, problem: Option<String>) {
         self.is_unanswered = false;
-        let missed = self.last_gap.filter(|at| at.elapsed() < GAP_SHOWN).map(|_| {
-            format!(
-                "the syslog server {} has missed messages in the last hour, because the limits of the stream removed them first; \
+        let missed = self
+            .last_gap
+            .filter(|at| at.elapsed() < GAP_SHOWN)
+            .map(|_| {
+                format!(
+                    "the syslog server {} has missed messages in the last hour, because the limits of the stream removed them first; \
                  `hivemind stream show events` shows the limits",
-                self.server.as_str()
-            )
-        });
+                    self.server.as_str()
+                )
+            });
         let problem = problem.or(missed);
         self.node.set_problems_of(
             &format!("syslog server {}", self.server.as_str()),
@@ -98,7 +102,8 @@ impl Forwarder {
         );
     }
 
-    /// Keeps the first error of an outage: with each new text, the problem would disappear for a while.
+    /// Keeps the first error of an outage: with each new text, the problem would disappear for a
+    /// while.
     fn report_unanswered(&mut self, error: &io::Error) {
         if !self.is_unanswered {
             self.report(Some(format!(
@@ -226,8 +231,7 @@ impl Forwarder {
 
     fn encode(&self, batch: &[(Delivery, Arc<Record>)]) -> Vec<u8> {
         let notice = self.has_gap.then(|| {
-            let notice =
-                "messages before this one were removed from the cluster by the limits of their stream, before this server took them";
+            let notice = "messages before this one were removed from the cluster by the limits of their stream, before this server took them";
             SyslogMessage::own(notice.to_owned(), self.node.wall_time()).to_rfc5424("hivemind")
         });
         let messages = batch.iter().map(|(_, record)| {

@@ -1,4 +1,5 @@
-//! Receives syslog messages on a local socket. It has a thread of its own, because the disk may be slow.
+//! Receives syslog messages on a local socket. It has a thread of its own, because the disk may be
+//! slow.
 
 use std::fs::{self, DirBuilder};
 use std::io;
@@ -26,7 +27,8 @@ use super::message::SyslogMessage;
 use super::outbox::{Outbox, SharedOutbox};
 use super::settings::{SourceAddress, SyslogSource};
 
-/// The maximum size of a message, which is more than UDP allows. [`CUT_MARK`] replaces the rest of a longer one.
+/// The maximum size of a message, which is more than UDP allows. [`CUT_MARK`] replaces the rest of
+/// a longer one.
 const MAX_MESSAGE: usize = 64 << 10;
 const CUT_MARK: &[u8] = b" [cut by hivemind]";
 /// How many bytes the system keeps while this thread is busy.
@@ -70,7 +72,8 @@ impl Listener {
         }
     }
 
-    /// Receives messages until the sender of `stop` is dropped, and then keeps the waiting ones too.
+    /// Receives messages until the sender of `stop` is dropped, and then keeps the waiting ones
+    /// too.
     pub(super) async fn run_supervised(self, mut stop: watch::Receiver<()>) {
         let mut supervisor = self
             .node
@@ -233,7 +236,8 @@ impl Socket {
                 Ok(Socket::Unix(socket, fs::symlink_metadata(path)?.ino()))
             }
             SourceAddress::Udp(address) => {
-                // `[::]` includes IPv4. `[::1]` does not, so its port on 127.0.0.1 may belong to another source.
+                // `[::]` includes IPv4. `[::1]` does not, so its port on 127.0.0.1 may belong to
+                // another source.
                 let address = if address.ip().is_unspecified() {
                     with_ipv4_fallback(*address)
                 } else {
@@ -254,7 +258,8 @@ impl Socket {
         !fs::symlink_metadata(path).is_ok_and(|found| found.ino() == *inode)
     }
 
-    /// From now on, a read fails if no message waits. Senders to a Unix socket get an error instead of losing their message.
+    /// From now on, a read fails if no message waits. Senders to a Unix socket get an error instead
+    /// of losing their message.
     fn stop_waiting(&self) -> io::Result<()> {
         match self {
             Socket::Unix(socket, _) => socket
@@ -272,7 +277,8 @@ impl Socket {
     }
 }
 
-/// Lets every program use a socket. If the path leads to another file meanwhile, that file does not change.
+/// Lets every program use a socket. If the path leads to another file meanwhile, that file does not
+/// change.
 fn permit_all(path: &Path) -> io::Result<()> {
     let socket = rustix::fs::open(
         path,

@@ -21,7 +21,8 @@ pub const SEVERITIES: [&str; 8] = [
 ];
 /// `user.notice`, for messages without a priority.
 const DEFAULT_PRIORITY: (usize, usize) = (1, 5);
-/// A message with a longer header counts as text. With the longest text, its JSON then fits into a record.
+/// A message with a longer header counts as text. With the longest text, its JSON then fits into a
+/// record.
 const MAX_HEADER_BYTES: usize = 32 << 10;
 
 /// A syslog message, as the stream has it. Fields that the message does not have are omitted.
@@ -54,7 +55,8 @@ pub struct SyslogMessage {
     /// The structured data as it was sent, if `data` lacks its order or its repeated parameters.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub data_text: Option<String>,
-    /// The exact bytes before the text of a message in the format of RFC 5424, if they are not UTF-8 or end with a byte order mark.
+    /// The exact bytes before the text of a message in the format of RFC 5424, if they are not
+    /// UTF-8 or end with a byte order mark.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub header_base64: Option<String>,
     /// The text. Bytes that are not UTF-8 are replaced.
@@ -106,7 +108,8 @@ impl SyslogMessage {
         }
     }
 
-    /// Reads `1 TIME HOST PROGRAM PID ID DATA`, and returns the rest. If the structured data is damaged or missing, it is part of the rest.
+    /// Reads `1 TIME HOST PROGRAM PID ID DATA`, and returns the rest. If the structured data is
+    /// damaged or missing, it is part of the rest.
     fn with_rfc5424_header<'a>(
         &self,
         text: &'a str,
@@ -209,7 +212,8 @@ impl SyslogMessage {
         as_sent.unwrap_or_else(|| structured_data::format(&self.data))
     }
 
-    /// The message in the format of RFC 5424. `host` received it. Any program can write a record, so no field is trusted to be valid.
+    /// The message in the format of RFC 5424. `host` received it. Any program can write a record,
+    /// so no field is trusted to be valid.
     pub fn to_rfc5424(&self, host: &str) -> Vec<u8> {
         if let Some(header) = self
             .header_base64
@@ -265,7 +269,8 @@ fn split_priority(text: &str) -> Option<((usize, usize), &str)> {
     Some(((priority / 8, priority % 8), rest))
 }
 
-/// The number of bytes that became the first `length` bytes of their text, in which invalid ones are replaced.
+/// The number of bytes that became the first `length` bytes of their text, in which invalid ones
+/// are replaced.
 fn source_length(bytes: &[u8], mut length: usize) -> usize {
     let mut source = 0;
     for chunk in bytes.utf8_chunks() {
@@ -287,7 +292,8 @@ fn is_rfc5424(start: &[u8]) -> bool {
         .is_some_and(|(time, _)| time == "-" || is_time(time))
 }
 
-/// A time in the format of RFC 3339. Some senders omit the colon in its offset, or the offset of their own zone.
+/// A time in the format of RFC 3339. Some senders omit the colon in its offset, or the offset of
+/// their own zone.
 fn completed_time(text: &str, received: Timestamp) -> Option<String> {
     let with_colon = || {
         text.split_at_checked(text.len().checked_sub(2)?)

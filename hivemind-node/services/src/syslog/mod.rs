@@ -1,8 +1,10 @@
-//! Brings the syslog messages of this host into the cluster, and those of all hosts to syslog servers.
+//! Brings the syslog messages of this host into the cluster, and those of all hosts to syslog
+//! servers.
 //!
-//! `listener` receives messages on local sockets, and adds them to an `outbox` on disk. `sender` writes them to the stream
-//! [`EVENTS`], as soon as the cluster accepts them: none is lost or written twice. A message is an event with the subject
-//! `HOST.event.syslogforwarding.DOMAIN`. `forwarder` is a reader of a consumer of this stream.
+//! `listener` receives messages on local sockets, and adds them to an `outbox` on disk. `sender`
+//! writes them to the stream [`EVENTS`], as soon as the cluster accepts them: none is lost or
+//! written twice. A message is an event with the subject `HOST.event.syslogforwarding.DOMAIN`.
+//! `forwarder` is a reader of a consumer of this stream.
 
 mod bsd_format;
 mod flood_check;
@@ -185,7 +187,8 @@ impl Syslog {
         MetricsReader::new(read)
     }
 
-    /// Stops to receive messages, and ends all tasks. What the cluster does not have stays in the outbox.
+    /// Stops to receive messages, and ends all tasks. What the cluster does not have stays in the
+    /// outbox.
     pub async fn stop(self) {
         drop(self.stop);
         // A task may wait for a disk that does not answer.

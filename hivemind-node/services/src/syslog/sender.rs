@@ -1,7 +1,8 @@
 //! Writes the events of an outbox to the stream, each exactly once.
 //!
-//! Only this host writes to the subject, and one batch at a time. A batch is refused unless the newest event of the subject is the last one that
-//! this host knows. If an answer was lost, the number of the newest event therefore shows what was written.
+//! Only this host writes to the subject, and one batch at a time. A batch is refused unless the
+//! newest event of the subject is the last one that this host knows. If an answer was lost, the
+//! number of the newest event therefore shows what was written.
 //!
 //! A batch is as large as one piece, so that each short contact of a slow link makes progress.
 
@@ -135,7 +136,8 @@ impl Sender {
         };
         let numbering = self.outbox.run(begin).await?.unwrap_or_default();
         let record = |(event, index): (&Vec<u8>, u64)| {
-            // The event is a JSON object, unless the file is damaged. The number becomes its first field.
+            // The event is a JSON object, unless the file is damaged. The number becomes its first
+            // field.
             let body = [
                 format!("{{\"number\":{},", numbering + index).as_bytes(),
                 event.get(1..).unwrap_or_default(),
@@ -180,7 +182,8 @@ impl Sender {
         }
     }
 
-    /// Finds the newest event of this host in the stream, and removes what the stream has from the outbox.
+    /// Finds the newest event of this host in the stream, and removes what the stream has from the
+    /// outbox.
     async fn find_newest(&self, subject: &Subject) -> Result<Revision, SendError> {
         let newest = match self
             .region

@@ -1,4 +1,5 @@
-//! A TCP connection to a syslog server. The protocol has no confirmations, so the acknowledgments of TCP take their place.
+//! A TCP connection to a syslog server. The protocol has no confirmations, so the acknowledgments
+//! of TCP take their place.
 
 use std::fs::File;
 use std::io::{self, BufRead as _, BufReader};
@@ -13,7 +14,8 @@ use tokio::net::TcpStream;
 use tokio::task::spawn_blocking;
 use tokio::time::{sleep, timeout};
 
-/// The server must accept a connection or a batch within this time. Shorter than the timeout of the consumer.
+/// The server must accept a connection or a batch within this time. Shorter than the timeout of the
+/// consumer.
 const TIMEOUT: Duration = Duration::from_secs(20);
 /// The pauses before looks at the send queue.
 const PAUSES: Backoff = Backoff::new(Duration::from_millis(5), Duration::from_millis(250));
@@ -69,8 +71,8 @@ impl ServerConnection {
     }
 }
 
-/// The number of bytes that the peer has not acknowledged. `None`: the connection has failed, or the table changed while it was read. The system
-/// call for this (`SIOCOUTQ`) needs unsafe code.
+/// The number of bytes that the peer has not acknowledged. `None`: the connection has failed, or
+/// the table changed while it was read. The system call for this (`SIOCOUTQ`) needs unsafe code.
 fn send_queue(local: SocketAddr, remote: SocketAddr) -> io::Result<Option<u32>> {
     // With `ProcSubset=pid`, a service does not see `/proc/net`.
     let table = File::open(if local.is_ipv4() {

@@ -16,7 +16,8 @@ const MAX_DOMAIN: usize = 64;
 pub struct SyslogTable {
     /// The sockets that receive messages.
     pub listen: Vec<SyslogSource>,
-    /// The maximum number of messages per second that each domain writes to the cluster. 0: no limit.
+    /// The maximum number of messages per second that each domain writes to the cluster. 0: no
+    /// limit.
     pub max_rate: u32,
     /// The syslog servers that get the messages of all hosts.
     pub forward: Vec<SyslogServer>,

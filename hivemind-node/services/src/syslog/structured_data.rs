@@ -6,8 +6,9 @@ use std::fmt::Write as _;
 /// The parameters of each element, by its id.
 pub(super) type Elements = BTreeMap<String, BTreeMap<String, String>>;
 
-/// Reads the elements at the start of a text, and returns them with the rest. Of several parameters with one name, the last counts.
-/// `None` if the text does not start with an element, or if an element is damaged.
+/// Reads the elements at the start of a text, and returns them with the rest. Of several parameters
+/// with one name, the last counts. `None` if the text does not start with an element, or if an
+/// element is damaged.
 pub(super) fn split(mut text: &str) -> Option<(Elements, &str)> {
     let mut elements = Elements::new();
     while let Some(element) = text.strip_prefix('[') {
@@ -34,7 +35,8 @@ fn split_name(text: &str) -> Option<(&str, &str)> {
         .map(|end| text.split_at(end))
 }
 
-/// Reads a value up to its closing quote. A backslash is an ordinary character unless it escapes one of three others.
+/// Reads a value up to its closing quote. A backslash is an ordinary character unless it escapes
+/// one of three others.
 fn split_value(text: &str) -> Option<(String, &str)> {
     let (mut value, mut chars) = (String::new(), text.char_indices().peekable());
     loop {

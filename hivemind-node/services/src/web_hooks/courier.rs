@@ -16,7 +16,8 @@ use super::secrets::HookSecrets;
 use super::shared::Shared;
 use super::table;
 
-/// This many failures in a row are a problem. A hook is not parked before, so that a node that was off tries it again.
+/// This many failures in a row are a problem. A hook is not parked before, so that a node that was
+/// off tries it again.
 pub(super) const MIN_ATTEMPTS: u32 = 5;
 /// A receiver that needs longer than this is slow.
 const SLOW: Duration = Duration::from_secs(1);
@@ -123,7 +124,8 @@ impl Courier {
         let slot = self.shared.slots(self.is_slow).acquire().await;
         let start = Instant::now();
         let now = self.node.wall_time();
-        // A receiver that turns out to be slow gives up its slot. If all slots for slow receivers are taken, the attempt fails.
+        // A receiver that turns out to be slow gives up its slot. If all slots for slow receivers
+        // are taken, the attempt fails.
         let change_slot = async {
             sleep(SLOW).await;
             let _slow_slot = match self.is_slow {

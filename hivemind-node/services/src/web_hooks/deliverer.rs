@@ -1,8 +1,10 @@
 //! Decides which web-hooks this node delivers, and runs a worker for each.
 //!
-//! The node where a hook was registered delivers it, so that `localhost` means what the client meant. If that node does not answer, is not a member any
-//! more, or may not write to the registry, one of the voters does. A voter therefore follows all hooks. Other nodes follow them only while any
-//! was registered there. If two nodes deliver the same hook for a moment, the consumer still keeps the order, but the receiver may get a change twice.
+//! The node where a hook was registered delivers it, so that `localhost` means what the client
+//! meant. If that node does not answer, is not a member any more, or may not write to the registry,
+//! one of the voters does. A voter therefore follows all hooks. Other nodes follow them only while
+//! any was registered there. If two nodes deliver the same hook for a moment, the consumer still
+//! keeps the order, but the receiver may get a change twice.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -153,7 +155,8 @@ impl WebHookDeliveries {
                     })
                     .await;
                 }
-                // Voters deliver the hooks of nodes that fail, so they must know all from the first one.
+                // Voters deliver the hooks of nodes that fail, so they must know all from the first
+                // one.
                 if !is_table_missing || !is_voter || region.wait_for_stream(&table()).await.is_err()
                 {
                     sleep(pause).await;
@@ -209,7 +212,8 @@ impl Deliverer {
             .is_some_and(|view| view.cluster_state.is_voter(node))
     }
 
-    /// Whether this node must follow the hooks. Its parked hooks may be resumed through another node.
+    /// Whether this node must follow the hooks. Its parked hooks may be resumed through another
+    /// node.
     fn is_involved(&self) -> bool {
         let has_own_hook = || {
             let name = self.node.status().machine.name;
@@ -220,7 +224,8 @@ impl Deliverer {
         !self.workers.is_empty() || self.is_voter() || has_own_hook()
     }
 
-    /// Takes the hooks for problems from the own copy of a voter. If it starts without a quorum, it must still report that.
+    /// Takes the hooks for problems from the own copy of a voter. If it starts without a quorum, it
+    /// must still report that.
     async fn start_reporters(&mut self) {
         if !self.is_voter() {
             return;
@@ -240,7 +245,8 @@ impl Deliverer {
 
     /// Follows all hooks while the node is involved.
     async fn follow(&mut self) -> Result<(), ClientError> {
-        // A node that does not follow the hooks reads them when one is registered there. The quorum ensures that it finds this one.
+        // A node that does not follow the hooks reads them when one is registered there. The quorum
+        // ensures that it finds this one.
         let (records, mut watcher) = self
             .region
             .list_and_watch(table(), WebHook::all(None))
@@ -368,7 +374,8 @@ impl Deliverer {
         }
     }
 
-    /// Rewrites hooks for a short time, if this node leads. A hook stays due until its new record arrives.
+    /// Rewrites hooks for a short time, if this node leads. A hook stays due until its new record
+    /// arrives.
     async fn rewrite_due(&self) {
         if self.due.is_empty() {
             return;
@@ -388,7 +395,8 @@ impl Deliverer {
         }
     }
 
-    /// Reports the parked hooks of this node. A voter also reports the hooks that no node can deliver.
+    /// Reports the parked hooks of this node. A voter also reports the hooks that no node can
+    /// deliver.
     fn report_stopped(&self) {
         let Some(view) = self.node.view() else { return };
         let hooks = self
@@ -447,7 +455,8 @@ impl Deliverer {
         self.node.report_symptoms(name, Vec::from_iter(symptom));
     }
 
-    /// Deletes consumers whose hooks do not exist. They are left over if a node fails while it registers or deletes a hook.
+    /// Deletes consumers whose hooks do not exist. They are left over if a node fails while it
+    /// registers or deletes a hook.
     async fn delete_orphans(&mut self) {
         if !self.is_voter() {
             return;

@@ -24,9 +24,11 @@ use super::problem_filter::{ProblemFilter, ProblemFilterError};
 use super::receiver_url::{ReceiverUrl, ReceiverUrlError};
 use super::secrets::{HookSecrets, MissingSecret, SecretError};
 
-/// The field with what hivemind remembers besides the fields of the client. Answers do not contain it.
+/// The field with what hivemind remembers besides the fields of the client. Answers do not contain
+/// it.
 const STATE: &str = "@state";
-/// The field of a parked hook with the reason, in answers. Clients can send it back, but it has no effect.
+/// The field of a parked hook with the reason, in answers. Clients can send it back, but it has no
+/// effect.
 const PARKED: &str = "parked";
 /// The names of consumers of web-hooks start with this.
 const CONSUMER_PREFIX: &str = "web-hook-";
@@ -65,8 +67,9 @@ struct State {
     origin: Origin,
     /// When it was registered, or continued after it was parked. In milliseconds since 1970.
     since_ms: u64,
-    /// Set if the client was on the same machine as the member, so that `localhost` means this machine. Other clients can write the record as a
-    /// key, so this is a MAC that only the member can compute.
+    /// Set if the client was on the same machine as the member, so that `localhost` means this
+    /// machine. Other clients can write the record as a key, so this is a MAC that only the member
+    /// can compute.
     local_proof: Option<String>,
     /// Whether it has a secret. The secret itself is in the consumer, which a program can delete.
     #[serde(default)]
@@ -104,10 +107,12 @@ pub enum WebHookError {
 impl WebHook {
     /// The resource of the hooks that report the problems of the cluster.
     pub const PROBLEMS: &str = "problems";
-    /// The field in the answer to a dry run that says whether the request has other secrets than the hook.
+    /// The field in the answer to a dry run that says whether the request has other secrets than
+    /// the hook.
     pub const NEW_SECRETS: &str = "@new_secrets";
 
-    /// Parses what a client has sent. Also returns the secrets, which the record does not contain. `id` is that of an existing hook.
+    /// Parses what a client has sent. Also returns the secrets, which the record does not contain.
+    /// `id` is that of an existing hook.
     ///
     /// # Errors
     /// `WebHookError` names the field.
@@ -247,7 +252,8 @@ impl WebHook {
         }
     }
 
-    /// The right on the registry that a host needs to deliver the hooks of a resource. Reading with a consumer is a write.
+    /// The right on the registry that a host needs to deliver the hooks of a resource. Reading with
+    /// a consumer is a write.
     pub fn needed_right(resource: &str) -> Right {
         if resource == WebHook::PROBLEMS {
             Right::Admin
@@ -343,7 +349,8 @@ impl WebHook {
         self.query().is_some()
     }
 
-    /// Whether its record should hide a query that it shows. A node of version 0.1.1 would deliver to the URL with `***`.
+    /// Whether its record should hide a query that it shows. A node of version 0.1.1 would deliver
+    /// to the URL with `***`.
     pub fn can_hide_query(&self, view: &View) -> bool {
         self.query().is_some_and(|query| query != HIDDEN)
             && view.cluster_state.has_feature(RECORDS_3)
@@ -357,7 +364,8 @@ impl WebHook {
         }
     }
 
-    /// The reverse of [`WebHook::hide_query`]. The query stays hidden if the secrets lack it, or are for another server.
+    /// The reverse of [`WebHook::hide_query`]. The query stays hidden if the secrets lack it, or
+    /// are for another server.
     #[must_use]
     pub fn with_query(mut self, secrets: &HookSecrets) -> Self {
         if let Some(query) = &secrets.query
@@ -383,7 +391,8 @@ impl WebHook {
             .ok_or(MissingSecret)
     }
 
-    /// The credential that has registered it. `None`: the client had none, or an earlier version has registered it.
+    /// The credential that has registered it. `None`: the client had none, or an earlier version
+    /// has registered it.
     pub fn credential(&self) -> Option<CredentialId> {
         u64::from_str_radix(self.state.credential.as_deref()?, 16)
             .ok()
@@ -401,7 +410,8 @@ impl WebHook {
             .is_some_and(|id| !view.cluster_state.credentials().contains_key(&id))
     }
 
-    /// If the name and URL are still the same, the hook stays at the node where it was registered: `localhost` means that machine. Returns whether it is.
+    /// If the name and URL are still the same, the hook stays at the node where it was registered:
+    /// `localhost` means that machine. Returns whether it is.
     pub fn keep_origin_of(&mut self, former: &WebHook) -> bool {
         let is_same = ["name", "endpoint"]
             .iter()
@@ -502,7 +512,8 @@ impl WebHook {
         name.as_str().starts_with(CONSUMER_PREFIX)
     }
 
-    /// The settings of its consumer: all changes of the entry. The hosts of a service and its leader belong to the service.
+    /// The settings of its consumer: all changes of the entry. The hosts of a service and its
+    /// leader belong to the service.
     pub fn consumer_config(&self, secrets: &HookSecrets) -> ConsumerConfig {
         let resource = &self.resource;
         let filter = if resource.starts_with("srv/") {
@@ -520,7 +531,8 @@ impl WebHook {
         }
     }
 
-    /// Whether its base URL leads to the node where it was registered, and not for example to a load balancer.
+    /// Whether its base URL leads to the node where it was registered, and not for example to a
+    /// load balancer.
     pub(crate) fn names_its_node(&self) -> bool {
         let Origin {
             base_url,

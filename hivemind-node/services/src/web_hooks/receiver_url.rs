@@ -14,7 +14,8 @@ use tokio::sync::Semaphore;
 
 /// The maximum length of a URL in bytes.
 const MAX_URL_BYTES: usize = 2048;
-/// The metadata service of Amazon EC2, which has the credentials of the machine. Its IPv4 address is link-local, but this one is not.
+/// The metadata service of Amazon EC2, which has the credentials of the machine. Its IPv4 address
+/// is link-local, but this one is not.
 const EC2_METADATA: Ipv6Addr = Ipv6Addr::new(0xfd00, 0xec2, 0, 0, 0, 0, 0, 0x254);
 /// The same service of Alibaba Cloud.
 const ALIBABA_METADATA: Ipv4Addr = Ipv4Addr::new(100, 100, 100, 200);

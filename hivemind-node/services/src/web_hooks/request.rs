@@ -1,7 +1,8 @@
 //! The HTTP request of a notification.
 //!
-//! Its headers follow Standard Webhooks (<https://www.standardwebhooks.com>): `webhook-id` is the same for each attempt, and `webhook-signature`
-//! proves that the sender knows the secret of the web-hook.
+//! Its headers follow Standard Webhooks (<https://www.standardwebhooks.com>): `webhook-id` is the
+//! same for each attempt, and `webhook-signature` proves that the sender knows the secret of the
+//! web-hook.
 
 use std::io;
 use std::sync::Arc;
@@ -27,7 +28,8 @@ use super::secrets::HookSecrets;
 pub const REVISION_HEADER: &str = "hivemind-revision";
 /// The maximum time of an attempt: name lookup, connection, and the status of the answer.
 const ATTEMPT_TIMEOUT: Duration = Duration::from_secs(10);
-/// The content of an answer has no meaning. It is read for this time, so that the receiver does not see a broken connection.
+/// The content of an answer has no meaning. It is read for this time, so that the receiver does not
+/// see a broken connection.
 const ANSWER_TIMEOUT: Duration = Duration::from_millis(500);
 /// The maximum size of the headers of an answer.
 const MAX_HEADER_BYTES: usize = 16 << 10;
@@ -103,7 +105,8 @@ impl From<SendError> for AttemptError {
     }
 }
 
-/// Sends notifications. Clones share the certificate authorities that the system trusts, and the limit of idle connections.
+/// Sends notifications. Clones share the certificate authorities that the system trusts, and the
+/// limit of idle connections.
 #[derive(Clone, Debug)]
 pub(super) struct NotificationSender {
     http: HttpSender,

@@ -1,4 +1,5 @@
-//! What only the nodes that deliver a web-hook know: the key for signatures, and the credentials and the query in the URL.
+//! What only the nodes that deliver a web-hook know: the key for signatures, and the credentials
+//! and the query in the URL.
 
 use std::fmt;
 
@@ -89,7 +90,8 @@ impl HookSecrets {
         })
     }
 
-    /// Keeps what a client that changes a hook has not sent again: it does not know the secrets. A new secret begins a rotation.
+    /// Keeps what a client that changes a hook has not sent again: it does not know the secrets. A
+    /// new secret begins a rotation.
     ///
     /// # Errors
     /// `MissingSecret`: they were for another server, or are lost.

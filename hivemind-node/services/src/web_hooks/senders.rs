@@ -18,7 +18,8 @@ pub(super) fn has_grant(member: &MemberInfo, right: Right, view: &View) -> bool 
         .allows(&member.grants, right, RegionName::GLOBAL, TABLE)
 }
 
-/// The members that can deliver a hook, the preferred one first: the member where it was registered, and then the voters.
+/// The members that can deliver a hook, the preferred one first: the member where it was
+/// registered, and then the voters.
 pub(super) fn candidates<'a>(
     hook: &'a WebHook,
     view: &'a View,

@@ -20,7 +20,8 @@ pub struct DelivererSettings {
 }
 
 impl DelivererSettings {
-    /// The URL of this node that replaces the one of a failed node, if possible with the same scheme. Others reach this node at `own_ip`.
+    /// The URL of this node that replaces the one of a failed node, if possible with the same
+    /// scheme. Others reach this node at `own_ip`.
     pub(super) fn url_instead_of(&self, failed: &str, own_ip: Option<IpAddr>) -> Option<String> {
         let same_scheme = self
             .own_api

@@ -1,4 +1,5 @@
-//! Changes that the leader makes to stored web-hooks: it parks those of revoked credentials, and hides the queries of earlier versions.
+//! Changes that the leader makes to stored web-hooks: it parks those of revoked credentials, and
+//! hides the queries of earlier versions.
 
 use hivemind_client::internal::{Query, Refused as _, Requests as _, requests};
 use hivemind_client::{ClientError, Consistency, RegionClient};
@@ -45,7 +46,8 @@ pub(super) async fn rewrite(
     };
     if hook.can_hide_query(&view) {
         hide_query(region, &mut hook).await?;
-        // The new record has this node as its author. Earlier versions have left no other trace of the credential.
+        // The new record has this node as its author. Earlier versions have left no other trace of
+        // the credential.
         let credentials = view.cluster_state.credentials().iter();
         let authors: Vec<_> = credentials
             .filter(|(_, credential)| credential.label.as_str() == &*record.author)

@@ -1,7 +1,8 @@
 //! Delivers the notifications of one web-hook, one after the other.
 //!
-//! To fetch a change from the consumer is a write to the region. If all earlier changes are settled, the first attempt does not wait for that: the
-//! worker sends the notification, and then fetches and settles the change. If the node fails in between, the change is delivered again.
+//! To fetch a change from the consumer is a write to the region. If all earlier changes are
+//! settled, the first attempt does not wait for that: the worker sends the notification, and then
+//! fetches and settles the change. If the node fails in between, the change is delivered again.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -25,7 +26,8 @@ use super::table;
 
 /// The maximum number of changes that a worker gets at once.
 const MAX_BATCH: u16 = 64;
-/// After this time, a worker returns the rest of a batch, and gets it again. Shorter than the timeout of the consumer.
+/// After this time, a worker returns the rest of a batch, and gets it again. Shorter than the
+/// timeout of the consumer.
 const MAX_BATCH_TIME: Duration = Duration::from_secs(5);
 /// The pauses after failed attempts. They differ, so that receivers do not get everything at once.
 const PAUSES: Backoff = Backoff::new(Duration::from_secs(1), MAX_PAUSE).with_jitter(50, 150);
@@ -45,7 +47,8 @@ pub(super) struct Worker {
     reader: ConsumerReader,
     shared: Arc<Shared>,
     stop: watch::Receiver<()>,
-    /// Changes may be missing because the table does not have them any more. The receiver must read the entry again.
+    /// Changes may be missing because the table does not have them any more. The receiver must read
+    /// the entry again.
     has_gap: bool,
     /// The number of requests for changes that the region has refused in a row.
     refusals: u32,
@@ -154,7 +157,8 @@ impl Worker {
         }
     }
 
-    /// Makes it a lasting error if the region refuses to give this worker the changes. A region that does not answer is a problem of its own.
+    /// Makes it a lasting error if the region refuses to give this worker the changes. A region
+    /// that does not answer is a problem of its own.
     fn count_refusal(&mut self, error: Option<&ClientError>) {
         match error {
             Some(
@@ -200,7 +204,8 @@ impl Worker {
                 Err(error) => return Ok(Err(error)),
             }
         }
-        // Not cancelled: changes on their way would be delivered only after the timeout of the consumer.
+        // Not cancelled: changes on their way would be delivered only after the timeout of the
+        // consumer.
         let batch = self.reader.fetch(MAX_BATCH).await;
         self.has_gap |= self.reader.take_gap();
         if batch.as_ref().is_ok_and(|batch| !batch.is_empty())
@@ -260,7 +265,8 @@ impl Worker {
             let settlement = match result {
                 Ok(Ok(())) => Settlement::Done,
                 Ok(Err(error)) => {
-                    // The region keeps the pause that the receiver has asked for, so that it also binds the next worker.
+                    // The region keeps the pause that the receiver has asked for, so that it also
+                    // binds the next worker.
                     let retry_after_ms =
                         u64::try_from(error.retry_after().as_millis()).unwrap_or(u64::MAX);
                     outcome = Ok(Some(Failure {
@@ -286,7 +292,8 @@ impl Worker {
         }
     }
 
-    /// Reports a change of the entry itself. It stands for everything that the table does not have any more.
+    /// Reports a change of the entry itself. It stands for everything that the table does not have
+    /// any more.
     async fn report_gap(&mut self) -> Result<Option<Failure>, Stopped> {
         let query = Query::Exact {
             stream: table(),

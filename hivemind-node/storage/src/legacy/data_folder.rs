@@ -1,10 +1,13 @@
 //! Converts the data folder of a node of version 96024b3.
 //!
-//! That version also wrote "format 1", so the content decides. A crash can interrupt each step, and the next start continues:
+//! That version also wrote "format 1", so the content decides. A crash can interrupt each step, and
+//! the next start continues:
 //!
 //! 1. Write the converted data to `converting/`. The original is only read.
-//! 2. Raise the format number, so that the old version refuses the folder. Rename `converting/` to `converted/`.
-//! 3. Move the original to `before-upgrade/`, which is a complete data folder for the old version. Rename `converted/` to `installing/`.
+//! 2. Raise the format number, so that the old version refuses the folder. Rename `converting/` to
+//!    `converted/`.
+//! 3. Move the original to `before-upgrade/`, which is a complete data folder for the old version.
+//!    Rename `converted/` to `installing/`.
 //! 4. Move the converted data into place, and remove `installing/`.
 //!
 //! The node removes `before-upgrade/` when it runs in the upgraded cluster.
@@ -78,7 +81,8 @@ fn old_identity(folder: &Path) -> Option<(Option<Identity>, NodeKey)> {
         decode_file(FileKind::Identity, &file).ok()?,
     )
     .ok()?;
-    // Before the first join, the file is the same in both versions. The old cache was a database with this file.
+    // Before the first join, the file is the same in both versions. The old cache was a database
+    // with this file.
     if old.is_none() && !folder.join("cache/conf").exists() {
         return None;
     }
@@ -119,12 +123,14 @@ pub(crate) fn read_identity(folder: &Path) -> Option<(Option<Identity>, NodeKey)
     old_identity(folder).or_else(|| old_identity(&folder.join(ORIGINAL)).filter(|_| is_interrupted))
 }
 
-/// Whether the cluster of this data folder, or of this folder of `hivemind-lite`, comes from the old version.
+/// Whether the cluster of this data folder, or of this folder of `hivemind-lite`, comes from the
+/// old version.
 pub fn is_converted(folder: &Path) -> bool {
     folder.join(MARKER).exists()
 }
 
-/// Whether this node has joined a converted cluster later, which the name of its CA shows. The marker remembers that beyond a rotation.
+/// Whether this node has joined a converted cluster later, which the name of its CA shows. The
+/// marker remembers that beyond a rotation.
 pub fn has_joined_converted_cluster(folder: &Path) -> bool {
     use rustls::pki_types::CertificateDer;
     use rustls::pki_types::pem::PemObject as _;
@@ -224,7 +230,8 @@ fn write_converted(
         .write(identity.map(Write::Identity).as_slice())
         .map_err(not_written)?;
 
-    // The files around the logs and configs have not changed. Opening a log may repair it, so this works on copies.
+    // The files around the logs and configs have not changed. Opening a log may repair it, so this
+    // works on copies.
     copy_file(&from.join("own"), &to.join("own")).map_err(failed)?;
     ["raft", "snapshots"]
         .iter()
@@ -309,8 +316,8 @@ fn name_original(error: OpenError, copy: &Path, original: &Path) -> OpenError {
     }
 }
 
-/// The sections that a DNS server still serves, although their hosts have published invalid ones since. Like the server, this ignores a
-/// damaged file.
+/// The sections that a DNS server still serves, although their hosts have published invalid ones
+/// since. Like the server, this ignores a damaged file.
 fn convert_last_valid_sections(from: &Path, to: &Path) -> io::Result<()> {
     let Some(file) = atomic_file::read(&from.join("dns-last-good"))? else {
         return Ok(());
@@ -324,10 +331,11 @@ fn convert_last_valid_sections(from: &Path, to: &Path) -> io::Result<()> {
     atomic_file::replace(&to.join("dns-last-valid"), &codec::encode(&hosts))
 }
 
-/// The addresses of the members that the node knew last. The seeds in its settings may be long gone.
+/// The addresses of the members that the node knew last. The seeds in its settings may be long
+/// gone.
 ///
-/// The old cache was a database of the library sled, which this version does not have. The cluster state is found in its files by the id
-/// of the cluster, with which it starts, and by its checksum.
+/// The old cache was a database of the library sled, which this version does not have. The cluster
+/// state is found in its files by the id of the cluster, with which it starts, and by its checksum.
 fn cached_members(cache: &Path, cluster: ClusterId) -> Option<Vec<SocketAddr>> {
     let start = codec::encode(&cluster);
     let blobs = fs::read_dir(cache.join("blobs"))

@@ -1,4 +1,5 @@
-//! What `hivemind-lite` had in version 96024b3: a folder of format 1, and the simulator as a subcommand.
+//! What `hivemind-lite` had in version 96024b3: a folder of format 1, and the simulator as a
+//! subcommand.
 
 use std::path::Path;
 use std::process::Command;
@@ -18,7 +19,8 @@ const RENAMED: [(&str, &str); 3] = [
     ("ports", "addresses"),
 ];
 
-/// Converts a locked folder if it has format 1. Each node converts its own data folder when it starts.
+/// Converts a locked folder if it has format 1. Each node converts its own data folder when it
+/// starts.
 ///
 /// The old files stay until the format file says that the new ones are complete.
 ///
@@ -54,7 +56,8 @@ const SCENARIOS: [(&str, &str); 4] = [
     ("starve", "starvation"),
 ];
 
-/// The command for `hivemind-lite sim ARGUMENTS`: the program `hivemind-sim` beside this one, or else on the `PATH`.
+/// The command for `hivemind-lite sim ARGUMENTS`: the program `hivemind-sim` beside this one, or
+/// else on the `PATH`.
 pub fn simulator_command(arguments: &[String]) -> Command {
     let beside = std::env::current_exe()
         .ok()

@@ -1,4 +1,5 @@
-//! Version 96024b3 published its three kinds of sections in the binary encoding. Today they are JSON.
+//! Version 96024b3 published its three kinds of sections in the binary encoding. Today they are
+//! JSON.
 
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
 

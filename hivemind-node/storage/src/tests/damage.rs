@@ -32,7 +32,8 @@ fn damage_with_parity(snapshot: &Path) {
     flip(&parity_path(snapshot), 60);
 }
 
-/// Creates a voter and damages a record that is not the last one, so that the damage cannot be a torn write.
+/// Creates a voter and damages a record that is not the last one, so that the damage cannot be a
+/// torn write.
 fn voter_with_damaged_log(dir: &Path) {
     let mut storage = create_voter(dir);
     let file = dir.join("raft/0000000000000001.raftlog");
@@ -58,7 +59,8 @@ fn assert_damaged(dir: &Path, part: &str) {
     }
 }
 
-/// Opens a folder twice, expects that the control plane has no log, and returns the only folder with damaged files.
+/// Opens a folder twice, expects that the control plane has no log, and returns the only folder
+/// with damaged files.
 fn assert_set_aside(dir: &Path, names: &[&str]) -> PathBuf {
     for _ in 0..2 {
         let recovered = reopen(dir).1;

@@ -138,7 +138,8 @@ fn logs(dir: &TempDir) -> BTreeMap<GroupId, RecoveredRaftLog> {
     reopen(dir.path()).1.raft_logs
 }
 
-/// Opens the folder of the voter 3. Asserts that each group has only right entries, and either all of them or evidence. Returns that.
+/// Opens the folder of the voter 3. Asserts that each group has only right entries, and either all
+/// of them or evidence. Returns that.
 fn losses(dir: &TempDir) -> BTreeMap<GroupId, LogLoss> {
     let logs = logs(dir);
     assert!(logs.keys().eq(&GROUPS), "{:?}", logs.keys());
@@ -250,7 +251,8 @@ fn no_zeroed_misplaced_or_outdated_block_gives_a_wrong_entry_or_a_silent_loss() 
     }
 }
 
-/// Erased flash memory reads as ones. After zeros, they look like a record header with the highest offset.
+/// Erased flash memory reads as ones. After zeros, they look like a record header with the highest
+/// offset.
 #[test]
 fn erased_flash_memory_is_damage_like_any_other() {
     let dir = stopped_voter(3);

@@ -28,7 +28,8 @@ fn address(view: &View, node: NodeId) -> Option<String> {
 
 fn leader_address(request: &Request<'_>, view: &View) -> String {
     let state = &view.cluster_state;
-    // A plain host hears that a leader works, but not which voter it is. Clients take an empty answer for an outage.
+    // A plain host hears that a leader works, but not which voter it is. Clients take an empty
+    // answer for an outage.
     let is_plain_host = !state.raft_members().contains_key(&view.node);
     let running_voter = || {
         state
@@ -149,7 +150,8 @@ pub(super) fn describe(request: &Request<'_>) -> Reply {
 
 /// This node's host, with the latest results of its checks.
 pub(super) async fn own_host(request: &Request<'_>) -> Result<Host, Refusal> {
-    // The registry can have instances on this host too. A node whose role is not admitted never gets a directory.
+    // The registry can have instances on this host too. A node whose role is not admitted never
+    // gets a directory.
     let view = request.agent_view(AGENT_SERVICES_GRANT)?;
     if view.condition.incomplete
         && view
@@ -168,7 +170,8 @@ pub(super) async fn own_host(request: &Request<'_>) -> Result<Host, Refusal> {
         None => CatalogHost::of(&view, view.node),
     };
     let mut host = Host::new(&view, view.node, catalog.as_ref()).ok_or_else(Refusal::no_leader)?;
-    // Without the right read, a client sees only what it may change, and the checks that count for that.
+    // Without the right read, a client sees only what it may change, and the checks that count for
+    // that.
     if request.readable_view().is_err() {
         let grants = request.registration_grants()?.unwrap_or_default();
         host.instances

@@ -1,4 +1,5 @@
-//! `/v1/agent/health/service`: the health of this host's instances as an HTTP status, for load balancers.
+//! `/v1/agent/health/service`: the health of this host's instances as an HTTP status, for load
+//! balancers.
 
 use hivemind_sections::{CheckState, HealthStatus};
 use http::{HeaderValue, StatusCode};

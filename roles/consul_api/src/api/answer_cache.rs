@@ -1,7 +1,9 @@
-//! Keeps the answer to each query about the directory, so that all its clients share the work, and wake only if its subject changes.
+//! Keeps the answer to each query about the directory, so that all its clients share the work, and
+//! wake only if its subject changes.
 //!
-//! The cluster has no number that orders all configs. An index is the time at which this node has seen the last change. So it rises across
-//! restarts. A client with another index gets the answer at once.
+//! The cluster has no number that orders all configs. An index is the time at which this node has
+//! seen the last change. So it rises across restarts. A client with another index gets the answer
+//! at once.
 
 use std::collections::{BTreeMap, HashMap};
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -28,7 +30,8 @@ const MAX_NEW_BYTES: usize = 32 << 20;
 /// What an answer counts besides its body. Its query can be this large.
 const OVERHEAD: usize = 8 << 10;
 
-/// Lua prints numbers with 14 digits. With this many indexes in a millisecond, that is enough until the year 2286.
+/// Lua prints numbers with 14 digits. With this many indexes in a millisecond, that is enough until
+/// the year 2286.
 const INDEXES_PER_MILLISECOND: u64 = 10;
 
 #[derive(Default)]
@@ -189,7 +192,8 @@ impl AnswerCache {
                 () = sleep_until(until) => {}
                 () = follow => {}
             }
-            // The credential may be revoked by now, and the quorum may be lost. An unchanged index must not hide that.
+            // The credential may be revoked by now, and the quorum may be lost. An unchanged index
+            // must not hide that.
             check_age(request).await?;
         }
         let (index, body) = current.borrow().clone();

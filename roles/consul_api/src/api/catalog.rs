@@ -57,7 +57,8 @@ pub(super) struct Query {
     near: Option<(NodeId, Option<String>)>,
 }
 
-/// The node to which the first hosts of an answer are nearest. A cluster with one datacenter keeps the order of the names.
+/// The node to which the first hosts of an answer are nearest. A cluster with one datacenter keeps
+/// the order of the names.
 pub(super) fn near(request: &Request<'_>) -> Option<(NodeId, Option<String>)> {
     let name = request.text("near")?;
     if !request.datacenters().are_several() {
@@ -142,8 +143,9 @@ impl Query {
 
     /// Whether a change of one of these hosts raises the index, even if the answer stays the same.
     ///
-    /// Proxies wait on one route, and then read others: the checks of an instance do not show its port. So as in Consul, an index covers
-    /// the whole subject of its route, whatever the filters select.
+    /// Proxies wait on one route, and then read others: the checks of an instance do not show its
+    /// port. So as in Consul, an index covers the whole subject of its route, whatever the filters
+    /// select.
     pub(super) fn is_signal(&self, old: &Host, new: &Host) -> bool {
         let is_other_node = old.id != new.id
             || old.address != new.address
@@ -259,7 +261,8 @@ impl Query {
         rows
     }
 
-    /// An outside node as the service in the path describes it, if another service disagrees. Clients also choose by these fields.
+    /// An outside node as the service in the path describes it, if another service disagrees.
+    /// Clients also choose by these fields.
     fn with_own_node(&self, host: &Host) -> Option<Host> {
         if host.outside_node.is_none()
             || !matches!(
@@ -284,7 +287,8 @@ impl Query {
         })
     }
 
-    /// What one host adds to the answer, as JSON. So a change of one host among thousands converts only that one.
+    /// What one host adds to the answer, as JSON. So a change of one host among thousands converts
+    /// only that one.
     pub(super) fn part(&self, host: &Host, own_datacenter: &str) -> String {
         let datacenter = self.datacenter.as_deref().unwrap_or(own_datacenter);
         let own = self.with_own_node(host);

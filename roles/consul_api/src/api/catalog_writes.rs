@@ -1,4 +1,5 @@
-//! `/v1/catalog/register` and `/v1/catalog/deregister`: services outside the cluster, as entries of the registry.
+//! `/v1/catalog/register` and `/v1/catalog/deregister`: services outside the cluster, as entries of
+//! the registry.
 
 use std::collections::BTreeMap;
 
@@ -29,8 +30,8 @@ const MAX_ATTEMPTS: usize = 8;
 
 /// What the registry has for one node.
 ///
-/// Each entry has its own copy of the node, and changes only as the request says. Otherwise, a client with a wide grant would spread what
-/// the writer of one service has put into its entry.
+/// Each entry has its own copy of the node, and changes only as the request says. Otherwise, a
+/// client with a wide grant would spread what the writer of one service has put into its entry.
 #[derive(Clone, PartialEq)]
 struct NodeState {
     /// The oldest one is first. With an entry without a service, the node outlasts its services.
@@ -71,7 +72,8 @@ impl NodeState {
         }
     }
 
-    /// The copy of the node for an instance. It comes from its own entry, or else from the most closely related one.
+    /// The copy of the node for an instance. It comes from its own entry, or else from the most
+    /// closely related one.
     fn node_for(&self, service: Option<&ServiceEntry>) -> Option<OutsideNode> {
         let label = service.map(ServiceEntry::label);
         let id = service.and_then(|service| service.id.as_deref());
@@ -85,7 +87,8 @@ impl NodeState {
             .or_else(|| OutsideNode::of_copies(self.entries.iter().map(|entry| &entry.node)))
     }
 
-    /// Whether a new service could get an address that only the writer of another service has chosen.
+    /// Whether a new service could get an address that only the writer of another service has
+    /// chosen.
     fn lacks_address_for(&self, service: &ServiceEntry) -> bool {
         let has_related = self
             .entries
@@ -316,7 +319,8 @@ fn share_datacenter(one: &OutsideNode, other: &OutsideNode) -> bool {
         || one.datacenter.eq_ignore_ascii_case(&other.datacenter)
 }
 
-/// The host of the cluster that a client means. `db1.example.org` is the host `db1` only with its address: it can also be another machine.
+/// The host of the cluster that a client means. `db1.example.org` is the host `db1` only with its
+/// address: it can also be another machine.
 fn host_named(view: &View, name: &str, address: &str) -> Option<NodeName> {
     let whole = names::host_of_node(name);
     let mut hosts =
@@ -362,7 +366,8 @@ pub(super) async fn register(request: &Request<'_>) -> Reply {
     .await
 }
 
-/// Consul would rename that node. If this registered a second one, the old address would stay in the answers.
+/// Consul would rename that node. If this registered a second one, the old address would stay in
+/// the answers.
 fn other_node_with_id(directory: &Directory, named: &OutsideNode, id: &str) -> Option<String> {
     let name = &named.name;
     let nodes = directory
@@ -397,7 +402,8 @@ pub(super) async fn deregister(request: &Request<'_>) -> Reply {
     change(request, &named, None, edit).await
 }
 
-/// Changes the entries of a node: all of them or none. The instance `written` is written even if it is the same, which needs the right.
+/// Changes the entries of a node: all of them or none. The instance `written` is written even if it
+/// is the same, which needs the right.
 async fn change(
     request: &Request<'_>,
     named: &OutsideNode,
@@ -453,14 +459,16 @@ async fn change(
     Err(ClientError::Busy.into())
 }
 
-/// The writes and deletions that lead from the stored entries to a state. Each is refused if its entry has changed meanwhile.
+/// The writes and deletions that lead from the stored entries to a state. Each is refused if its
+/// entry has changed meanwhile.
 fn records_for(
     state: &NodeState,
     mut stored: StoredEntries,
     written: Option<&ServiceEntry>,
     own_name: &NodeName,
 ) -> Result<Vec<NewRecord>, Refusal> {
-    // The origin says to which ship a private address belongs. It stays as long as the address does.
+    // The origin says to which ship a private address belongs. It stays as long as the address
+    // does.
     let origins: BTreeMap<String, NodeName> = stored
         .values()
         .filter_map(|entry| Some((entry.content.node.address.clone(), entry.origin.clone()?)))
@@ -504,7 +512,8 @@ fn table() -> StreamName {
     StreamName::new(TABLE).expect("a valid name")
 }
 
-/// Reads with the rights of this host: the client needs a grant only for the entries that change. `None` if the table does not exist.
+/// Reads with the rights of this host: the client needs a grant only for the entries that change.
+/// `None` if the table does not exist.
 async fn read_entries(
     request: &Request<'_>,
     named: &OutsideNode,

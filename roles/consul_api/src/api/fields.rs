@@ -1,4 +1,5 @@
-//! Reads the JSON of requests as Go does: the case of a name does not matter, and `null` is the same as nothing.
+//! Reads the JSON of requests as Go does: the case of a name does not matter, and `null` is the
+//! same as nothing.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -102,7 +103,8 @@ impl Fields {
             .map_err(|error| undecodable(format!("{name}: {error}")))
     }
 
-    /// Like [`Fields::get`], for a field whose type `input.rs` has checked. A value of another type is the default.
+    /// Like [`Fields::get`], for a field whose type `input.rs` has checked. A value of another type
+    /// is the default.
     pub(super) fn get_or_default<T: DeserializeOwned + Default>(&self, name: &str) -> T {
         self.get(name).unwrap_or_default()
     }

@@ -1,4 +1,5 @@
-//! The parameter `filter`: `Service.Meta.env == "prod" and not ("canary" in Service.Tags)`. It has no `matches`, `any` and `all`.
+//! The parameter `filter`: `Service.Meta.env == "prod" and not ("canary" in Service.Tags)`. It has
+//! no `matches`, `any` and `all`.
 
 use serde_json::Value;
 
@@ -12,7 +13,8 @@ pub(super) enum Filter {
     All(Vec<Filter>),
     Any(Vec<Filter>),
     Not(Box<Filter>),
-    /// The field at this path passes the test, or with `false` fails it. In a list of objects, one is enough.
+    /// The field at this path passes the test, or with `false` fails it. In a list of objects, one
+    /// is enough.
     Field(Vec<String>, Test, bool),
 }
 

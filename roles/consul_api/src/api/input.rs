@@ -1,7 +1,8 @@
-//! Checks the parameters and fields of a request against those of its route, so that none is dropped silently.
+//! Checks the parameters and fields of a request against those of its route, so that none is
+//! dropped silently.
 //!
-//! Clients of Consul send options that have no meaning here, and must keep working. The response names those in a header. Only
-//! strict routes refuse unknown input.
+//! Clients of Consul send options that have no meaning here, and must keep working. The response
+//! names those in a header. Only strict routes refuse unknown input.
 
 use std::collections::BTreeSet;
 
@@ -55,7 +56,8 @@ type HasType = fn(&Value) -> bool;
 pub(super) struct Shape {
     /// The handler obeys these, or refuses them with a reason of its own.
     handled: &'static [&'static str],
-    /// The handler obeys these if they have their type. Otherwise they count as unknown, as they did in version 0.1.1.
+    /// The handler obeys these if they have their type. Otherwise they count as unknown, as they
+    /// did in version 0.1.1.
     typed: &'static [(&'static str, HasType)],
     /// Fields of Consul without an effect here.
     ignored: &'static [&'static str],
@@ -280,7 +282,8 @@ fn verb_uses(verb: &str, field: &str) -> bool {
     }
 }
 
-/// The fields of an object that have no effect because of another one: the verb of an operation, or `HTTP` in a check.
+/// The fields of an object that have no effect because of another one: the verb of an operation, or
+/// `HTTP` in a check.
 fn overruled_fields(object: &Map<String, Value>) -> impl Iterator<Item = &str> {
     let set = object.iter().filter(|(_, value)| !is_zero(value));
     let verb = set

@@ -79,7 +79,8 @@ impl KeyReader {
         }
     }
 
-    /// Reads the entries. A blocking query gets them when their index has passed its own. `form` has all else that the response depends on.
+    /// Reads the entries. A blocking query gets them when their index has passed its own. `form`
+    /// has all else that the response depends on.
     pub(super) async fn read(
         &self,
         request: &Request<'_>,
@@ -99,7 +100,8 @@ impl KeyReader {
         };
         loop {
             let mut found = read(consistency).await?;
-            // The voter that has answered may only be behind. The client must not go back to its older data.
+            // The voter that has answered may only be behind. The client must not go back to its
+            // older data.
             if consistency == Consistency::Stale
                 && blocking.is_some_and(|(index, _)| index > index_of(found.all.through))
                 && let Ok(latest) = read(Consistency::Latest).await
@@ -114,7 +116,8 @@ impl KeyReader {
             let Entries {
                 changed, through, ..
             } = found.all;
-            // An index that the region has never reached is from elsewhere, for example from Consul. The client starts again with this one.
+            // An index that the region has never reached is from elsewhere, for example from
+            // Consul. The client starts again with this one.
             let is_known = |index| (index_of(changed)..=index_of(through)).contains(&index);
             let Some((_, until)) =
                 blocking.filter(|(index, until)| is_known(*index) && Instant::now() < *until)

@@ -82,7 +82,8 @@ fn is_listed(entry: &Entry) -> bool {
     !entry.record.subject.as_str().starts_with(PROTECTED)
 }
 
-/// Like Consul, redirects a path with two slashes in a row to that with one. Keys that were created with such a name stay reachable.
+/// Like Consul, redirects a path with two slashes in a row to that with one. Keys that were created
+/// with such a name stay reachable.
 async fn redirect(
     request: &Request<'_>,
     key: &str,

@@ -54,7 +54,8 @@ pub(super) fn service(id: &str, instance: &ServiceEntry) -> Value {
     } else {
         address
     };
-    // Any host can publish these. A value of another type would make the whole answer unreadable for Go clients.
+    // Any host can publish these. A value of another type would make the whole answer unreadable
+    // for Go clients.
     let number = |name, default: u16| {
         extra
             .get(name)

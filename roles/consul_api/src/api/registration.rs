@@ -22,7 +22,8 @@ use super::reply::{Refusal, Reply};
 use super::request::{PATIENCE, Request};
 use crate::directory::{DRAIN_CHECK, Host, SERVICE_DRAIN_CHECK};
 
-/// Makes the changes, and waits until the catalog of this node has them. `if_missing` is the reply for an unknown id.
+/// Makes the changes, and waits until the catalog of this node has them. `if_missing` is the reply
+/// for an unknown id.
 async fn change(request: &Request<'_>, changes: Vec<Change>, if_missing: Reply) -> Reply {
     let grants = request.registration_grants()?;
     let view = request.view()?;
@@ -30,7 +31,8 @@ async fn change(request: &Request<'_>, changes: Vec<Change>, if_missing: Reply) 
         return Err(ClientError::Unsupported.into());
     }
     let mut change = ChangeRequest::new(changes);
-    // A client that may drain the whole host may also drain the services from other sources. It cannot delete them.
+    // A client that may drain the whole host may also drain the services from other sources. It
+    // cannot delete them.
     let removes = change
         .changes
         .iter()
@@ -441,7 +443,8 @@ async fn set_host_drain(request: &Request<'_>, reason: Option<String>) -> Reply 
         .ok()
     });
     if own.is_drained && !is_drained {
-        // This announces the resume to the role `host`. If that fails, its services only have to report again.
+        // This announces the resume to the role `host`. If that fails, its services only have to
+        // report again.
         drop(change(request, Vec::new(), Ok(Response::default())).await);
     }
     match request

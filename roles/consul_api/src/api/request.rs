@@ -298,8 +298,7 @@ impl<'a> Request<'a> {
             Refusal(
                 StatusCode::FORBIDDEN,
                 "ACL not found: the token is not a credential, or has expired; `hivemind credential list` shows all. If your Consul had no \
-                 ACLs, set roles.consul_api.ignore_unknown_tokens = true"
-                    .to_owned(),
+                 ACLs, set roles.consul_api.ignore_unknown_tokens = true".to_owned(),
             )
         };
         self.view()
@@ -350,7 +349,8 @@ impl<'a> Request<'a> {
         registry
             .publish_deferred(|seq| self.wait_for_own_config(seq))
             .await;
-        // Another reader may have had them published just now. The directory follows only complete views.
+        // Another reader may have had them published just now. The directory follows only complete
+        // views.
         let Some(view) = self
             .node
             .view()
@@ -441,8 +441,9 @@ impl<'a> Request<'a> {
         self.node.right_of(self.token.as_deref()?).map(|(id, _)| id)
     }
 
-    /// A voter of the region, if that is in the site of this node, and a majority seems to run. The site then works like a datacenter of
-    /// Consul with servers of its own, also while it is cut off.
+    /// A voter of the region, if that is in the site of this node, and a majority seems to run. The
+    /// site then works like a datacenter of Consul with servers of its own, also while it is cut
+    /// off.
     pub(super) fn local_voter(&self, view: &View) -> Option<NodeId> {
         let voters = &view
             .cluster_state
@@ -466,7 +467,8 @@ impl<'a> Request<'a> {
             .node
             .view()
             .is_some_and(|view| is_current(&view) || self.local_voter(&view).is_some());
-        // A host hears from the leader only every few seconds. Clients would take that for the age of the data.
+        // A host hears from the leader only every few seconds. Clients would take that for the age
+        // of the data.
         let age = if has_leader {
             Duration::ZERO
         } else {

@@ -35,7 +35,8 @@ impl Route {
         self.path
     }
 
-    /// The parameters of the query, besides those of all routes, such as `dc` and `token`. A blocking query has `index`.
+    /// The parameters of the query, besides those of all routes, such as `dc` and `token`. A
+    /// blocking query has `index`.
     pub fn parameters(&self) -> &'static [&'static str] {
         self.parameters
     }
@@ -44,7 +45,8 @@ impl Route {
         Route { body, ..self }
     }
 
-    /// Refuses unknown input. With a misspelled `ServiceID`, for example, a write to the catalog would concern the whole node.
+    /// Refuses unknown input. With a misspelled `ServiceID`, for example, a write to the catalog
+    /// would concern the whole node.
     const fn strict(self) -> Self {
         Route {
             is_strict: true,

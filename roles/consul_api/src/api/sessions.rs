@@ -18,7 +18,8 @@ use super::reply::{Refusal, Reply, json};
 use super::request::Request;
 use crate::directory::HOST_CHECK;
 
-/// A session lasts twice its TTL. Patroni halves its own for that reason: a shorter one would end while the primary still trusts it.
+/// A session lasts twice its TTL. Patroni halves its own for that reason: a shorter one would end
+/// while the primary still trusts it.
 const TTL_FACTOR: u64 = 2;
 
 fn lifetime_ms(ttl: &str) -> Result<Option<u64>, Refusal> {

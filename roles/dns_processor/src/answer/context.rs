@@ -2,7 +2,8 @@
 
 use std::net::IpAddr;
 
-/// What a running server knows about names outside its zones, and about the sender of one query. Names are in wire format.
+/// What a running server knows about names outside its zones, and about the sender of one query.
+/// Names are in wire format.
 pub(crate) trait AnswerContext {
     /// The addresses of a name outside the zones. Empty if they are not known.
     fn outside_addresses(&mut self, name: &[u8]) -> Vec<IpAddr>;
@@ -10,7 +11,8 @@ pub(crate) trait AnswerContext {
     /// Whether the client has asked for a large service from the same socket before.
     fn keeps_socket(&mut self) -> bool;
 
-    /// Whether the client has just been denied the alias of this service. If not, this query counts as denied.
+    /// Whether the client has just been denied the alias of this service. If not, this query counts
+    /// as denied.
     fn insists_on_alias(&mut self, service: &[u8]) -> bool;
 
     /// Notes that the client wanted other records than the addresses of this service.

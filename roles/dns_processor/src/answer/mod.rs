@@ -16,7 +16,8 @@ use query::{ParseFailure, Query};
 use resolution::Resolution;
 use response::{MAX_UDP_RESPONSE, Response};
 
-/// Maximum size of a UDP response to clients without EDNS, in bytes (RFC 1035 section 4.2.1). EDNS cannot request less.
+/// Maximum size of a UDP response to clients without EDNS, in bytes (RFC 1035 section 4.2.1). EDNS
+/// cannot request less.
 const MAX_PLAIN_UDP: u16 = 512;
 
 /// The transport of a query, which determines the maximum size of the response.
@@ -24,11 +25,12 @@ const MAX_PLAIN_UDP: u16 = 512;
 pub enum Transport {
     /// At most 512 bytes, or what the client allows with EDNS, up to 1232.
     Udp {
-        /// The address of the client. If a record set does not fit, each client always gets the same part of it.
+        /// The address of the client. If a record set does not fit, each client always gets the
+        /// same part of it.
         client: IpAddr,
     },
-    /// UDP, from a network above its [rate limit](crate::server::Server::limit_reflection). The response has no records and is
-    /// truncated, so that the client asks again over TCP.
+    /// UDP, from a network above its [rate limit](crate::server::Server::limit_reflection). The
+    /// response has no records and is truncated, so that the client asks again over TCP.
     LimitedUdp,
     /// At most 65,535 bytes.
     Tcp,
@@ -45,7 +47,8 @@ pub enum Outcome {
     Responded {
         /// The response code.
         code: Code,
-        /// Whether records are missing because the response would be too large. The client asks again over TCP.
+        /// Whether records are missing because the response would be too large. The client asks
+        /// again over TCP.
         truncated: bool,
     },
 }
@@ -59,7 +62,8 @@ pub enum Code {
     NoData,
     /// The name does not exist.
     NxDomain,
-    /// The name or type is unknown, but the zone is not complete yet. Or a server cannot resolve the host names of a service.
+    /// The name or type is unknown, but the zone is not complete yet. Or a server cannot resolve
+    /// the host names of a service.
     ServFail,
     /// The name is outside the zones, or the class or type is not supported.
     Refused,
@@ -89,7 +93,8 @@ impl Code {
     }
 }
 
-/// Answers `message` from `zone` and appends the response, if any, to `out`. Unlike a server, it looks up no names outside the zones.
+/// Answers `message` from `zone` and appends the response, if any, to `out`. Unlike a server, it
+/// looks up no names outside the zones.
 pub fn answer(zone: &Zone, message: &[u8], transport: Transport, out: &mut Vec<u8>) -> Outcome {
     answer_in_context(zone, message, transport, &mut ZoneOnly, out)
 }
@@ -158,7 +163,8 @@ pub(crate) fn answer_in_context(
         }
         .run()
     });
-    // An answer to class ANY is not authoritative, since it covers only one class (RFC 1034 section 3.7.1).
+    // An answer to class ANY is not authoritative, since it covers only one class (RFC 1034 section
+    // 3.7.1).
     let authoritative = code.is_authoritative() && query.question.qclass == Class::IN;
     let truncated = response.finish(code.rcode(), authoritative);
     Outcome::Responded { code, truncated }

@@ -20,9 +20,11 @@ pub(super) struct Query<'q> {
 /// The kind of a client, by the flags of its query.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum ClientKind {
-    /// A program, or a forwarder such as dnsmasq. It asks for recursion, and takes the answer as final.
+    /// A program, or a forwarder such as dnsmasq. It asks for recursion, and takes the answer as
+    /// final.
     Stub,
-    /// A resolver such as unbound, which follows CNAMEs itself and can use TCP. It asks for signatures, and not for recursion.
+    /// A resolver such as unbound, which follows CNAMEs itself and can use TCP. It asks for
+    /// signatures, and not for recursion.
     Iterative,
     /// A tool that reads what the zone has, such as `dig +norecurse`. It asks for neither.
     Inspector,
@@ -77,7 +79,8 @@ pub(super) struct Edns {
 pub(super) enum ParseFailure<'q> {
     /// The message is shorter than a header. It gets no response.
     TooShort,
-    /// The message is a response. It gets no response, otherwise two servers could answer each other forever.
+    /// The message is a response. It gets no response, otherwise two servers could answer each
+    /// other forever.
     Response,
     /// The operation is not QUERY.
     Opcode(PartialQuery<'q>),
@@ -158,7 +161,8 @@ fn parse_sections<'q>(
     rest.is_empty().then_some(())
 }
 
-/// Parses a question. A compression pointer is invalid here, since this is the first name in the message.
+/// Parses a question. A compression pointer is invalid here, since this is the first name in the
+/// message.
 fn parse_question(body: &[u8]) -> Option<Question<'_>> {
     let mut offsets = [0; MAX_LABELS];
     let mut count = 0;
@@ -227,7 +231,8 @@ fn parse_record(mut bytes: &[u8]) -> Option<RecordFrame<'_>> {
     })
 }
 
-/// Parses an OPT record. Its fields use the class and TTL of other records (RFC 6891 section 6.1.3).
+/// Parses an OPT record. Its fields use the class and TTL of other records (RFC 6891 section
+/// 6.1.3).
 fn parse_opt(record: &RecordFrame<'_>) -> Option<Edns> {
     let mut options = record.data;
     while !options.is_empty() {

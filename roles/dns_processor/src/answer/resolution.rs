@@ -1,8 +1,9 @@
 //! Chooses the records for a question.
 //!
-//! A service whose instances have only host names needs care. A CNAME must be the only record of its name (RFC 1034 section 3.6.2), so a
-//! resolver that has one no longer asks for the SRV records. Such a service therefore has the addresses of these names as its own. An alias
-//! is the last resort, since the client's resolver may know names that this machine does not.
+//! A service whose instances have only host names needs care. A CNAME must be the only record of
+//! its name (RFC 1034 section 3.6.2), so a resolver that has one no longer asks for the SRV
+//! records. Such a service therefore has the addresses of these names as its own. An alias is the
+//! last resort, since the client's resolver may know names that this machine does not.
 
 use std::collections::BTreeMap;
 use std::net::IpAddr;
@@ -18,9 +19,11 @@ use crate::zone::{NameEntry, RECORD_HEADER, RrSet, Zone};
 
 /// Maximum number of CNAMEs that are followed from one name.
 const MAX_CNAMES: usize = 8;
-/// The search for the addresses of a service ends at this number, which is more than a message has room for.
+/// The search for the addresses of a service ends at this number, which is more than a message has
+/// room for.
 const MAX_ADDRESSES: usize = 8192;
-/// The TTL of SOA records, in seconds. In negative answers, the lower SOA minimum applies (RFC 2308 section 3).
+/// The TTL of SOA records, in seconds. In negative answers, the lower SOA minimum applies (RFC 2308
+/// section 3).
 const SOA_TTL: u32 = 3600;
 const ADDRESS_TYPES: [Rtype; 2] = [Rtype::A, Rtype::AAAA];
 
@@ -143,8 +146,8 @@ impl<'a> Resolution<'a, '_, '_> {
             let set = RrSet::of_addresses(qtype, self.zone.settings().ttl, &addresses);
             return self.answer_with(owner, entry, set.as_ref());
         }
-        // unbound asks for A records before any other type (RFC 9156), and would follow the alias. After a failure, it at once asks for the
-        // type that it needs.
+        // unbound asks for A records before any other type (RFC 9156), and would follow the alias.
+        // After a failure, it at once asks for the type that it needs.
         if client == ClientKind::Iterative
             && qtype == Rtype::A
             && !self.context.insists_on_alias(owner.name)
@@ -187,13 +190,14 @@ impl<'a> Resolution<'a, '_, '_> {
         Step::Done(Code::Answer)
     }
 
-    /// Any instances of a service are a useful answer, so only an iterative resolver is sent to TCP for the rest. HAProxy rejects truncated
-    /// responses with addresses, and musl before 1.2.4 cannot ask again over TCP.
+    /// Any instances of a service are a useful answer, so only an iterative resolver is sent to TCP
+    /// for the rest. HAProxy rejects truncated responses with addresses, and musl before 1.2.4
+    /// cannot ask again over TCP.
     fn push_service_addresses(&mut self, owner: OwnerName<'_>, set: &RrSet) {
         let gets_all =
             self.response.has_room_for(set) || self.query.client_kind() == ClientKind::Iterative;
-        // A proxy keeps its socket, and needs the same part each time. A forwarder changes its port (RFC 5452), and would give one cached
-        // part to all its clients.
+        // A proxy keeps its socket, and needs the same part each time. A forwarder changes its port
+        // (RFC 5452), and would give one cached part to all its clients.
         if !gets_all && !self.context.keeps_socket() {
             self.response.push_sample(owner, set, set.len());
             return;
@@ -206,8 +210,8 @@ impl<'a> Resolution<'a, '_, '_> {
         }
     }
 
-    /// Writes records whose data has a name at `target_offset`, and adds the addresses of these names (RFC 2782, RFC 1035 sections 3.3.9
-    /// and 3.3.11).
+    /// Writes records whose data has a name at `target_offset`, and adds the addresses of these
+    /// names (RFC 2782, RFC 1035 sections 3.3.9 and 3.3.11).
     fn push_with_targets(
         &mut self,
         owner: OwnerName<'_>,
@@ -237,13 +241,15 @@ impl<'a> Resolution<'a, '_, '_> {
                         .push_set(MessageSection::Additional, target, set, |_, _| ());
                 }
             } else if entry.is_service() {
-                // HAProxy would ask this server for the target, which refuses names outside its zones.
+                // HAProxy would ask this server for the target, which refuses names outside its
+                // zones.
                 self.push_outside_addresses(MessageSection::Additional, target, &ADDRESS_TYPES);
             }
         }
     }
 
-    /// Completes a chain of CNAMEs that leaves the zones. Neither dnsmasq nor a C library follows it.
+    /// Completes a chain of CNAMEs that leaves the zones. Neither dnsmasq nor a C library follows
+    /// it.
     fn push_outside_target(&mut self, target: OwnerName<'_>) {
         let qtype = self.query.question.qtype;
         if ADDRESS_TYPES.contains(&qtype) {

@@ -100,12 +100,14 @@ impl<'q, 'o> Response<'q, 'o> {
         self.truncated = true;
     }
 
-    /// Appends the records of a set that fit, and returns their number. Missing records truncate the response, except in the additional
-    /// section, where a set is complete or omitted. If the set is complete, `on_record` was called for each record, without its name, and
-    /// with the offset of its data.
+    /// Appends the records of a set that fit, and returns their number. Missing records truncate
+    /// the response, except in the additional section, where a set is complete or omitted. If the
+    /// set is complete, `on_record` was called for each record, without its name, and with the
+    /// offset of its data.
     ///
-    /// The order depends on the id of the query, so that clients that use only the first address spread their load. If a set does not fit,
-    /// each client always gets the same part of it: HAProxy stops using an instance of a service that is missing in one answer.
+    /// The order depends on the id of the query, so that clients that use only the first address
+    /// spread their load. If a set does not fit, each client always gets the same part of it:
+    /// HAProxy stops using an instance of a service that is missing in one answer.
     pub(super) fn push_set<'s>(
         &mut self,
         section: MessageSection,
@@ -150,8 +152,8 @@ impl<'q, 'o> Response<'q, 'o> {
         self.out.len() - self.start + set.message_size() <= self.limit
     }
 
-    /// Answers with up to `max` records of a set, as far as they fit, and returns them. Each query gets others. Their TTL is 0, so that no cache takes
-    /// them for the whole set.
+    /// Answers with up to `max` records of a set, as far as they fit, and returns them. Each query
+    /// gets others. Their TTL is 0, so that no cache takes them for the whole set.
     pub(super) fn push_sample<'s>(
         &mut self,
         owner: OwnerName<'_>,
@@ -180,7 +182,8 @@ impl<'q, 'o> Response<'q, 'o> {
         written
     }
 
-    /// Fibonacci hashing: ids that a client counts up, in any steps, also select all records equally often.
+    /// Fibonacci hashing: ids that a client counts up, in any steps, also select all records
+    /// equally often.
     fn query_hash(&self) -> u16 {
         self.query.header.id().wrapping_mul(40_503)
     }
@@ -257,7 +260,8 @@ impl<'q, 'o> Response<'q, 'o> {
         self.out[at..at + 2].copy_from_slice(&length.to_be_bytes());
     }
 
-    /// Removes everything after `before` if the response exceeds its limit. Returns whether it fits.
+    /// Removes everything after `before` if the response exceeds its limit. Returns whether it
+    /// fits.
     fn keep_if_it_fits(&mut self, before: usize) -> bool {
         let fits = self.out.len() - self.start <= self.limit;
         if !fits {
@@ -266,7 +270,8 @@ impl<'q, 'o> Response<'q, 'o> {
         fits
     }
 
-    /// Appends a name. Final labels that the question's name shares become a compression pointer (RFC 1035 section 4.1.4).
+    /// Appends a name. Final labels that the question's name shares become a compression pointer
+    /// (RFC 1035 section 4.1.4).
     pub(super) fn push_name(&mut self, name: &[u8]) {
         let question = self.query.question.name();
         let mut offsets = [0u8; 128];
@@ -310,7 +315,8 @@ impl<'q, 'o> Response<'q, 'o> {
         self.truncated
     }
 
-    /// Completes the response with the error that the EDNS version is unknown (RFC 6891 section 6.1.3).
+    /// Completes the response with the error that the EDNS version is unknown (RFC 6891 section
+    /// 6.1.3).
     pub(super) fn finish_bad_version(mut self, edns: Edns) {
         self.clear();
         self.push_opt(edns, 1);
@@ -343,7 +349,8 @@ fn scale(hash: u16, count: u16) -> u16 {
     ((u32::from(hash) * u32::from(count)) >> u16::BITS) as u16
 }
 
-/// A hash of a client's address. All DNS servers compute the same one, since some clients ask several servers at once.
+/// A hash of a client's address. All DNS servers compute the same one, since some clients ask
+/// several servers at once.
 fn client_hash(client: IpAddr) -> u16 {
     let bits = match client {
         IpAddr::V4(v4) => v4.to_bits(),
@@ -354,7 +361,8 @@ fn client_hash(client: IpAddr) -> u16 {
     (bits.wrapping_mul(0x9e37_79b1) >> u16::BITS) as u16
 }
 
-/// The header of a response. The id, the operation and the flag RD are those of the query; recursion is not available.
+/// The header of a response. The id, the operation and the flag RD are those of the query;
+/// recursion is not available.
 fn response_header(query: Header, rcode: Rcode) -> Header {
     let mut header = Header::new();
     header.set_id(query.id());
@@ -385,8 +393,8 @@ fn opt_record(edns: Edns, extended_rcode: u8) -> [u8; OPT_SIZE] {
     ]
 }
 
-/// Appends an error response to an invalid query. It repeats the question and the OPT record if they were readable.
-/// It fits into any packet.
+/// Appends an error response to an invalid query. It repeats the question and the OPT record if
+/// they were readable. It fits into any packet.
 pub(super) fn write_error_response(
     partial_query: &PartialQuery<'_>,
     rcode: Rcode,

@@ -7,7 +7,8 @@ use socket2::{Domain, Protocol, Socket, Type};
 use thiserror::Error;
 use tokio::net::{TcpListener, UdpSocket};
 
-/// Requested size of the socket buffers, in bytes. Queries wait there while the server answers a batch.
+/// Requested size of the socket buffers, in bytes. Queries wait there while the server answers a
+/// batch.
 const UDP_BUFFER: usize = 4 << 20;
 /// Maximum number of connections that wait to be accepted.
 const TCP_BACKLOG: i32 = 256;
@@ -78,7 +79,8 @@ impl DnsBindError {
 /// How often to look for a port that is free for both protocols.
 const MAX_PORT_ATTEMPTS: usize = 16;
 
-/// Binds an address for both protocols. Port 0 chooses a port that is free for both. With `in_advance`, the machine need not have the address yet.
+/// Binds an address for both protocols. Port 0 chooses a port that is free for both. With
+/// `in_advance`, the machine need not have the address yet.
 pub(super) fn bind(
     address: SocketAddr,
     in_advance: bool,

@@ -1,6 +1,7 @@
 //! Keeps clients away while the server does not know its zone yet, and while it stops.
 //!
-//! nginx takes SERVFAIL and REFUSED as the final answer, and silence costs each client its timeout. If the port is closed, all ask the next server.
+//! nginx takes SERVFAIL and REFUSED as the final answer, and silence costs each client its timeout.
+//! If the port is closed, all ask the next server.
 
 use std::io;
 
@@ -8,7 +9,8 @@ use tokio::net::UdpSocket;
 
 use super::Shared;
 
-/// Lets the kernel refuse further queries. The socket keeps its address, and the queries that have arrived.
+/// Lets the kernel refuse further queries. The socket keeps its address, and the queries that have
+/// arrived.
 ///
 /// Fails if the machine does not have the address yet.
 pub(super) async fn refuse(socket: &UdpSocket) -> io::Result<()> {

@@ -52,7 +52,8 @@ pub struct Statistics {
     pub unsent: u64,
     /// TCP connections that were closed to make room for new ones.
     pub connections_displaced: u64,
-    /// TCP connections that were closed because the client was silent, too slow, or sent invalid data.
+    /// TCP connections that were closed because the client was silent, too slow, or sent invalid
+    /// data.
     pub connections_dropped: u64,
 }
 

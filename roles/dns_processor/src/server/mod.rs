@@ -1,4 +1,5 @@
-//! A DNS server over UDP and TCP. It answers from the current zone, which can be replaced while it runs.
+//! A DNS server over UDP and TCP. It answers from the current zone, which can be replaced while it
+//! runs.
 
 mod bind;
 mod closed_port;
@@ -34,7 +35,8 @@ pub(crate) use problems::missing_address;
 /// The default of [`Server::limit_reflection`].
 pub const DEFAULT_REFLECTION_LIMIT: u32 = 64 << 10;
 
-/// A running DNS server. Dropping it aborts all requests; [`stop`](Self::stop) completes them first.
+/// A running DNS server. Dropping it aborts all requests; [`stop`](Self::stop) completes them
+/// first.
 #[derive(Debug)]
 pub struct Server {
     addresses: Vec<SocketAddr>,
@@ -77,7 +79,8 @@ impl Shared {
         }
     }
 
-    /// The current zone. Returns `last` if it is still current, which avoids changing its reference count.
+    /// The current zone. Returns `last` if it is still current, which avoids changing its reference
+    /// count.
     fn newer_zone(&self, last: Arc<Zone>) -> Arc<Zone> {
         let current = self.zone.borrow();
         if Arc::ptr_eq(&current, &last) {
@@ -89,8 +92,9 @@ impl Shared {
 }
 
 impl Server {
-    /// Binds all `addresses` for UDP and TCP, and starts to answer from `zone`. Port 0 chooses a free port. If the kernel has no IPv6, the
-    /// IPv4 addresses are enough, and `[::]` stands for `0.0.0.0`. The machine must have one of the addresses; it may get the others later.
+    /// Binds all `addresses` for UDP and TCP, and starts to answer from `zone`. Port 0 chooses a
+    /// free port. If the kernel has no IPv6, the IPv4 addresses are enough, and `[::]` stands for
+    /// `0.0.0.0`. The machine must have one of the addresses; it may get the others later.
     ///
     /// # Errors
     /// An address cannot be bound. Then none is.
@@ -127,7 +131,8 @@ impl Server {
         server
     }
 
-    /// A server without addresses that shares the zone, the counters and the stop of this one. Dropping it frees only its own addresses.
+    /// A server without addresses that shares the zone, the counters and the stop of this one.
+    /// Dropping it frees only its own addresses.
     pub(crate) fn twin(&self) -> Self {
         Server {
             addresses: Vec::new(),
@@ -249,7 +254,8 @@ impl Server {
         }
     }
 
-    /// From now on, reports ignored data of hosts, failed tasks, and addresses that the machine does not have, as problems of the node.
+    /// From now on, reports ignored data of hosts, failed tasks, and addresses that the machine
+    /// does not have, as problems of the node.
     pub fn report_problems(&mut self, reporter: ProblemReporter) {
         self.problems.report_to(reporter);
         if std::mem::replace(&mut self.is_reporting, true) {
@@ -272,10 +278,12 @@ impl Server {
         });
     }
 
-    /// Limits how many more bytes per second a network (an IPv4 /24 or an IPv6 /56) receives over UDP than it sends. 0 means no limit.
+    /// Limits how many more bytes per second a network (an IPv4 /24 or an IPv6 /56) receives over
+    /// UDP than it sends. 0 means no limit.
     ///
-    /// This prevents the use of the server for amplification attacks. Responses above the limit are truncated, so that real clients
-    /// ask again over TCP. Loopback and private networks have no limit.
+    /// This prevents the use of the server for amplification attacks. Responses above the limit are
+    /// truncated, so that real clients ask again over TCP. Loopback and private networks have no
+    /// limit.
     pub fn limit_reflection(&self, octets_per_second: u32) {
         self.shared
             .reflection_limit
@@ -293,7 +301,8 @@ impl Server {
         move || shared.counters.read()
     }
 
-    /// Stops the server. It completes pending queries, closes connections and releases its addresses.
+    /// Stops the server. It completes pending queries, closes connections and releases its
+    /// addresses.
     pub async fn stop(mut self) {
         self.shared.stop.send_replace(true);
         while self.tasks.join_next().await.is_some() {}
@@ -309,7 +318,8 @@ pub(crate) fn usable_addresses(addresses: &[SocketAddr]) -> Vec<SocketAddr> {
     }
 }
 
-/// The addresses to bind if the kernel has no IPv6. All of them if none would be left, so that the error names one.
+/// The addresses to bind if the kernel has no IPv6. All of them if none would be left, so that the
+/// error names one.
 fn without_ipv6(addresses: &[SocketAddr]) -> Vec<SocketAddr> {
     let mut usable: Vec<SocketAddr> = addresses
         .iter()

@@ -1,6 +1,8 @@
-//! Looks up the names outside the zones to which services and CNAMEs point, with the resolver of this machine.
+//! Looks up the names outside the zones to which services and CNAMEs point, with the resolver of
+//! this machine.
 //!
-//! Only a query starts a lookup, so an idle server sends nothing. The query waits for it, unless there is a recent result.
+//! Only a query starts a lookup, so an idle server sends nothing. The query waits for it, unless
+//! there is a recent result.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::net::{IpAddr, Ipv4Addr, SocketAddr};
@@ -19,7 +21,8 @@ const REFRESH_AFTER: Duration = Duration::from_secs(5);
 const OUTDATED_AFTER: Duration = Duration::from_secs(30);
 /// Queries wait this long from the start of a lookup. Impatient clients give up after a second.
 const MAX_WAIT: Duration = Duration::from_millis(800);
-/// Addresses stay this long while lookups fail (RFC 8767). A name without queries is forgotten after the same time.
+/// Addresses stay this long while lookups fail (RFC 8767). A name without queries is forgotten
+/// after the same time.
 const RETENTION: Duration = Duration::from_secs(300);
 /// A name is a problem if its lookups have failed for this long.
 const PROBLEM_AFTER: Duration = Duration::from_secs(10);
@@ -27,7 +30,8 @@ const MAX_NAMES: usize = 4096;
 const MAX_ADDRESSES_PER_NAME: usize = 256;
 /// Maximum number of lookups at the same time. Each needs a thread.
 const MAX_LOOKUPS: usize = 16;
-/// Debian gives a machine's own name this address in `/etc/hosts`. It would lead each client to itself.
+/// Debian gives a machine's own name this address in `/etc/hosts`. It would lead each client to
+/// itself.
 const OWN_NAME_ADDRESS: Ipv4Addr = Ipv4Addr::new(127, 0, 1, 1);
 
 static THREADS: Semaphore = Semaphore::const_new(MAX_LOOKUPS);

@@ -15,7 +15,8 @@ use crate::zone::{RejectedData, Zone};
 /// How often to check whether the machine has the addresses of the server.
 const ADDRESS_INTERVAL: Duration = Duration::from_secs(2);
 
-/// Reports the data that the current zone ignores, and those `addresses` that the machine does not have. Ends when the server stops.
+/// Reports the data that the current zone ignores, and those `addresses` that the machine does not
+/// have. Ends when the server stops.
 pub(super) async fn report(shared: &Shared, addresses: &[SocketAddr], reporter: &ProblemReporter) {
     let (mut zones, mut checks) = (shared.zone.subscribe(), interval(ADDRESS_INTERVAL));
     checks.set_missed_tick_behavior(MissedTickBehavior::Delay);
@@ -59,9 +60,9 @@ pub(crate) fn missing_address(address: &SocketAddr) -> String {
 
 /// Describes everything that was published, and is not in the answers.
 fn unserved_data(zone: &Zone) -> Vec<String> {
-    let oversized = zone.oversized().map(|name| {
-        format!("answers for {name} lack records, because they do not all fit into a DNS message; divide them among several names or tags")
-    });
+    let oversized = zone
+        .oversized()
+        .map(|name| format!("answers for {name} lack records, because they do not all fit into a DNS message; divide them among several names or tags"));
     let without_address = zone
         .hosts_without_address()
         .map(|host| format!("clients cannot reach the services of {host}, because it has no address; add `addresses` to its host file"));

@@ -1,14 +1,16 @@
-//! A rate limit against amplification attacks, in which queries with a forged source address direct large responses to a victim.
+//! A rate limit against amplification attacks, in which queries with a forged source address direct
+//! large responses to a victim.
 //!
-//! It is similar to response rate limiting in BIND and Knot, but counts bytes: each network has a limit for how many more
-//! bytes per second it receives than it sends. Responses above the limit are truncated. They are not larger than the query
-//! then, and a real client asks again over TCP.
+//! It is similar to response rate limiting in BIND and Knot, but counts bytes: each network has a
+//! limit for how many more bytes per second it receives than it sends. Responses above the limit
+//! are truncated. They are not larger than the query then, and a real client asks again over TCP.
 
 use std::hash::{BuildHasher as _, RandomState};
 use std::net::IpAddr;
 use tokio::time::Instant;
 
-/// Number of networks that are tracked. If two networks have the same slot, each replaces the other.
+/// Number of networks that are tracked. If two networks have the same slot, each replaces the
+/// other.
 const SLOTS: usize = 8192;
 /// After a pause, a network can use the limit of this many seconds at once.
 const BURST_SECONDS: u64 = 2;
@@ -41,8 +43,8 @@ impl Default for ReflectionLimiter {
 }
 
 impl ReflectionLimiter {
-    /// Whether a response may be sent that is `extra_bytes` larger than its query. If so, it counts against the limit of
-    /// `per_second` bytes.
+    /// Whether a response may be sent that is `extra_bytes` larger than its query. If so, it counts
+    /// against the limit of `per_second` bytes.
     pub(super) fn allow(
         &mut self,
         to: IpAddr,
@@ -73,8 +75,9 @@ impl ReflectionLimiter {
     }
 }
 
-/// The network of an address: an IPv4 /24 or an IPv6 /56. `None` for loopback, private and link-local addresses (RFC 1918,
-/// RFC 3927, RFC 4193, RFC 4291 section 2.5.6): they cannot be victims outside of this network.
+/// The network of an address: an IPv4 /24 or an IPv6 /56. `None` for loopback, private and
+/// link-local addresses (RFC 1918, RFC 3927, RFC 4193, RFC 4291 section 2.5.6): they cannot be
+/// victims outside of this network.
 fn prefix(address: IpAddr) -> Option<u64> {
     const IPV4: u64 = 1 << 63;
     match address {

@@ -1,5 +1,5 @@
-//! Answers queries over TCP. Each message has its length before it (RFC 1035 section 4.2.2), and a client can send any
-//! number of queries on one connection (RFC 7766).
+//! Answers queries over TCP. Each message has its length before it (RFC 1035 section 4.2.2), and a
+//! client can send any number of queries on one connection (RFC 7766).
 
 use std::collections::HashMap;
 use std::io;
@@ -27,15 +27,16 @@ const MAX_PER_CLIENT: usize = MAX_CONNECTIONS / 4;
 const IDLE_TIMEOUT: Duration = Duration::from_secs(10);
 /// Maximum time from the first to the last byte of a query.
 const QUERY_TIMEOUT: Duration = Duration::from_secs(3);
-/// If more queries are already received, responses are collected up to this size in bytes and sent together. This and
-/// [`READ_BUFFER`] limit the number of pending queries per connection.
+/// If more queries are already received, responses are collected up to this size in bytes and sent
+/// together. This and [`READ_BUFFER`] limit the number of pending queries per connection.
 const MAX_PENDING_RESPONSES: usize = 16 << 10;
 /// Size of the read buffer, in bytes.
 const READ_BUFFER: usize = 4 << 10;
 /// Pause after an error in `accept`, such as a lack of file descriptors.
 const ACCEPT_PAUSE: Duration = Duration::from_millis(100);
 
-/// Accepts connections and answers queries until the server stops. Then it completes pending queries.
+/// Accepts connections and answers queries until the server stops. Then it completes pending
+/// queries.
 pub(super) async fn serve(listener: &TcpListener, shared: &Arc<Shared>) {
     let mut stopped = pin!(shared.stopped());
     let mut connections = JoinSet::new();
@@ -105,10 +106,11 @@ impl LastActivity {
 }
 
 impl OpenConnections {
-    /// Closes the longest idle connection if the limit is reached, to make room for one of `new_client`. Returns whether it did.
+    /// Closes the longest idle connection if the limit is reached, to make room for one of
+    /// `new_client`. Returns whether it did.
     ///
-    /// If the new client already has [`MAX_PER_CLIENT`] connections, one of its own is closed. Otherwise it is one of a client
-    /// that exceeds this number, if there is one.
+    /// If the new client already has [`MAX_PER_CLIENT`] connections, one of its own is closed.
+    /// Otherwise it is one of a client that exceeds this number, if there is one.
     fn make_room_for(&mut self, new_client: IpAddr) -> bool {
         if self.connections.len() < MAX_CONNECTIONS {
             return false;
@@ -174,7 +176,8 @@ async fn connection(stream: TcpStream, last_activity: LastActivity, shared: Arc<
     shared.counters.count_connection_dropped();
 }
 
-/// Reads the next message. Returns false if the client closed the connection, and an error if it is too slow.
+/// Reads the next message. Returns false if the client closed the connection, and an error if it is
+/// too slow.
 async fn read(stream: &mut BufReader<TcpStream>, query: &mut Vec<u8>) -> io::Result<bool> {
     let mut length = [0; 2];
     if timeout(IDLE_TIMEOUT, stream.read(&mut length[..1])).await?? == 0 {

@@ -19,7 +19,8 @@ use super::{Shared, closed_port};
 use crate::answer::{Transport, answer, answer_in_context};
 use crate::zone::Zone;
 
-/// The size of a receive buffer in bytes. The kernel may combine many queries of a client into one datagram of this size.
+/// The size of a receive buffer in bytes. The kernel may combine many queries of a client into one
+/// datagram of this size.
 const RECEIVE_BYTES: usize = 64 << 10;
 /// The initial size of the buffer for all responses of a batch.
 const RESPONSE_BYTES: usize = 128 << 10;
@@ -43,7 +44,8 @@ pub(super) async fn serve(socket: &UdpSocket, state: &UdpSocketState, shared: &S
     }
 }
 
-/// Answers the queries that have arrived. Their clients would ask another server only after seconds.
+/// Answers the queries that have arrived. Their clients would ask another server only after
+/// seconds.
 async fn answer_rest(socket: &UdpSocket, state: &UdpSocketState, shared: &Shared) {
     let mut batch = Batch::default();
     let zone = shared.zone();
@@ -55,7 +57,8 @@ async fn answer_rest(socket: &UdpSocket, state: &UdpSocketState, shared: &Shared
 
 async fn answer_all(socket: &UdpSocket, state: &UdpSocketState, shared: &Shared) {
     let mut batch = Batch::default();
-    // A socket that is bound to all addresses must send each response from the address that received the query.
+    // A socket that is bound to all addresses must send each response from the address that
+    // received the query.
     let is_unspecified = socket
         .local_addr()
         .is_ok_and(|address| address.ip().is_unspecified());
@@ -316,7 +319,8 @@ impl Responder {
             match when_writable(socket, || self.send_from(sent, socket)).await {
                 Ok(more) => sent += more,
                 Err(_) => {
-                    // The first response cannot be sent, for example to port 0. Skip it and send the others.
+                    // The first response cannot be sent, for example to port 0. Skip it and send
+                    // the others.
                     shared.counters.count_unsent();
                     sent += 1;
                 }
@@ -396,8 +400,8 @@ mod tests {
         edit.finish()
     }
 
-    /// Sends 5,000 queries for that record from `sender`. Returns how many bytes more than the queries the responses have, and
-    /// how many responses were limited.
+    /// Sends 5,000 queries for that record from `sender`. Returns how many bytes more than the
+    /// queries the responses have, and how many responses were limited.
     fn reflected(sender: [u8; 4]) -> (usize, u64) {
         const LIMIT: u32 = 64 << 10;
         let (watch, stop) = (watch::channel(Arc::new(zone())).0, watch::channel(false).0);

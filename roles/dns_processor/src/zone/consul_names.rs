@@ -1,4 +1,5 @@
-//! The names in the zones of Consul: `consul.`, and those below it. Their clients expect Consul's rules for health, and its further names.
+//! The names in the zones of Consul: `consul.`, and those below it. Their clients expect Consul's
+//! rules for health, and its further names.
 
 use std::net::SocketAddr;
 
@@ -51,7 +52,8 @@ pub(super) fn with_rules_of_consul(
     host
 }
 
-/// For `_web._tcp`, the key of `_web._tcp.service`. `relative` is the key without that of the zone, which is `apex`.
+/// For `_web._tcp`, the key of `_web._tcp.service`. `relative` is the key without that of the zone,
+/// which is `apex`.
 pub(super) fn service_key_of_short_name(apex: &[u8], relative: &[u8]) -> Option<Vec<u8>> {
     let is_short = labels(relative).next()?.get(1) == Some(&b'_');
     is_short.then(|| [apex, b"\x07service", relative].concat())

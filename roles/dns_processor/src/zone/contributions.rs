@@ -11,11 +11,12 @@ use imbl::OrdMap;
 use super::member_records::RecordSource;
 use super::rrset::Record;
 
-/// Maximum number of contributions in a sorted vector. Most names have one, and a map needs more memory.
+/// Maximum number of contributions in a sorted vector. Most names have one, and a map needs more
+/// memory.
 const MAX_SORTED: usize = 32;
 
-/// The origin of a contribution. Its order is the priority: the source first, then the member that joined earlier, then
-/// the smaller id. The time of arrival has no influence.
+/// The origin of a contribution. Its order is the priority: the source first, then the member that
+/// joined earlier, then the smaller id. The time of arrival has no influence.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct Contributor {
     pub(crate) source: RecordSource,
@@ -23,7 +24,8 @@ pub(crate) struct Contributor {
     pub(crate) node: NodeId,
 }
 
-/// A set of record types, one bit per type. It allows skipping a contribution without reading its records.
+/// A set of record types, one bit per type. It allows skipping a contribution without reading its
+/// records.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) struct TypeSet(u8);
 
@@ -110,7 +112,8 @@ impl Contribution {
         )
     }
 
-    /// The number of instances that the records stand for. The name of an address has no SRV record.
+    /// The number of instances that the records stand for. The name of an address has no SRV
+    /// record.
     fn instance_count(&self) -> u32 {
         if !self.is_instance() {
             return 0;
@@ -134,12 +137,14 @@ pub(crate) struct Contributions {
     distant: u32,
 }
 
-/// The variant depends only on the number of contributions, so that equal contributions compare as equal.
+/// The variant depends only on the number of contributions, so that equal contributions compare as
+/// equal.
 #[derive(Clone, Debug, PartialEq, Eq)]
 enum Storage {
     /// At most [`MAX_SORTED`] contributions.
     Sorted(Vec<Contribution>),
-    /// More contributions, as for a service that many hosts run. Changing a persistent map does not copy all of them.
+    /// More contributions, as for a service that many hosts run. Changing a persistent map does not
+    /// copy all of them.
     Map(OrdMap<Contributor, Contribution>),
 }
 

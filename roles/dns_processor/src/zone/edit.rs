@@ -15,7 +15,8 @@ use super::silent_entry::SilentEntry;
 use super::{HostContext, NameServer, PublishedHost, Zone, primary_of};
 use crate::dns_name::NameKey;
 
-/// A change of a [`Zone`] that can include any number of members. [`finish`](Self::finish) computes each affected name once.
+/// A change of a [`Zone`] that can include any number of members. [`finish`](Self::finish) computes
+/// each affected name once.
 pub struct ZoneEdit {
     zone: Zone,
     changed_names: BTreeSet<NameKey>,
@@ -119,7 +120,8 @@ impl ZoneEdit {
         };
     }
 
-    /// A silent host has its own names exactly while clients get one of its instances. That also depends on the other hosts.
+    /// A silent host has its own names exactly while clients get one of its instances. That also
+    /// depends on the other hosts.
     fn update_silent_names(&mut self) {
         if self.zone.silent_hosts.is_empty() {
             return;
@@ -319,7 +321,8 @@ impl<'a> MemberRecords<'a> {
         }
     }
 
-    /// The standing of records from this source. The names of the host itself do not depend on its state.
+    /// The standing of records from this source. The names of the host itself do not depend on its
+    /// state.
     fn standing(&self, source: RecordSource) -> Standing {
         match source {
             RecordSource::Service(standing) => standing.on_host(self.readiness),
@@ -331,7 +334,8 @@ impl<'a> MemberRecords<'a> {
         }
     }
 
-    /// Whether these records include the `records` of `other`, with the same priority, standing and distance.
+    /// Whether these records include the `records` of `other`, with the same priority, standing and
+    /// distance.
     fn contains(&self, other: &MemberRecords<'_>, records: &NameRecords) -> bool {
         let same_rank = self.joined == other.joined
             && self.standing(records.source) == other.standing(records.source);

@@ -1,4 +1,5 @@
-//! The state of one host in the zone: its active sections and the DNS records that result from them.
+//! The state of one host in the zone: its active sections and the DNS records that result from
+//! them.
 
 use bytes::Bytes;
 use hivemind_sections::catalog::{CatalogHost, Distance, HostServices};
@@ -31,8 +32,8 @@ pub(crate) struct HostEntry {
 }
 
 impl HostEntry {
-    /// Creates the entry from what the host published. If a section is invalid, it is rejected and the section in `last` stays active.
-    /// The registered services do not depend on that.
+    /// Creates the entry from what the host published. If a section is invalid, it is rejected and
+    /// the section in `last` stays active. The registered services do not depend on that.
     pub(crate) fn new(
         settings: &ZoneSettings,
         node: NodeId,
@@ -171,8 +172,8 @@ impl HostEntry {
     }
 }
 
-/// The active section of one kind, converted: the published one if it is valid, otherwise the last valid one.
-/// `None` if the host does not publish this kind.
+/// The active section of one kind, converted: the published one if it is valid, otherwise the last
+/// valid one. `None` if the host does not publish this kind.
 fn active_section<S: Section, T>(
     published: &PublishedHost,
     last: Option<Bytes>,

@@ -12,11 +12,13 @@ use hivemind_types::ids::{NodeName, SectionKind, Seq};
 pub struct PublishedHost {
     /// The name of the member.
     pub name: NodeName,
-    /// The position of its first join in the event log. In a conflict between two hosts, the records of the lower position are active.
+    /// The position of its first join in the event log. In a conflict between two hosts, the
+    /// records of the lower position are active.
     pub joined: u64,
     /// The version of its config.
     pub seq: Seq,
-    /// The sections of its config, as published. Kinds that this role does not subscribe to are ignored.
+    /// The sections of its config, as published. Kinds that this role does not subscribe to are
+    /// ignored.
     pub sections: BTreeMap<SectionKind, Bytes>,
     /// How suitable its services are for clients, apart from their health checks.
     pub readiness: Readiness,
@@ -40,12 +42,14 @@ pub(crate) struct HostContext {
     pub(crate) datacenter: Option<String>,
 }
 
-/// A member that is a DNS server. It gets the name `<name>.ns.<cluster zone>` and an NS record in every zone.
+/// A member that is a DNS server. It gets the name `<name>.ns.<cluster zone>` and an NS record in
+/// every zone.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct NameServer {
     /// The name of the member.
     pub name: NodeName,
-    /// The position of its first join in the event log. The lowest one is the primary in the SOA records.
+    /// The position of its first join in the event log. The lowest one is the primary in the SOA
+    /// records.
     pub joined: u64,
     /// The addresses for DNS queries.
     pub addresses: Vec<IpAddr>,

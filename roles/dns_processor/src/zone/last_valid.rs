@@ -1,5 +1,5 @@
-//! The last valid sections of hosts whose published sections are invalid. They must survive a restart: other nodes only have
-//! what was published last.
+//! The last valid sections of hosts whose published sections are invalid. They must survive a
+//! restart: other nodes only have what was published last.
 
 use hivemind_sections::Readiness;
 use hivemind_types::ids::{NodeId, NodeName, SectionKind, Seq};
@@ -19,7 +19,8 @@ pub struct LastValidSections {
 }
 
 impl LastValidSections {
-    /// A host entry with only these sections, without any that are invalid under the current settings.
+    /// A host entry with only these sections, without any that are invalid under the current
+    /// settings.
     pub(super) fn to_host_entry(&self, settings: &ZoneSettings) -> HostEntry {
         let sections = self
             .sections

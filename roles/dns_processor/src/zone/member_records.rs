@@ -17,7 +17,8 @@ use super::rrset::{Record, address_in, address_record};
 use super::settings::ZoneSettings;
 use crate::dns_name::{DnsName, NameKey, ParseNameError};
 
-/// The source of a record. Earlier variants have priority in a conflict: a record in a `dns` section never replaces a name of the cluster.
+/// The source of a record. Earlier variants have priority in a conflict: a record in a `dns`
+/// section never replaces a name of the cluster.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum RecordSource {
     /// The member is a DNS server of the cluster.
@@ -134,7 +135,8 @@ pub(crate) fn host_records(
     records
 }
 
-/// The address of a named node outside the cluster, at `<name>.node.<cluster zone>`. Empty if DNS cannot have its name.
+/// The address of a named node outside the cluster, at `<name>.node.<cluster zone>`. Empty if DNS
+/// cannot have its name.
 pub(super) fn outside_node_records(settings: &ZoneSettings, node: &OutsideNode) -> RecordsByName {
     let name = names::dns_part(&node.name).and_then(|name| {
         let path: Vec<&str> = ["node"].into_iter().chain(name.rsplit('.')).collect();
@@ -152,7 +154,8 @@ pub(super) fn outside_node_records(settings: &ZoneSettings, node: &OutsideNode) 
         .collect()
 }
 
-/// Removes the addresses of a host that the clients of this server must not get, and their reverse names.
+/// Removes the addresses of a host that the clients of this server must not get, and their reverse
+/// names.
 pub(super) fn remove_unserved(placement: &Placement, records: &mut RecordsByName) {
     if !placement.is_on_other_ship && !placement.is_out_of_reach {
         return;
@@ -165,7 +168,8 @@ pub(super) fn remove_unserved(placement: &Placement, records: &mut RecordsByName
     });
 }
 
-/// Copies of a host's names in the [mirrors](ZoneSettings::mirrors) of its datacenter. The targets of SRV records are in the mirror too.
+/// Copies of a host's names in the [mirrors](ZoneSettings::mirrors) of its datacenter. The targets
+/// of SRV records are in the mirror too.
 pub(crate) fn mirrored(
     settings: &ZoneSettings,
     records: &RecordsByName,

@@ -1,7 +1,8 @@
 //! The zone: all names that a DNS server answers for, computed from what the members publish.
 //!
-//! A [`Zone`] is an immutable value. An [edit](Zone::edit) creates the next one, which shares all unchanged data, so that
-//! its cost depends on the size of the change. The result does not depend on the order in which configs arrive.
+//! A [`Zone`] is an immutable value. An [edit](Zone::edit) creates the next one, which shares all
+//! unchanged data, so that its cost depends on the size of the change. The result does not depend
+//! on the order in which configs arrive.
 
 mod consul_names;
 mod contributions;
@@ -52,7 +53,8 @@ pub struct Zone {
     silent_hosts: OrdMap<NodeId, Arc<SilentEntry>>,
     /// Those of them with an instance in any answer.
     served_silent_hosts: OrdSet<NodeId>,
-    /// The host with each name. A host that joins again with a new id inherits its last valid sections.
+    /// The host with each name. A host that joins again with a new id inherits its last valid
+    /// sections.
     node_by_name: OrdMap<NodeName, NodeId>,
     /// Last valid sections from before a restart, of hosts whose config has not arrived yet.
     restored_hosts: OrdMap<NodeName, Arc<HostEntry>>,
@@ -95,7 +97,8 @@ impl Zone {
         }
     }
 
-    /// Adds the last valid sections from before a restart. They become active for hosts whose published sections are invalid.
+    /// Adds the last valid sections from before a restart. They become active for hosts whose
+    /// published sections are invalid.
     #[must_use]
     pub fn with_last_valid(mut self, last_valid_sections: &[LastValidSections]) -> Self {
         for host in last_valid_sections {
@@ -107,8 +110,8 @@ impl Zone {
         self
     }
 
-    /// The active sections of hosts that have published invalid ones since. They must be stored for the next start, since
-    /// no other node has them. Usually there are none.
+    /// The active sections of hosts that have published invalid ones since. They must be stored for
+    /// the next start, since no other node has them. Usually there are none.
     pub fn last_valid_sections(&self) -> Vec<LastValidSections> {
         let hosts_with_errors: BTreeSet<NodeId> = self
             .rejected_sections
@@ -148,7 +151,8 @@ impl Zone {
         &self.settings
     }
 
-    /// Whether the configs of all hosts have arrived. Until then, queries for unknown names get SERVFAIL: the name may still arrive.
+    /// Whether the configs of all hosts have arrived. Until then, queries for unknown names get
+    /// SERVFAIL: the name may still arrive.
     pub fn is_complete(&self) -> bool {
         self.complete
     }
@@ -163,8 +167,9 @@ impl Zone {
         self.names.len()
     }
 
-    /// The serial number in the SOA records. It grows with each event and with each config, and is the same on all servers
-    /// with the same state. The lower 20 bits are for configs; the number wraps around (RFC 1982). Reachability has no influence.
+    /// The serial number in the SOA records. It grows with each event and with each config, and is
+    /// the same on all servers with the same state. The lower 20 bits are for configs; the number
+    /// wraps around (RFC 1982). Reachability has no influence.
     pub fn serial(&self) -> u32 {
         const SEQ_BITS: u32 = 20;
         ((self.index << SEQ_BITS) | (self.seqs & ((1 << SEQ_BITS) - 1))) as u32
@@ -198,7 +203,8 @@ impl Zone {
         all
     }
 
-    /// Names with more records of one type than fit into a DNS message. Answers contain the records of the members that joined first.
+    /// Names with more records of one type than fit into a DNS message. Answers contain the records
+    /// of the members that joined first.
     pub fn oversized(&self) -> impl Iterator<Item = DnsName> {
         self.oversized.keys().map(NameKey::name)
     }
@@ -257,7 +263,8 @@ impl Zone {
         }
     }
 
-    /// Whether there are names below this one. Then the name exists, even without records (RFC 8020).
+    /// Whether there are names below this one. Then the name exists, even without records (RFC
+    /// 8020).
     pub(crate) fn has_below(&self, key: &[u8]) -> bool {
         let has_below = |key: &[u8]| {
             self.names

@@ -17,11 +17,13 @@ pub(crate) struct NameEntry {
     contributions: Contributions,
     /// Sorted by record type.
     record_sets: Box<[RrSet]>,
-    /// Members whose records are not active because they conflict with others, each with the member whose records are.
+    /// Members whose records are not active because they conflict with others, each with the member
+    /// whose records are.
     conflicts: Box<[(NodeId, NodeId)]>,
     oversized: bool,
     is_service: bool,
-    /// The record sets of the instances in the nearest site. `None` if all answered instances are in one site.
+    /// The record sets of the instances in the nearest site. `None` if all answered instances are
+    /// in one site.
     near: Option<Arc<NameEntry>>,
 }
 
@@ -59,7 +61,8 @@ impl NameEntry {
         self.contributions.first().is_none()
     }
 
-    /// Computes the record sets and conflicts from the contributions. If one of them is a CNAME, others with different data are not active.
+    /// Computes the record sets and conflicts from the contributions. If one of them is a CNAME,
+    /// others with different data are not active.
     pub(crate) fn update_sets(&mut self) {
         let Some(first) = self.contributions.first() else {
             *self = NameEntry::default();
@@ -78,7 +81,8 @@ impl NameEntry {
             exclusive_cname(other) != cname
                 || !(owners.is_empty() || owners.contains(&other.contributor.node))
         };
-        // An instance meets a host only at the name of their common address, where both have the same record.
+        // An instance meets a host only at the name of their common address, where both have the
+        // same record.
         let losers = self
             .contributions
             .iter()
@@ -96,7 +100,8 @@ impl NameEntry {
                 && (self.contributions.serves(contribution.standing) || !contribution.is_instance())
         };
         let active = || self.contributions.iter().filter(is_active);
-        // The addresses of several hosts at one name are alternatives, like the instances of a service. Other records are not.
+        // The addresses of several hosts at one name are alternatives, like the instances of a
+        // service. Other records are not.
         let best_addresses = [Rtype::A, Rtype::AAAA].map(|rtype| {
             let with_type = active()
                 .take_while(|other| !other.is_instance())
@@ -158,7 +163,8 @@ impl NameEntry {
         self.is_service
     }
 
-    /// The host names of a service's instances, as CNAME records. `None` if an instance has an IP address.
+    /// The host names of a service's instances, as CNAME records. `None` if an instance has an IP
+    /// address.
     pub(crate) fn host_names(&self) -> Option<&RrSet> {
         if self.is_service {
             self.set(Rtype::CNAME)
@@ -179,7 +185,8 @@ impl NameEntry {
         &self.record_sets
     }
 
-    /// Members whose records are not active because they conflict with others, each with the member whose records are.
+    /// Members whose records are not active because they conflict with others, each with the member
+    /// whose records are.
     pub(crate) fn conflicts(&self) -> &[(NodeId, NodeId)] {
         &self.conflicts
     }
@@ -190,7 +197,8 @@ impl NameEntry {
     }
 }
 
-/// A CNAME that no other record may stand beside. The CNAME of a service instance only takes the place of its addresses.
+/// A CNAME that no other record may stand beside. The CNAME of a service instance only takes the
+/// place of its addresses.
 fn exclusive_cname(contribution: &Contribution) -> Option<&[u8]> {
     contribution.cname().filter(|_| !contribution.is_instance())
 }
@@ -204,7 +212,8 @@ fn has_address<'c>(mut instances: impl Iterator<Item = &'c Contribution>) -> boo
     })
 }
 
-/// Groups records by type. `types` contains all types that occur, so that this can stop when every set is full.
+/// Groups records by type. `types` contains all types that occur, so that this can stop when every
+/// set is full.
 fn collect_records<'c>(
     contributions: impl Iterator<Item = &'c Contribution>,
     types: TypeSet,

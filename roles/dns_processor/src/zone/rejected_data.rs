@@ -8,8 +8,8 @@ use crate::dns_name::{DnsName, ParseNameError};
 
 /// Data that a host published and that is not active.
 ///
-/// If a section is invalid, the host's last valid section of that kind stays active. If a record only conflicts with
-/// another host, the host's other records are active.
+/// If a section is invalid, the host's last valid section of that kind stays active. If a record
+/// only conflicts with another host, the host's other records are active.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct RejectedData {
     /// The host that published the data.
@@ -27,7 +27,8 @@ pub struct RejectedData {
 /// Why published data is not active. The text also says what to do.
 #[derive(Clone, Debug, PartialEq, Eq, Error)]
 pub enum RejectReason {
-    /// The bytes are not a section of this kind, or the section breaks a limit of [`hivemind_sections::limits`].
+    /// The bytes are not a section of this kind, or the section breaks a limit of
+    /// [`hivemind_sections::limits`].
     #[error(transparent)]
     Section(#[from] SectionError),
     /// The DNS name of a service, tag or record is invalid.
@@ -66,8 +67,8 @@ pub enum RejectReason {
         /// The name of the records.
         name: DnsName,
     },
-    /// Another member has records at this name, and at least one of the two members has a CNAME there. Or it is the reverse name of
-    /// an address of that member.
+    /// Another member has records at this name, and at least one of the two members has a CNAME
+    /// there. Or it is the reverse name of an address of that member.
     #[error(
         "{winner_name} already has records at {name}, and a name with a CNAME, or the reverse name of a host, cannot have others; remove one of them"
     )]

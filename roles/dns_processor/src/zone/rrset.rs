@@ -7,14 +7,17 @@ use domain::base::iana::{Class, Rtype};
 
 use crate::dns_name::DnsName;
 
-/// Size of the fields between the name and the data of a record: type, class, TTL and data length (RFC 1035 section 4.1.3).
+/// Size of the fields between the name and the data of a record: type, class, TTL and data length
+/// (RFC 1035 section 4.1.3).
 pub(crate) const RECORD_HEADER: usize = 10;
 
-/// Maximum size of a record set in a response, in bytes. A message has at most 65,535 bytes (RFC 1035 section 4.2.2), and
-/// a set cannot be split, so the records with the lowest priority are omitted.
+/// Maximum size of a record set in a response, in bytes. A message has at most 65,535 bytes (RFC
+/// 1035 section 4.2.2), and a set cannot be split, so the records with the lowest priority are
+/// omitted.
 pub(crate) const MAX_SET_SIZE: usize = 60 << 10;
 
-/// A record without its name. Clones share the data, since the addresses of a host appear at each of its services and tags.
+/// A record without its name. Clones share the data, since the addresses of a host appear at each
+/// of its services and tags.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Record {
     pub(crate) rtype: Rtype,
@@ -197,7 +200,8 @@ impl RrSet {
         self.data().filter_map(|data| address_in(self.rtype, data))
     }
 
-    /// All records in wire format, without their names. They start with the record at the index `first`, which must be below [`len`](Self::len).
+    /// All records in wire format, without their names. They start with the record at the index
+    /// `first`, which must be below [`len`](Self::len).
     pub(crate) fn records_from(&self, first: u16) -> impl Iterator<Item = &[u8]> {
         let offset = match self.rtype {
             _ if first == 0 => 0,

@@ -22,7 +22,8 @@ pub(super) fn service_records(
         .instances()
         .filter_map(|instance| Some((RecordSource::Service(Standing::of(&instance)?), instance)));
     let mut records = instance_records(settings, host_name, host, instances);
-    // Another instance on this host passes its checks. That is the better one, also while the host restarts.
+    // Another instance on this host passes its checks. That is the better one, also while the host
+    // restarts.
     let healthy = RecordSource::Service(Standing::Healthy);
     let passing: Vec<NameKey> = records
         .keys()
@@ -36,7 +37,8 @@ pub(super) fn service_records(
     records
 }
 
-/// The records of some instances of a host. Each instance has one SRV record at each name of its service.
+/// The records of some instances of a host. Each instance has one SRV record at each name of its
+/// service.
 pub(super) fn instance_records<'a>(
     settings: &ZoneSettings,
     host_name: &DnsName,
@@ -44,7 +46,8 @@ pub(super) fn instance_records<'a>(
     instances: impl Iterator<Item = (RecordSource, CatalogInstance<'a>)>,
 ) -> RecordsByName {
     let mut records = RecordsByName::new();
-    // Several instances with one target, such as the ports of a service, add its addresses to a name only once.
+    // Several instances with one target, such as the ports of a service, add its addresses to a
+    // name only once.
     let mut added = BTreeSet::new();
     for (source, instance) in instances {
         let Some(target) = target_of(settings, host_name, host, &instance) else {
@@ -77,7 +80,8 @@ pub(super) fn instance_records<'a>(
     records
 }
 
-/// The target of its SRV records. An instance with an IP address of its own has a name like a host outside the cluster.
+/// The target of its SRV records. An instance with an IP address of its own has a name like a host
+/// outside the cluster.
 fn target_of(
     settings: &ZoneSettings,
     host_name: &DnsName,

@@ -11,7 +11,8 @@ use crate::dns_name::{DnsName, NameKey, ParseNameError, labels};
 /// The default zone of a cluster.
 pub const DEFAULT_ZONE: &str = "hive.";
 
-/// Maximum size of the cluster's zone name, in bytes. It leaves room for the names of services and nodes below it.
+/// Maximum size of the cluster's zone name, in bytes. It leaves room for the names of services and
+/// nodes below it.
 const MAX_CLUSTER_ZONE: usize = 100;
 
 /// Why the settings are invalid.
@@ -51,11 +52,12 @@ pub enum SettingsError {
 /// The zones of a DNS server, and how long resolvers can cache answers.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ZoneSettings {
-    /// The TTL of host and service records, in seconds. Default: 5. A higher value means fewer queries, a lower one means
-    /// that resolvers notice changes sooner.
+    /// The TTL of host and service records, in seconds. Default: 5. A higher value means fewer
+    /// queries, a lower one means that resolvers notice changes sooner.
     pub ttl: u32,
-    /// How long resolvers cache negative answers, in seconds (the SOA minimum, RFC 2308). Default: 5. A higher value means
-    /// fewer queries, a lower one means that new names are visible sooner.
+    /// How long resolvers cache negative answers, in seconds (the SOA minimum, RFC 2308).
+    /// Default: 5. A higher value means fewer queries, a lower one means that new names are visible
+    /// sooner.
     pub negative_ttl: u32,
     cluster: DnsName,
     /// Longest names first, so that the first match is the closest zone.
@@ -67,8 +69,8 @@ pub struct ZoneSettings {
 }
 
 impl ZoneSettings {
-    /// Creates settings with default TTLs. The first zone is the cluster's own; hosts can publish records in all zones.
-    /// The private reverse zones of RFC 6303 are always added.
+    /// Creates settings with default TTLs. The first zone is the cluster's own; hosts can publish
+    /// records in all zones. The private reverse zones of RFC 6303 are always added.
     ///
     /// # Errors
     /// The list is empty, or contains an invalid zone.
@@ -136,8 +138,10 @@ impl ZoneSettings {
         self.datacenters.includes(self.datacenter_of(apex), of_host)
     }
 
-    /// Limits which hosts can publish records in their `dns` sections. Each entry has a DNS name and the hosts that may publish there and
-    /// below: `example.org web* mail1`. For a name within several entries, the closest one applies. Without entries, all hosts can publish in all zones.
+    /// Limits which hosts can publish records in their `dns` sections. Each entry has a DNS name
+    /// and the hosts that may publish there and below: `example.org web* mail1`. For a name within
+    /// several entries, the closest one applies. Without entries, all hosts can publish in all
+    /// zones.
     ///
     /// # Errors
     /// An entry is not a DNS name followed by host names.
@@ -162,7 +166,8 @@ impl ZoneSettings {
         &self.cluster
     }
 
-    /// The further zones that have the names of nodes and services: `consul.`, and those below it, such as `dc1.consul.`.
+    /// The further zones that have the names of nodes and services: `consul.`, and those below it,
+    /// such as `dc1.consul.`.
     pub(crate) fn mirrors(&self) -> impl Iterator<Item = &(DnsName, NameKey)> {
         self.consul_zones()
             .filter(|(zone, _)| *zone != self.cluster)
@@ -175,7 +180,8 @@ impl ZoneSettings {
         })
     }
 
-    /// Splits the key of a name into that of its zone and the rest. `None` if that is not a zone of Consul.
+    /// Splits the key of a name into that of its zone and the rest. `None` if that is not a zone of
+    /// Consul.
     pub(crate) fn split_in_consul_zone<'k>(&self, key: &'k [u8]) -> Option<(&'k [u8], &'k [u8])> {
         let (_, apex) = self
             .consul_zones()
@@ -183,7 +189,8 @@ impl ZoneSettings {
         Some(key.split_at(apex.as_slice().len()))
     }
 
-    /// For a name at or below `near`, the key of the same name below `service`. A zone that is itself called `near` has no such names.
+    /// For a name at or below `near`, the key of the same name below `service`. A zone that is
+    /// itself called `near` has no such names.
     pub(crate) fn service_key_of_near(&self, key: &[u8]) -> Option<Vec<u8>> {
         let (zone, _) = self.zone_of(key)?;
         // A key has no root label.

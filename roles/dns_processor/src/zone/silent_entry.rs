@@ -1,7 +1,7 @@
 //! The records of the instances that are kept on a silent host.
 //!
-//! They come in addition to its [`HostEntry`](super::host_entry::HostEntry), if it still has one. There, the same instances are only a
-//! fallback, which no answer has beside these.
+//! They come in addition to its [`HostEntry`](super::host_entry::HostEntry), if it still has one.
+//! There, the same instances are only a fallback, which no answer has beside these.
 
 use hivemind_sections::catalog::Distance;
 use hivemind_sections::internal::SilentHost;
@@ -21,7 +21,8 @@ pub(super) struct SilentEntry {
     pub(super) joined: u64,
     pub(super) distance: Distance,
     pub(super) instances: Vec<NameRecords>,
-    /// The other names that clients need to reach the instances: the target of the SRV records, and aliases of services.
+    /// The other names that clients need to reach the instances: the target of the SRV records, and
+    /// aliases of services.
     pub(super) own_names: Vec<NameRecords>,
 }
 
@@ -61,7 +62,8 @@ impl SilentEntry {
     }
 }
 
-/// The CNAME records of a host that lead to a service. No open port says anything about its other records.
+/// The CNAME records of a host that lead to a service. No open port says anything about its other
+/// records.
 fn aliases_of_services(settings: &ZoneSettings, host: &SilentHost) -> Option<RecordsByName> {
     let mut section = DnsSection::of(&host.config.as_ref()?.config)?;
     let suffixes = ["service", "near"].map(|label| format!(".{label}.{}", settings.cluster()));

@@ -35,7 +35,8 @@ impl Scheme {
     }
 }
 
-/// A URL that a check can use. It is displayed without its query, because results are published to all readers of the cluster.
+/// A URL that a check can use. It is displayed without its query, because results are published to
+/// all readers of the cluster.
 #[derive(Clone, Debug)]
 pub(crate) struct CheckUrl {
     pub(crate) scheme: Scheme,

@@ -25,11 +25,13 @@ pub(crate) struct DerivedNames<'a> {
     host: &'a NodeName,
     cluster_zone: &'a str,
     host_name: String,
-    /// The names to which the host's records can be added, but no CNAME. Each has a description of the data that it has.
+    /// The names to which the host's records can be added, but no CNAME. Each has a description of
+    /// the data that it has.
     names: BTreeMap<String, &'static str>,
 }
 
-/// Why a record conflicts with another record or a derived name. Records are identified by their index.
+/// Why a record conflicts with another record or a derived name. Records are identified by their
+/// index.
 pub(crate) enum RecordConflict {
     /// The name belongs to another host, a service or a DNS server.
     NameOfOthers,
@@ -43,7 +45,8 @@ pub(crate) enum RecordConflict {
     CnameAfterRecord(usize),
     /// An earlier record is a CNAME with the same name.
     RecordAfterCname(usize),
-    /// The record and an earlier one are MX records, and one of them says that the domain accepts no mail (RFC 7505 section 3).
+    /// The record and an earlier one are MX records, and one of them says that the domain accepts
+    /// no mail (RFC 7505 section 3).
     NullMxBesideOthers,
 }
 
@@ -76,8 +79,8 @@ impl<'a> DerivedNames<'a> {
         }
     }
 
-    /// Finds records at names of others, duplicate records, and CNAMEs at names that have other data (RFC 1034 section 3.6.2).
-    /// Returns the index of the later record of each conflict.
+    /// Finds records at names of others, duplicate records, and CNAMEs at names that have other
+    /// data (RFC 1034 section 3.6.2). Returns the index of the later record of each conflict.
     pub(crate) fn conflicts(&self, records: &[&DnsRecord]) -> Vec<(usize, RecordConflict)> {
         let mut by_name: BTreeMap<&str, Vec<usize>> = BTreeMap::new();
         for (index, record) in records.iter().enumerate() {
@@ -95,7 +98,8 @@ impl<'a> DerivedNames<'a> {
         conflicts
     }
 
-    /// Checks one record against the `earlier` ones with the same name and against the derived names.
+    /// Checks one record against the `earlier` ones with the same name and against the derived
+    /// names.
     fn conflict(
         &self,
         name: &str,

@@ -61,7 +61,8 @@ pub(crate) fn read(
     records
 }
 
-/// Adds an error for each record that conflicts with another one of the file, or with a derived name.
+/// Adds an error for each record that conflicts with another one of the file, or with a derived
+/// name.
 pub(crate) fn check_conflicts(
     table: &TableReader<'_>,
     entries: &[RecordEntry],
@@ -218,7 +219,8 @@ fn invalid_data(record_type: &'static str, text: &str, example: &'static str) ->
     }
 }
 
-/// Parses `PRIORITY WEIGHT PORT TARGET` (RFC 2782). The target `.` means that the service does not exist; only then the port may be 0.
+/// Parses `PRIORITY WEIGHT PORT TARGET` (RFC 2782). The target `.` means that the service does not
+/// exist; only then the port may be 0.
 fn parse_srv(text: &str) -> Result<RecordData, FileProblem> {
     let invalid = || {
         invalid_data(
@@ -250,7 +252,8 @@ fn parse_srv(text: &str) -> Result<RecordData, FileProblem> {
     })
 }
 
-/// Parses `PREFERENCE EXCHANGE` (RFC 1035 section 3.3.9). The exchange `.` means that the domain accepts no mail (RFC 7505).
+/// Parses `PREFERENCE EXCHANGE` (RFC 1035 section 3.3.9). The exchange `.` means that the domain
+/// accepts no mail (RFC 7505).
 fn parse_mx(text: &str) -> Result<RecordData, FileProblem> {
     let invalid = || {
         invalid_data(

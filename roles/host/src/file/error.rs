@@ -19,7 +19,8 @@ pub struct HostFileError {
     pub line: usize,
     /// The column in characters, from 1.
     pub column: usize,
-    /// The path of the key, such as `service[0].port`; entries are counted from 0. Empty if the error concerns no key.
+    /// The path of the key, such as `service[0].port`; entries are counted from 0. Empty if the
+    /// error concerns no key.
     pub key: String,
     /// What is wrong.
     pub problem: FileProblem,
@@ -128,7 +129,8 @@ pub enum FileProblem {
     /// Another file of the host has the same record.
     #[error("the same record is already defined at {location}; remove one of the two")]
     DuplicateRecordInOtherFile { location: String },
-    /// A name has a CNAME and other data (RFC 1034 section 3.6.2), one of them in another file of the host.
+    /// A name has a CNAME and other data (RFC 1034 section 3.6.2), one of them in another file of
+    /// the host.
     #[error(
         "a name with a CNAME cannot have other records, but `{name}` also has {other} at {location}; remove one of the two"
     )]

@@ -6,7 +6,8 @@ use hivemind_toml_reader::line_and_column;
 
 use super::error::{FileProblem, HostFileError};
 
-/// Maximum number of errors that are reported for one file. If there are more, the last one counts the rest.
+/// Maximum number of errors that are reported for one file. If there are more, the last one counts
+/// the rest.
 pub const MAX_ERRORS: usize = 20;
 
 /// The errors found so far in one file, with their byte offsets and keys.
@@ -53,7 +54,8 @@ impl ErrorList {
         self.errors.is_empty()
     }
 
-    /// Returns the errors in the order of their lines. If there are more than [`MAX_ERRORS`], the last one counts the rest.
+    /// Returns the errors in the order of their lines. If there are more than [`MAX_ERRORS`], the
+    /// last one counts the rest.
     pub(crate) fn into_errors(mut self, file: &Path, text: &str) -> Vec<HostFileError> {
         self.errors.sort_by_key(|(offset, ..)| *offset);
         if self.errors.len() > MAX_ERRORS {

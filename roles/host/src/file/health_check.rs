@@ -220,7 +220,8 @@ fn read_url(field: &Field<'_>, service: &ServiceEntry, errors: &mut ErrorList) -
     Some(probe)
 }
 
-/// A path asks the instance where its clients do. Only the running host knows its own address, so loopback stands for that.
+/// A path asks the instance where its clients do. Only the running host knows its own address, so
+/// loopback stands for that.
 fn probe_of_path(path: &str, service: &ServiceEntry) -> UrlProbe {
     let server = match service.address.parse::<IpAddr>() {
         Ok(ip) => SocketAddr::new(ip, service.port).to_string(),
@@ -249,7 +250,8 @@ fn read_command(field: &Field<'_>, errors: &mut ErrorList) -> Option<Vec<String>
     (errors.len() == errors_before).then_some(command)
 }
 
-/// Gives the options of HTTP and gRPC to the checks that can have them. An option that no check can have is an error.
+/// Gives the options of HTTP and gRPC to the checks that can have them. An option that no check can
+/// have is an error.
 fn add_http_options(
     table: &TableReader<'_>,
     checks: &mut [(CheckKey, CheckSpec)],

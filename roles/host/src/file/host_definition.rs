@@ -15,7 +15,8 @@ use super::service_definitions::ServiceDefinitions;
 /// The content of a valid host file, or of several that describe one host.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct HostDefinition {
-    /// The name, addresses, routes and records. Its services are a conversion of `services`, which released functions lend out.
+    /// The name, addresses, routes and records. Its services are a conversion of `services`, which
+    /// released functions lend out.
     pub(crate) file: HostFile,
     pub(crate) services: ServiceDefinitions,
     /// The positions of the routes with `near = true`.
@@ -44,7 +45,8 @@ impl HostDefinition {
         &self.file.name
     }
 
-    /// The sections to publish, with these services. A kind that lost its last entry must reach its subscribers too, so none is missing.
+    /// The sections to publish, with these services. A kind that lost its last entry must reach its
+    /// subscribers too, so none is missing.
     pub fn sections(&self, services: &HostServices) -> Vec<ConfigSection> {
         vec![
             encode(&self.file.dns),

@@ -1,4 +1,5 @@
-//! Merges several host files into one host. Files that are valid one by one can still conflict with each other.
+//! Merges several host files into one host. Files that are valid one by one can still conflict with
+//! each other.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
@@ -22,7 +23,8 @@ use super::service_definitions::ServiceDefinitions;
 use super::services::repeated_id;
 use super::{EntryOffsets, HostDefinition, HostFile, MAX_ERRORS, ParsedHost, parse_host};
 
-/// The name of the host file in the data folder, which has the services that were registered with `hivemind service`.
+/// The name of the host file in the data folder, which has the services that were registered with
+/// `hivemind service`.
 pub const REGISTERED_SERVICES_FILE: &str = "host-services.toml";
 
 /// A valid file that describes the host or a part of it.
@@ -102,10 +104,12 @@ impl ParsedFile {
 /// The origin of a record: its file, its index there, and its byte offset.
 type RecordOrigin<'a> = (&'a ParsedFile, usize, usize);
 
-/// Merges `files`, in their order, into the host `name`. The same address may appear in several files.
+/// Merges `files`, in their order, into the host `name`. The same address may appear in several
+/// files.
 ///
 /// # Errors
-/// All conflicts between the files, by file and line, at most [`MAX_ERRORS`] per file. A conflict is reported for the later file.
+/// All conflicts between the files, by file and line, at most [`MAX_ERRORS`] per file. A conflict
+/// is reported for the later file.
 pub(crate) fn merge(
     name: &NodeName,
     files: &[&ParsedFile],
@@ -343,7 +347,8 @@ fn merge_records<'a>(
     records
 }
 
-/// Sorts errors by file and line. If a file has more than [`MAX_ERRORS`], its last one counts the rest.
+/// Sorts errors by file and line. If a file has more than [`MAX_ERRORS`], its last one counts the
+/// rest.
 fn sort_and_limit(errors: Vec<HostFileError>) -> Vec<HostFileError> {
     let mut by_file: BTreeMap<PathBuf, Vec<HostFileError>> = BTreeMap::new();
     for error in errors {

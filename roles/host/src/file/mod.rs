@@ -1,7 +1,7 @@
 //! Parses and checks host files. The format is documented in `docs/reference/host-files.md`.
 //!
-//! This module does not access the file system: [`parse`] takes the bytes of a file, and returns a [`HostFile`] or all
-//! errors in the file.
+//! This module does not access the file system: [`parse`] takes the bytes of a file, and returns a
+//! [`HostFile`] or all errors in the file.
 
 pub(crate) mod check_request;
 mod check_tables;
@@ -47,11 +47,12 @@ use table_reader::TableReader;
 /// Maximum size of a host file, in bytes.
 pub const MAX_FILE: usize = 512 << 10;
 
-/// Parses a host file. `file` is its path in error messages. The file name without `.toml` is the default host name.
+/// Parses a host file. `file` is its path in error messages. The file name without `.toml` is the
+/// default host name.
 ///
 /// # Errors
-/// All errors in the file, in the order of its lines, at most [`MAX_ERRORS`]. If the file is not valid TOML, only the first
-/// syntax error: what follows it cannot be interpreted reliably.
+/// All errors in the file, in the order of its lines, at most [`MAX_ERRORS`]. If the file is not
+/// valid TOML, only the first syntax error: what follows it cannot be interpreted reliably.
 pub fn parse(
     file: &Path,
     bytes: &[u8],
@@ -120,7 +121,8 @@ impl EntryOffsets {
     }
 }
 
-/// Like [`parse`], but also returns positions. If `expected_name` is given, the file must describe that host.
+/// Like [`parse`], but also returns positions. If `expected_name` is given, the file must describe
+/// that host.
 pub(crate) fn parse_host(
     file: &Path,
     bytes: &[u8],

@@ -1,4 +1,5 @@
-//! The content of host files in the shapes that 0.1.1 has released, and their conversions. They cannot grow.
+//! The content of host files in the shapes that 0.1.1 has released, and their conversions. They
+//! cannot grow.
 
 use std::time::Duration;
 
@@ -13,8 +14,9 @@ use super::check_url::{CheckUrl, Scheme};
 use super::health_check::DEFAULT_INTERVAL;
 use super::service_definitions::ServiceDefinitions;
 
-/// The content of a valid host file, or of several that describe one host. It has only the services without an id or an address, and
-/// only their released options. [`HostDefinition`](super::HostDefinition) has all.
+/// The content of a valid host file, or of several that describe one host. It has only the services
+/// without an id or an address, and only their released options.
+/// [`HostDefinition`](super::HostDefinition) has all.
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[cfg_attr(feature = "io", derive(serde::Serialize, serde::Deserialize))]
 pub struct HostFile {
@@ -45,7 +47,8 @@ impl HostFile {
         }
     }
 
-    /// The sections to publish. There is always one of each kind: a kind that lost its last entry must reach its subscribers too.
+    /// The sections to publish. There is always one of each kind: a kind that lost its last entry
+    /// must reach its subscribers too.
     pub fn sections(&self) -> Vec<ConfigSection> {
         vec![
             encode(&self.dns),
@@ -87,7 +90,8 @@ pub struct HealthCheck {
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[cfg_attr(feature = "io", derive(serde::Serialize, serde::Deserialize))]
 pub enum CheckTarget {
-    /// The answer to a request has a status from 200 to 399, and contains the expected text. Status 429 is a warning.
+    /// The answer to a request has a status from 200 to 399, and contains the expected text. Status
+    /// 429 is a warning.
     Http(HttpTarget),
     /// The connection is accepted. A gRPC check has this shape too, which says only a part of it.
     Tcp {
@@ -114,7 +118,8 @@ pub struct HttpTarget {
     pub tls: Option<Verification>,
     /// `host:port`.
     pub address: String,
-    /// The path and query. With `check_method` or `check_headers`, further lines follow: the method, and one for each header.
+    /// The path and query. With `check_method` or `check_headers`, further lines follow: the
+    /// method, and one for each header.
     pub path: String,
     /// A text that the body of the answer must contain.
     pub body: Option<String>,
@@ -124,7 +129,8 @@ pub struct HttpTarget {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[cfg_attr(feature = "io", derive(serde::Serialize, serde::Deserialize))]
 pub enum Verification {
-    /// The certificate must be valid for the host in the URL, and signed by a certificate authority that the system trusts.
+    /// The certificate must be valid for the host in the URL, and signed by a certificate authority
+    /// that the system trusts.
     SystemRoots,
     /// Any certificate is accepted.
     Off,

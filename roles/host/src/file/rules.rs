@@ -46,7 +46,8 @@ impl HostFileRules {
         Ok(self)
     }
 
-    /// Reserves all names that consist of `prefix` and a number. With `voter`, no host can be named `voter1`.
+    /// Reserves all names that consist of `prefix` and a number. With `voter`, no host can be named
+    /// `voter1`.
     #[must_use]
     pub fn reserving(mut self, prefix: &str) -> Self {
         self.reserved_prefixes.push(prefix.to_owned());

@@ -116,7 +116,8 @@ fn unknown_value(found: &str, known: &'static str) -> FileProblem {
     }
 }
 
-/// `None` if its name or port is missing or invalid. The other keys are read anyway, so that one run finds all errors.
+/// `None` if its name or port is missing or invalid. The other keys are read anyway, so that one
+/// run finds all errors.
 fn read_service(table: &TableReader<'_>, errors: &mut ErrorList) -> Option<ServiceEntry> {
     let name = read_name(table, errors);
     let port = read_port(table, errors);

@@ -25,12 +25,14 @@ pub(crate) struct TableReader<'a> {
     table: &'a DeTable<'a>,
     offset: usize,
     path: String,
-    /// The values of misspelled keys, by the key that was probably meant. They are read too, so that one run finds all errors.
+    /// The values of misspelled keys, by the key that was probably meant. They are read too, so
+    /// that one run finds all errors.
     misspelled: Vec<(&'static str, Field<'a>)>,
 }
 
 impl<'a> TableReader<'a> {
-    /// Starts to read `table`, which has the key `path` and starts at `offset`. Adds an error for each key that is not in `known`.
+    /// Starts to read `table`, which has the key `path` and starts at `offset`. Adds an error for
+    /// each key that is not in `known`.
     pub(crate) fn new(
         table: &'a DeTable<'a>,
         offset: usize,
@@ -226,7 +228,8 @@ impl<'a> Field<'a> {
         Some(*value)
     }
 
-    /// The value as an integer in `range`. Adds the error `out_of_range`, which gets the number as text, for any other integer.
+    /// The value as an integer in `range`. Adds the error `out_of_range`, which gets the number as
+    /// text, for any other integer.
     pub(crate) fn integer(
         &self,
         range: RangeInclusive<u32>,
@@ -252,7 +255,8 @@ impl<'a> Field<'a> {
         in_range
     }
 
-    /// The value as a duration such as `"5 s"`, or as a number of seconds. Like [`integer`](Self::integer), with a range of seconds.
+    /// The value as a duration such as `"5 s"`, or as a number of seconds. Like
+    /// [`integer`](Self::integer), with a range of seconds.
     pub(crate) fn duration(
         &self,
         range: RangeInclusive<u32>,

@@ -1,7 +1,9 @@
-//! Confirms registrations that follow each other closely at a cost that does not grow with the instances of the host.
+//! Confirms registrations that follow each other closely at a cost that does not grow with the
+//! instances of the host.
 //!
-//! Storing and publishing take time for each instance. So in a *burst*, a request that only adds instances is checked alone, and is
-//! *deferred*: it gets its answer when it is in the journal. The host *settles* these together, before it does anything else.
+//! Storing and publishing take time for each instance. So in a *burst*, a request that only adds
+//! instances is checked alone, and is *deferred*: it gets its answer when it is in the journal. The
+//! host *settles* these together, before it does anything else.
 
 use std::time::Duration;
 
@@ -47,7 +49,8 @@ impl Burst {
         }
     }
 
-    /// The next registration is published at once. So a caller that reads after each one gets no journal, and a busy one loses little.
+    /// The next registration is published at once. So a caller that reads after each one gets no
+    /// journal, and a busy one loses little.
     fn interrupt(&mut self) {
         self.registrations = self.registrations.min(MIN_REGISTRATIONS).saturating_sub(1);
     }
@@ -91,10 +94,11 @@ pub(super) struct Unsettled {
 }
 
 impl OwnServices {
-    /// Confirms a request without publishing it. The host files must have no errors. `None`: it needs [`handle`](Self::handle), which
-    /// also finds all reasons to refuse it.
+    /// Confirms a request without publishing it. The host files must have no errors. `None`: it
+    /// needs [`handle`](Self::handle), which also finds all reasons to refuse it.
     pub(crate) async fn defer(&mut self, request: &ChangeRequest) -> Option<ChangeResponse> {
-        // Version 0.1.2 would not read the journal. It cannot return once the cluster has the reserves.
+        // Version 0.1.2 would not read the journal. It cannot return once the cluster has the
+        // reserves.
         if !self.has_reserves
             || request.needs_released_format
             || self.store.damage.is_some()
@@ -217,7 +221,8 @@ impl OwnServices {
         self.unsettled.failure.is_some()
     }
 
-    /// Starts the checks of the deferred registrations, and moves these from the journal to the other files.
+    /// Starts the checks of the deferred registrations, and moves these from the journal to the
+    /// other files.
     pub(crate) async fn settle(&mut self, watch: &mut FolderWatch) {
         if !self.journal.may_exist() {
             self.unsettled = Unsettled::default();

@@ -1,4 +1,5 @@
-//! What the changes of one request would do. Each verb is here once, for the instances of all sources.
+//! What the changes of one request would do. Each verb is here once, for the instances of all
+//! sources.
 
 use std::collections::BTreeSet;
 use std::net::IpAddr;
@@ -49,7 +50,8 @@ pub(super) struct Effects {
     pub(super) registrations: Registrations,
     /// The instances with an id and the checks that it puts there, whether they are new or not.
     pub(super) put: ServiceDefinitions,
-    /// The services are at most this large afterwards. Only known for an [addition](Self::addition_to).
+    /// The services are at most this large afterwards. Only known for an
+    /// [addition](Self::addition_to).
     pub(super) size_bound: Option<ServicesSize>,
     pub(super) edits: Edits,
     /// The last service without an id that it defines.
@@ -71,7 +73,8 @@ pub(super) struct Effects {
 }
 
 impl Effects {
-    /// The new instances with their checks, if nothing else changes. The host then measures, encodes and starts only these.
+    /// The new instances with their checks, if nothing else changes. The host then measures,
+    /// encodes and starts only these.
     pub(super) fn addition_to(&self, before: &Registrations) -> Option<&ServiceDefinitions> {
         let Registrations {
             with_id,
@@ -216,7 +219,8 @@ impl Draft<'_> {
         }
     }
 
-    /// Authorizes a change of the checks of an instance that was registered with an id, or of the checks of the whole host.
+    /// Authorizes a change of the checks of an instance that was registered with an id, or of the
+    /// checks of the whole host.
     fn authorize_checks(&self, service: Option<&ServiceKey>) -> Result<(), ServiceRequestError> {
         let Some(service) = service else {
             return self.require_grant("*", |grants| grants.allow_registration("*"));
@@ -242,8 +246,7 @@ impl Draft<'_> {
         }
         Err(Forbidden(
             "a check that runs a program has the rights of the daemon; add it as root, write it to a host file, or set \
-             roles.host.allow_exec = true in node.toml and use the right admin"
-                .to_owned(),
+             roles.host.allow_exec = true in node.toml and use the right admin".to_owned(),
         ))
     }
 
@@ -286,7 +289,8 @@ impl Draft<'_> {
         Ok(())
     }
 
-    /// Programs register with an id, and their names and tags can be any texts. So only the checks go through the parser of host files.
+    /// Programs register with an id, and their names and tags can be any texts. So only the checks
+    /// go through the parser of host files.
     fn define_with_id(&mut self, keys: Map<String, Value>) -> Result<(), ServiceRequestError> {
         let (of_checks, mut own): (Map<_, _>, Map<_, _>) = keys
             .into_iter()
@@ -336,7 +340,9 @@ impl Draft<'_> {
                     .iter()
                     .any(runs_program)
             {
-                return Err(Forbidden("a program checks this instance; to give it another name or port, remove it first".to_owned()));
+                return Err(Forbidden(
+                    "a program checks this instance; to give it another name or port, remove it first".to_owned(),
+                ));
             }
         }
         if self
@@ -372,7 +378,8 @@ impl Draft<'_> {
             self.effects.registrations.remove(entry);
             removed.push(entry.clone());
         }
-        // The file is read, because its services are not published while they conflict with another file.
+        // The file is read, because its services are not published while they conflict with another
+        // file.
         let name = match target {
             Target::Named(name) => Some(name.clone()),
             _ => selected
@@ -478,9 +485,9 @@ impl Draft<'_> {
                 continue;
             };
             if source == Source::Registry && self.request.needs_released_format {
-                self.effects
-                    .warnings
-                    .push(format!("`{key}` is in the registry, so nodes with version 0.1.1 still serve it; delete its entry"));
+                self.effects.warnings.push(format!(
+                    "`{key}` is in the registry, so nodes with version 0.1.1 still serve it; delete its entry"
+                ));
             }
             // The files of other instances have room for a label.
             let label: String = reason

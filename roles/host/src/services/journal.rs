@@ -1,6 +1,7 @@
 //! The registrations that are confirmed, but not yet in the other files: one line of JSON for each.
 //!
-//! No other change is made while the file exists. So a start can add its lines again, also if the other files have them already.
+//! No other change is made while the file exists. So a start can add its lines again, also if the
+//! other files have them already.
 
 use std::error::Error;
 use std::fs::{self, File};
@@ -90,7 +91,8 @@ impl Journal {
         self.may_exist
     }
 
-    /// The line is durable when this returns. After an error, the file must be removed before the next call.
+    /// The line is durable when this returns. After an error, the file must be removed before the
+    /// next call.
     pub(super) async fn append(&mut self, addition: &Addition) -> io::Result<()> {
         let mut line = serde_json::to_vec(addition)?;
         line.push(b'\n');

@@ -1,4 +1,5 @@
-//! Tells an orderly restart of the daemon from a crash or a reboot. Only after the former are the instances likely to have the same processes.
+//! Tells an orderly restart of the daemon from a crash or a reboot. Only after the former are the
+//! instances likely to have the same processes.
 //!
 //! The role empties a file when it starts, and writes its state to it when it stops.
 
@@ -18,7 +19,8 @@ const FILE: &str = "host-last-stop.json";
 const BOOT_ID: &str = "/proc/sys/kernel/random/boot_id";
 /// After a longer stop, the results of probes are too old. A report has a lifetime of its own.
 const RESULT_LIFETIME: Duration = Duration::from_mins(1);
-/// How far the wall clock may drift from the uptime during a restart. A reboot moves the boot time much further.
+/// How far the wall clock may drift from the uptime during a restart. A reboot moves the boot time
+/// much further.
 const BOOT_TIME_TOLERANCE: Duration = Duration::from_secs(2);
 
 /// How the former process has ended.
@@ -58,9 +60,11 @@ impl Content {
     fn is_from_boot(&self, id: Option<&str>, time: Duration) -> bool {
         match (&self.boot_id, id) {
             (Some(saved), Some(current)) => saved == current,
-            // Without `/proc`, only the clocks tell. If the wall clock was set in between, that counts as a reboot.
+            // Without `/proc`, only the clocks tell. If the wall clock was set in between, that
+            // counts as a reboot.
             _ => {
-                // A device without a battery clock boots at the same date each time, so its clock restarts too.
+                // A device without a battery clock boots at the same date each time, so its clock
+                // restarts too.
                 let has_clock_restarted = unix_time() < self.stopped_at;
                 !has_clock_restarted
                     && self

@@ -44,7 +44,8 @@ use crate::file::{HostDefinition, ServiceDefinitions};
 use crate::health_checks::{HealthChecks, Report, Reports, SavedChecks};
 use crate::watch::FolderWatch;
 
-/// A start without saved results waits this long for the first ones, so that an upgrade takes no healthy instance out of service.
+/// A start without saved results waits this long for the first ones, so that an upgrade takes no
+/// healthy instance out of service.
 const FIRST_RESULTS: Duration = Duration::from_secs(2);
 /// The shortest time between two rounds of [`OwnServices::maintain`].
 const MAINTENANCE_INTERVAL: Duration = Duration::from_secs(1);
@@ -72,7 +73,8 @@ pub(crate) struct OwnServices {
     /// All services are at most this large. `None` after a change other than an addition.
     size_bound: Option<ServicesSize>,
     reports: Reports,
-    /// The checks that have not reported since a drain began. Such a report may be from a former process, so a resume discards it.
+    /// The checks that have not reported since a drain began. Such a report may be from a former
+    /// process, so a resume discards it.
     reported_before_drain: BTreeSet<CheckKey>,
     /// The time of each report in the store.
     saved_reports: BTreeMap<CheckKey, Instant>,
@@ -126,7 +128,8 @@ impl OwnServices {
         services
     }
 
-    /// Decides which results of the former process still count. Call it when the host files have been read.
+    /// Decides which results of the former process still count. Call it when the host files have
+    /// been read.
     pub(crate) async fn take_over(&mut self) {
         match self.last_stop.take().await {
             LastStop::Unknown => return,
@@ -237,7 +240,8 @@ impl OwnServices {
             .chain(self.registrations.rollout_drains.problems())
     }
 
-    /// Continues with a new content of the host files. The host then publishes `address` as its first address.
+    /// Continues with a new content of the host files. The host then publishes `address` as its
+    /// first address.
     ///
     /// # Errors
     /// It does not fit together with the registered services. Nothing was changed.
@@ -272,7 +276,8 @@ impl OwnServices {
             .map(ServiceEntry::key)
             .collect();
         let has_forgotten = self.update_checks();
-        // A new instance is left out until its first result. If it replaces another, its service could have none meanwhile.
+        // A new instance is left out until its first result. If it replaces another, its service
+        // could have none meanwhile.
         let replacements = replacements(&before.entries, &host.services.entries);
         self.checks
             .recheck(|check| belongs_to(check, &replacements));
@@ -282,7 +287,8 @@ impl OwnServices {
         Ok(())
     }
 
-    /// Follows a change of the instances. If a removed one returns, it is not drained. Returns whether anything was forgotten.
+    /// Follows a change of the instances. If a removed one returns, it is not drained. Returns
+    /// whether anything was forgotten.
     fn update_checks(&mut self) -> bool {
         let all = self.all();
         let known_before = self.registrations.drains.len() + self.reports.len();
@@ -313,7 +319,8 @@ impl OwnServices {
         request: &ChangeRequest,
         watch: &mut FolderWatch,
     ) -> Result<ChangeResponse, ServiceRequestError> {
-        // Saving now would overwrite a file that the operator can still repair, and an unknown id may be in it.
+        // Saving now would overwrite a file that the operator can still repair, and an unknown id
+        // may be in it.
         if let Some(damage) = &self.store.damage
             && !matches!(&request.changes[..], [change] if is_by_name(change))
         {
@@ -414,7 +421,8 @@ impl OwnServices {
         applied.map(|()| draft.effects)
     }
 
-    /// Checks that the host can publish the result. Returns the new content of the [`RegisteredFile`], if it changes.
+    /// Checks that the host can publish the result. Returns the new content of the
+    /// [`RegisteredFile`], if it changes.
     async fn check_effects(
         &self,
         request: &ChangeRequest,
@@ -503,7 +511,8 @@ impl OwnServices {
         }
     }
 
-    /// Discards the results of the instances that may have new processes. That comes first, so no file has a resume with an old report.
+    /// Discards the results of the instances that may have new processes. That comes first, so no
+    /// file has a resume with an old report.
     async fn recheck(&mut self, request: &ChangeRequest, effects: &Effects) {
         let rechecked: BTreeSet<_> = effects.rechecked.iter().cloned().collect();
         let mut resumed = BTreeSet::new();
@@ -517,7 +526,8 @@ impl OwnServices {
             .recheck(|check| belongs_to(check, &rechecked) || belongs_to(check, &resumed));
         self.has_changed = true;
         if !request.keeps_reports {
-            // A deploy script drains, restarts, reports and resumes. Its report must count, because no other may follow for a whole TTL.
+            // A deploy script drains, restarts, reports and resumes. Its report must count, because
+            // no other may follow for a whole TTL.
             let outdated: BTreeSet<_> = self
                 .reported_before_drain
                 .iter()
@@ -651,7 +661,8 @@ impl OwnServices {
         self.note_saved_reports();
     }
 
-    /// The instances that are going to be removed because a check fails, by their ids, with the time.
+    /// The instances that are going to be removed because a check fails, by their ids, with the
+    /// time.
     fn removals(&self) -> impl Iterator<Item = (String, Instant)> {
         self.registrations
             .with_id

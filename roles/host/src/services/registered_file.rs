@@ -1,4 +1,5 @@
-//! The services that clients have registered without an id. They are one more host file, which the daemon writes to its data folder.
+//! The services that clients have registered without an id. They are one more host file, which the
+//! daemon writes to its data folder.
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
@@ -165,7 +166,8 @@ impl RegisteredFile {
             .ok_or_else(stopped)
     }
 
-    /// The host with these tables. `None` if they correct some errors of the host files, but not all.
+    /// The host with these tables. `None` if they correct some errors of the host files, but not
+    /// all.
     ///
     /// # Errors
     /// The change would not be published, because the host files have errors.

@@ -1,4 +1,5 @@
-//! Decides which requests may use the reserve beyond the limits of a host. A caller is a credential; all clients without one count as one.
+//! Decides which requests may use the reserve beyond the limits of a host. A caller is a
+//! credential; all clients without one count as one.
 
 use hivemind_sections::catalog::{Change, ChangeRequest};
 use hivemind_sections::internal::{ServicesSize, size_of_services};

@@ -1,6 +1,8 @@
-//! The drains that rollouts have made. They are apart from those of operators, so a rollout can end only its own.
+//! The drains that rollouts have made. They are apart from those of operators, so a rollout can end
+//! only its own.
 //!
-//! Such a drain is about a whole service. So it also covers an instance that the new release registers again, or under another id.
+//! Such a drain is about a whole service. So it also covers an instance that the new release
+//! registers again, or under another id.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -96,12 +98,14 @@ impl RolloutDrains {
     }
 
     pub(super) fn problems(&self) -> impl Iterator<Item = Symptom> {
-        self.0.iter().filter(|(_, drain)| !drain.is_running).map(|(service, RolloutDrain { run, .. })| {
-            let message = format!(
-                "a rollout has left the service `{service}` drained; see `hivemind runs show {run}`. Roll out a release that works, or run \
-                 `hivemind service resume {service}` on this host"
-            );
-            Symptom::new(ProblemKind::Role, "rollout", message).about(ProblemSubject::Service(service.to_string()))
-        })
+        self.0.iter().filter(|(_, drain)| !drain.is_running).map(
+            |(service, RolloutDrain { run, .. })| {
+                let message =
+                    format!("a rollout has left the service `{service}` drained; see `hivemind runs show {run}`. Roll out a release that works, or run \
+                 `hivemind service resume {service}` on this host");
+                Symptom::new(ProblemKind::Role, "rollout", message)
+                    .about(ProblemSubject::Service(service.to_string()))
+            },
+        )
     }
 }

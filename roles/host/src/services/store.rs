@@ -1,4 +1,5 @@
-//! Keeps what clients have said about the services of this host in its data folder. Only this file knows the layout, which 0.1.1 can read.
+//! Keeps what clients have said about the services of this host in its data folder. Only this file
+//! knows the layout, which 0.1.1 can read.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::error::Error;
@@ -91,7 +92,8 @@ impl InstancesFile {
 /// The JSON of instances or checks, by their ids.
 type Encoded = BTreeMap<String, Box<RawValue>>;
 
-/// Writes an [`InstancesFile`]. It keeps each part encoded, so that an addition encodes only the new ones.
+/// Writes an [`InstancesFile`]. It keeps each part encoded, so that an addition encodes only the
+/// new ones.
 #[derive(Default, Serialize)]
 struct EncodedInstances {
     instances: Encoded,
@@ -164,7 +166,8 @@ impl EncodedInstances {
     }
 }
 
-/// Whether 0.1.1 can run these instances with an id. Others need the feature `services-2`, which raises the format of the data folder.
+/// Whether 0.1.1 can run these instances with an id. Others need the feature `services-2`, which
+/// raises the format of the data folder.
 pub(super) fn has_only_released_options(services: &ServiceDefinitions) -> bool {
     let mut services = services.clone();
     // 0.1.1 has accepted these options on Consul's port, so they must also work during an upgrade.
@@ -305,9 +308,11 @@ pub(super) struct Store {
     written: BTreeMap<&'static str, Digest256>,
     /// The registrations of the last [`save`](Self::save), if that has succeeded.
     encoded: Option<EncodedInstances>,
-    /// Why [`INSTANCES_FILE`] cannot be read. The operator can still repair it, so its instances must not change.
+    /// Why [`INSTANCES_FILE`] cannot be read. The operator can still repair it, so its instances
+    /// must not change.
     pub(super) damage: Option<String>,
-    /// The problem if [`STATE_FILE`] was damaged at the start, until an operator drains or resumes a service.
+    /// The problem if [`STATE_FILE`] was damaged at the start, until an operator drains or resumes
+    /// a service.
     pub(super) lost_drains: Option<String>,
 }
 
@@ -439,7 +444,8 @@ impl Store {
         Ok(())
     }
 
-    /// Saves the content of the host files, so that health checks and `drain` also work after a restart if a file has an error then.
+    /// Saves the content of the host files, so that health checks and `drain` also work after a
+    /// restart if a file has an error then.
     pub(super) async fn save_last_valid(&mut self, host: &HostDefinition) {
         let file = LastValidFile {
             file: host.file.clone(),

@@ -1,9 +1,10 @@
 //! Watches a folder of host files and reports each change within a fraction of a second.
 //!
-//! inotify reports that a file changed, but not its final state. So after each burst of events the folder is listed, and
-//! files that may have changed are read. This treats renames, editor backups and replaced symbolic links alike. The
-//! folders that symbolic links lead through are watched too. A periodic scan finds what inotify cannot report. If inotify is not available,
-//! because a limit of the system is reached, the scan runs more often and finds everything.
+//! inotify reports that a file changed, but not its final state. So after each burst of events the
+//! folder is listed, and files that may have changed are read. This treats renames, editor backups
+//! and replaced symbolic links alike. The folders that symbolic links lead through are watched too.
+//! A periodic scan finds what inotify cannot report. If inotify is not available, because a limit
+//! of the system is reached, the scan runs more often and finds everything.
 
 mod pending_changes;
 pub(crate) mod scan;
@@ -38,7 +39,8 @@ const MAX_BURST: Duration = Duration::from_millis(100);
 const SCAN_INTERVAL: Duration = Duration::from_secs(5);
 /// How often the folder is scanned while inotify is not available.
 const SCAN_INTERVAL_WITHOUT_INOTIFY: Duration = Duration::from_secs(1);
-/// Capacity of the channel for changes. If it is full, the folder is not scanned until the receiver catches up.
+/// Capacity of the channel for changes. If it is full, the folder is not scanned until the receiver
+/// catches up.
 const CHANGES_CAPACITY: usize = 16;
 
 /// Why a folder cannot be watched.
@@ -85,8 +87,8 @@ struct HostCall {
 }
 
 impl FolderWatch {
-    /// Watches a folder in which each file describes one host. Also returns the hosts that are there now.
-    /// Must be called in a tokio runtime with time enabled.
+    /// Watches a folder in which each file describes one host. Also returns the hosts that are
+    /// there now. Must be called in a tokio runtime with time enabled.
     ///
     /// An invalid file is not an error here: it is reported in [`FolderUpdate::errors`].
     ///
@@ -101,7 +103,8 @@ impl FolderWatch {
             .map(|(watch, first)| (watch, first.convert()))
     }
 
-    /// Like [`start`](Self::start), with all options of services. Continue with [`next_update`](Self::next_update).
+    /// Like [`start`](Self::start), with all options of services. Continue with
+    /// [`next_update`](Self::next_update).
     ///
     /// # Errors
     /// The folder cannot be read. Nothing was started.
@@ -126,7 +129,8 @@ impl FolderWatch {
             .map(|(watch, first)| (watch, first.convert()))
     }
 
-    /// Like [`start_merged`](Self::start_merged), for a host that may have files outside the folder.
+    /// Like [`start_merged`](Self::start_merged), for a host that may have files outside the
+    /// folder.
     pub(crate) async fn start_host(
         folder: &Path,
         host: MergedHost,
@@ -186,7 +190,8 @@ impl FolderWatch {
         ))
     }
 
-    /// Waits for the next change, which is never empty. Returns `None` only if the watching task failed. Cancel safe.
+    /// Waits for the next change, which is never empty. Returns `None` only if the watching task
+    /// failed. Cancel safe.
     pub async fn next(&mut self) -> Option<FolderChange> {
         self.next_update().await.map(FolderUpdate::convert)
     }
@@ -206,7 +211,8 @@ impl FolderWatch {
             .or_else(|| self.changes.try_recv().ok())
     }
 
-    /// Calls a function with the merged host. Its change is [ready](Self::ready_update) when this returns. `None` if the task has ended.
+    /// Calls a function with the merged host. Its change is [ready](Self::ready_update) when this
+    /// returns. `None` if the task has ended.
     pub(crate) async fn call<T: Send + 'static>(
         &mut self,
         function: impl FnOnce(&mut MergedHost) -> (T, FolderUpdate) + Send + 'static,
@@ -327,8 +333,8 @@ async fn run(
             files,
             is_folder_replaced,
         } = watched.pending.take();
-        // The periodic scan renews the watch too. That costs one system call, and finds a folder that was
-        // replaced without an event from its parent.
+        // The periodic scan renews the watch too. That costs one system call, and finds a folder
+        // that was replaced without an event from its parent.
         if is_folder_replaced || is_periodic {
             watched.renew_watch();
         }
@@ -363,7 +369,8 @@ impl WatchedFolder {
         }
     }
 
-    /// Starts or renews the watch of the folder. Logs when inotify becomes unavailable or available.
+    /// Starts or renews the watch of the folder. Logs when inotify becomes unavailable or
+    /// available.
     fn renew_watch(&mut self) {
         match self.watch() {
             Ok(()) => {
@@ -406,8 +413,9 @@ impl WatchedFolder {
         watch_folder(watcher, &self.path)
     }
 
-    /// Watches the folders that the symbolic links lead through now, and stops watching the previous ones. With `renew_all`,
-    /// it also renews existing watches: a folder that was created again has lost its watch.
+    /// Watches the folders that the symbolic links lead through now, and stops watching the
+    /// previous ones. With `renew_all`, it also renews existing watches: a folder that was created
+    /// again has lost its watch.
     async fn watch_symlink_targets(&mut self, renew_all: bool) {
         let folder = self.path.clone();
         let symlinks = spawn_blocking(move || Symlinks::of(&folder))

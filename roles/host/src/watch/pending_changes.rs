@@ -11,7 +11,8 @@ use tokio::sync::Notify;
 use super::scan::FilesToRead;
 use super::symlinks::Symlinks;
 
-/// Maximum number of files that are remembered one by one. If more files change, all files are read.
+/// Maximum number of files that are remembered one by one. If more files change, all files are
+/// read.
 const MAX_FILES: usize = 1024;
 
 /// The effect of the events since the last scan.
@@ -23,7 +24,8 @@ pub(super) struct PendingChanges {
     pub(super) is_folder_replaced: bool,
 }
 
-/// Pending changes, shared by the thread of the watcher and the task that handles them. Clones share the same changes.
+/// Pending changes, shared by the thread of the watcher and the task that handles them. Clones
+/// share the same changes.
 #[derive(Clone, Debug)]
 pub(super) struct SharedPendingChanges {
     changes: Arc<Mutex<PendingChanges>>,
@@ -51,7 +53,8 @@ impl SharedPendingChanges {
         std::mem::replace(&mut changes, PendingChanges::none())
     }
 
-    /// Replaces the symbolic links whose targets count as changes of the folder. Returns the previous ones.
+    /// Replaces the symbolic links whose targets count as changes of the folder. Returns the
+    /// previous ones.
     pub(super) fn set_symlinks(&self, symlinks: Symlinks) -> Symlinks {
         std::mem::replace(
             &mut self.symlinks.lock().unwrap_or_else(PoisonError::into_inner),
@@ -123,7 +126,8 @@ impl PendingChanges {
     }
 }
 
-/// Whether a file was only read. Every scan reads files: if that counted as a change, it would start the next scan.
+/// Whether a file was only read. Every scan reads files: if that counted as a change, it would
+/// start the next scan.
 fn is_read_access(kind: &EventKind) -> bool {
     matches!(kind, EventKind::Access(access) if *access != AccessKind::Close(AccessMode::Write))
 }

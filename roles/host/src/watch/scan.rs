@@ -9,7 +9,8 @@ use std::path::{Path, PathBuf};
 use crate::file::MAX_FILE;
 use crate::file_content::{FileContent, is_host_file};
 
-/// Identifies a version of a file without reading it: device, inode, size, modification time and status change time.
+/// Identifies a version of a file without reading it: device, inode, size, modification time and
+/// status change time.
 type Signature = (u64, u64, u64, (i64, i64), (i64, i64));
 
 fn signature(metadata: &Metadata) -> Signature {
@@ -27,7 +28,8 @@ fn signature(metadata: &Metadata) -> Signature {
 /// Which files a scan must read, even if their signature is the same.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) enum FilesToRead {
-    /// The files with events. The signature stays the same if a file changes twice within one tick of the file system's clock.
+    /// The files with events. The signature stays the same if a file changes twice within one tick
+    /// of the file system's clock.
     Changed(BTreeSet<PathBuf>),
     /// All files: some events may be missing.
     All,
@@ -58,8 +60,8 @@ impl Scanner {
         }
     }
 
-    /// Lists the folder, following symbolic links, and reads the files that may have changed. An error keeps all known
-    /// files: a folder that cannot be listed is not an empty one.
+    /// Lists the folder, following symbolic links, and reads the files that may have changed. An
+    /// error keeps all known files: a folder that cannot be listed is not an empty one.
     pub(super) fn scan(&mut self, files: &FilesToRead) -> io::Result<Scan> {
         let mut scan = Scan::default();
         let mut present = BTreeSet::new();
@@ -124,7 +126,8 @@ fn unreadable(error: &io::Error) -> FileContent {
     }
 }
 
-/// Reads a file, but at most one byte more than [`MAX_FILE`]. Never opens a pipe or device, which could block.
+/// Reads a file, but at most one byte more than [`MAX_FILE`]. Never opens a pipe or device, which
+/// could block.
 pub(crate) fn read(path: &Path, metadata: &Metadata) -> io::Result<FileContent> {
     if !metadata.is_file() {
         return Ok(FileContent::Unreadable {

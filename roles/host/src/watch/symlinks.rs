@@ -9,7 +9,8 @@ use crate::file_content::is_host_file;
 
 /// Maximum number of links that are followed from one file, as in the kernel.
 const MAX_LINKS: usize = 40;
-/// Maximum number of folders that are watched because of links. The periodic scan covers the others.
+/// Maximum number of folders that are watched because of links. The periodic scan covers the
+/// others.
 const MAX_FOLDERS: usize = 64;
 
 /// The links and target files that determine the content of the linked host files of a folder.
@@ -17,7 +18,8 @@ const MAX_FOLDERS: usize = 64;
 pub(super) struct Symlinks {
     /// Each link on the way and each target, with the host files that depend on it.
     dependents: BTreeMap<PathBuf, BTreeSet<PathBuf>>,
-    /// The folders that contain these links and targets, except the folder of host files and its parent.
+    /// The folders that contain these links and targets, except the folder of host files and its
+    /// parent.
     folders: BTreeSet<PathBuf>,
 }
 
@@ -73,8 +75,8 @@ impl Symlinks {
     }
 }
 
-/// The two paths of the watched folder. Events use the path that the watch was created with, also if a link
-/// leads back into the folder by its real path.
+/// The two paths of the watched folder. Events use the path that the watch was created with, also
+/// if a link leads back into the folder by its real path.
 struct FolderPaths<'a> {
     watched: &'a Path,
     real: PathBuf,
@@ -100,8 +102,8 @@ impl FolderPaths<'_> {
     }
 }
 
-/// Resolves `name` in `folder` like the kernel. Returns each link on the way and the target, even if it does not exist.
-/// `folder` must not contain links.
+/// Resolves `name` in `folder` like the kernel. Returns each link on the way and the target, even
+/// if it does not exist. `folder` must not contain links.
 fn follow(folder: &Path, name: OsString) -> Vec<PathBuf> {
     let (mut current, mut remaining, mut paths) =
         (folder.to_owned(), VecDeque::from([name]), Vec::new());

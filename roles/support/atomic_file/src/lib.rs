@@ -1,4 +1,5 @@
-//! Reads small files, and replaces and removes files durably. All functions block, and return the errors of the operating system.
+//! Reads small files, and replaces and removes files durably. All functions block, and return the
+//! errors of the operating system.
 
 mod descriptors;
 mod read;
@@ -12,7 +13,8 @@ pub use replace::{
 };
 pub use rewrite::{Rewrite, follow_links, hidden_neighbor, rewrite, rewrite_advice};
 
-/// What only other crates of hivemind need. It is not offered to programs, and may change with any version.
+/// What only other crates of hivemind need. It is not offered to programs, and may change with any
+/// version.
 #[doc(hidden)]
 pub mod internal {
     pub use crate::descriptors::{lacks_descriptor, open_patiently};

@@ -1,7 +1,8 @@
-//! Replaces and removes files durably. A crash leaves either the old or the new content of a file, never a mix.
+//! Replaces and removes files durably. A crash leaves either the old or the new content of a file,
+//! never a mix.
 //!
-//! The new content is written to a temporary file in the same folder. That file is synced and renamed, and then the folder is synced. Only one
-//! thread may change a path at a time.
+//! The new content is written to a temporary file in the same folder. That file is synced and
+//! renamed, and then the folder is synced. Only one thread may change a path at a time.
 
 use std::fs::{self, File, OpenOptions, Permissions};
 use std::io::{self, Write as _};
@@ -10,10 +11,12 @@ use std::path::{Path, PathBuf};
 
 use crate::descriptors::open_patiently;
 
-/// Suffix of the temporary file of a replacement. A crash can leave such a file behind; its content is incomplete.
+/// Suffix of the temporary file of a replacement. A crash can leave such a file behind; its content
+/// is incomplete.
 pub const TEMPORARY_SUFFIX: &str = ".tmp";
 
-/// The new content of a file, while it is written. If this is dropped before [`commit`](Self::commit), the file stays as it was.
+/// The new content of a file, while it is written. If this is dropped before
+/// [`commit`](Self::commit), the file stays as it was.
 #[derive(Debug)]
 pub struct Replacement {
     path: PathBuf,
@@ -45,8 +48,8 @@ impl Replacement {
         Replacement::begin_at(path, Path::new(&temporary))
     }
 
-    /// Like [`begin`](Self::begin), with another temporary file in the same folder. Fails if that is a symbolic link: another user may have
-    /// created it to choose the file that is written.
+    /// Like [`begin`](Self::begin), with another temporary file in the same folder. Fails if that
+    /// is a symbolic link: another user may have created it to choose the file that is written.
     pub fn begin_at(path: &Path, temporary: &Path) -> io::Result<Self> {
         match fs::symlink_metadata(temporary) {
             Ok(leftover) if leftover.is_file() => fs::remove_file(temporary)?,
@@ -81,7 +84,8 @@ impl Replacement {
         &self.file
     }
 
-    /// Puts the new file in place, durably. Returns it, open for further writes. After an error, the path has the old or the new content.
+    /// Puts the new file in place, durably. Returns it, open for further writes. After an error,
+    /// the path has the old or the new content.
     pub fn commit(mut self) -> io::Result<File> {
         self.file.sync_all()?;
         fs::rename(&self.temporary.path, &self.path)?;
@@ -91,7 +95,8 @@ impl Replacement {
     }
 }
 
-/// Replaces or creates the file at `path`. It gets mode 0600. The content is durable when this returns.
+/// Replaces or creates the file at `path`. It gets mode 0600. The content is durable when this
+/// returns.
 pub fn replace(path: &Path, content: &[u8]) -> io::Result<()> {
     replace_with_parts(path, &[content])
 }

@@ -1,4 +1,5 @@
-//! Gives a file of the operator new content, and keeps its other properties: mode, owner, ACL, extended attributes and links.
+//! Gives a file of the operator new content, and keeps its other properties: mode, owner, ACL,
+//! extended attributes and links.
 
 use std::fs::{self, File, OpenOptions, Permissions};
 use std::io::{self, Write as _};
@@ -24,7 +25,8 @@ const ACL: &[u8] = b"system.posix_acl_access";
 /// The kernel computes these attributes from the content.
 const CONTENT_HASHES: [&[u8]; 2] = [b"security.ima", b"security.evm"];
 
-/// New content for a file, in a hidden file beside it. If this is dropped before [`commit`](Self::commit), the file stays as it was.
+/// New content for a file, in a hidden file beside it. If this is dropped before
+/// [`commit`](Self::commit), the file stays as it was.
 #[derive(Debug)]
 pub struct Rewrite<'a> {
     path: &'a Path,
@@ -37,12 +39,14 @@ pub struct Rewrite<'a> {
 }
 
 impl<'a> Rewrite<'a> {
-    /// Writes `content` to the [hidden neighbor](hidden_neighbor) `new` of a regular or missing file.
+    /// Writes `content` to the [hidden neighbor](hidden_neighbor) `new` of a regular or missing
+    /// file.
     pub fn begin(path: &'a Path, content: &'a [u8]) -> io::Result<Self> {
         Rewrite::begin_with_mode(path, content, None)
     }
 
-    /// Like [`begin`](Self::begin). With a `mode`, the file gets that in place of its own. The umask does not change it.
+    /// Like [`begin`](Self::begin). With a `mode`, the file gets that in place of its own. The
+    /// umask does not change it.
     pub fn begin_with_mode(
         path: &'a Path,
         content: &'a [u8],
@@ -70,8 +74,8 @@ impl<'a> Rewrite<'a> {
         })
     }
 
-    /// Puts the content in place, durably. That is atomic, unless only the file itself can keep its properties: if it has further hard
-    /// links, is a mount point, or belongs to another user.
+    /// Puts the content in place, durably. That is atomic, unless only the file itself can keep its
+    /// properties: if it has further hard links, is a mount point, or belongs to another user.
     pub fn commit(self) -> io::Result<()> {
         if self.can_replace {
             match self.new.commit() {
@@ -136,8 +140,8 @@ fn copy_properties(old: &File, new: &File, mode: Option<u32>) -> io::Result<()> 
 
 /// The file that a path names.
 ///
-/// In a folder that all users can write to, such as `/tmp`, another user could create a link, and choose the file that is replaced. So only
-/// links of root and of this user are followed.
+/// In a folder that all users can write to, such as `/tmp`, another user could create a link, and
+/// choose the file that is replaced. So only links of root and of this user are followed.
 pub fn follow_links(path: &Path) -> io::Result<PathBuf> {
     let mut path = path.to_owned();
     for _ in 0..MAX_LINKS {
@@ -168,7 +172,8 @@ pub fn hidden_neighbor(path: &Path, suffix: &str) -> PathBuf {
     ))
 }
 
-/// What to do about an error of a [`Rewrite`], with a semicolon before it. Empty if the error says it.
+/// What to do about an error of a [`Rewrite`], with a semicolon before it. Empty if the error says
+/// it.
 pub fn rewrite_advice(error: &io::Error) -> &'static str {
     match Errno::from_io_error(error) {
         Some(Errno::NOENT | Errno::NOTDIR) => "; create its folder",

@@ -37,10 +37,11 @@ impl OutputFile {
     }
 }
 
-/// Files that are installed like a [`ConfigFile`](crate::ConfigFile), with one check and one reload for all. If one of these fails, all
-/// files keep their last good content.
+/// Files that are installed like a [`ConfigFile`](crate::ConfigFile), with one check and one reload
+/// for all. If one of these fails, all files keep their last good content.
 ///
-/// The commands find the files in `$HIVEMIND_FILE_1`, `$HIVEMIND_FILE_2` and so on. `$HIVEMIND_FILE` is the first one.
+/// The commands find the files in `$HIVEMIND_FILE_1`, `$HIVEMIND_FILE_2` and so on.
+/// `$HIVEMIND_FILE` is the first one.
 #[derive(Debug)]
 pub struct ConfigFiles {
     installation: Installation,
@@ -56,7 +57,8 @@ struct Rejection {
 }
 
 impl ConfigFiles {
-    /// Files that are replaced without a check and a reload. Their paths must lead to different files.
+    /// Files that are replaced without a check and a reload. Their paths must lead to different
+    /// files.
     pub fn new(files: Vec<OutputFile>) -> Self {
         ConfigFiles {
             installation: Installation {
@@ -82,7 +84,8 @@ impl ConfigFiles {
         self
     }
 
-    /// Like [`ConfigFile::install`](crate::ConfigFile::install), with a content and a result for each file.
+    /// Like [`ConfigFile::install`](crate::ConfigFile::install), with a content and a result for
+    /// each file.
     ///
     /// # Errors
     /// [`InstallError`]. After a command has failed, it names the first file that has changed.

@@ -13,7 +13,8 @@ use hivemind_atomic_file::{
 
 use crate::{CommandError, InstallError, Installed, OutputFile, ShellCommand};
 
-/// The variable that has the path of the first file while a command runs. With a number after it, there is one for each file.
+/// The variable that has the path of the first file while a command runs. With a number after it,
+/// there is one for each file.
 const FILE_VARIABLE: &str = "HIVEMIND_FILE";
 
 /// The files and commands of a program.
@@ -97,7 +98,8 @@ impl Installation {
         Ok(())
     }
 
-    /// Lets the program load the files. If it does not accept them, those that are `due` get their last good contents back.
+    /// Lets the program load the files. If it does not accept them, those that are `due` get their
+    /// last good contents back.
     fn load(
         &self,
         reload: &ShellCommand,
@@ -133,7 +135,8 @@ struct Update<'a> {
     content: &'a [u8],
     /// Its content before the installation. `None` if it did not exist.
     current: Option<Vec<u8>>,
-    /// While this file exists, the program may not have loaded the real one. It is empty if there was no file before.
+    /// While this file exists, the program may not have loaded the real one. It is empty if there
+    /// was no file before.
     last_good: PathBuf,
 }
 
@@ -172,7 +175,8 @@ impl<'a> Update<'a> {
         }
     }
 
-    /// Brings the last good content back. Returns `false` if there is none, and the new one stays because a check has accepted it.
+    /// Brings the last good content back. Returns `false` if there is none, and the new one stays
+    /// because a check has accepted it.
     fn revert(&self, is_checked: bool) -> Result<bool, InstallError> {
         let last_good = read(&self.last_good)
             .map_err(at(&self.last_good))?

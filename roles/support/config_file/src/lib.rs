@@ -1,5 +1,6 @@
-//! Installs the configuration files of other programs, so that a program never keeps a configuration that does not work. The command
-//! `hivemind watch` and roles such as the example `haproxy` use it.
+//! Installs the configuration files of other programs, so that a program never keeps a
+//! configuration that does not work. The command `hivemind watch` and roles such as the example
+//! `haproxy` use it.
 
 mod config_files;
 mod installation;
@@ -21,13 +22,18 @@ pub use shell_command::{CommandError, ShellCommand};
 ///
 /// New content is installed in these steps:
 ///
-/// 1. It is written to a file beside the real one, and the command [`check`](Self::check) tests it there.
-/// 2. It replaces the real file, which keeps its mode, owner, ACL, extended attributes and links. That is atomic, unless the file has further
-///    hard links, is a mount point, or belongs to another user: such a file is overwritten.
-/// 3. The command [`reload`](Self::reload) runs. If it fails, the last good content returns, and the command runs again with it. If there was no
-///    file, the new one is removed again, and an empty one is emptied. But it stays if the check accepted it: the program may need it to start.
+/// 1. It is written to a file beside the real one, and the command [`check`](Self::check) tests it
+///    there.
+/// 2. It replaces the real file, which keeps its mode, owner, ACL, extended attributes and links.
+///    That is atomic, unless the file has further hard links, is a mount point, or belongs to
+///    another user: such a file is overwritten.
+/// 3. The command [`reload`](Self::reload) runs. If it fails, the last good content returns, and
+///    the command runs again with it. If there was no file, the new one is removed again, and an
+///    empty one is emptied. But it stays if the check accepted it: the program may need it to
+///    start.
 ///
-/// Nothing happens if the file has this content already. If the process ends during these steps, the next call completes them.
+/// Nothing happens if the file has this content already. If the process ends during these steps,
+/// the next call completes them.
 #[derive(Debug)]
 pub struct ConfigFile(ConfigFiles);
 
@@ -65,7 +71,8 @@ pub enum InstallError {
         /// The error of the command.
         error: CommandError,
     },
-    /// The program does not load the new content. The file has its last good content again, or is removed if there was none.
+    /// The program does not load the new content. The file has its last good content again, or is
+    /// removed if there was none.
     #[error(
         "{path} is again as it was, because the program does not accept the new content: {error}"
     )]
@@ -75,8 +82,8 @@ pub enum InstallError {
         /// The error of the command.
         error: CommandError,
     },
-    /// The reload fails with the new and with the last good content. The file has the last good one. If there was none, the file only exists if the
-    /// check accepted it.
+    /// The reload fails with the new and with the last good content. The file has the last good
+    /// one. If there was none, the file only exists if the check accepted it.
     #[error("the program does not load {path}: {error}; check that the program runs")]
     Reload {
         /// The file.
@@ -92,7 +99,8 @@ impl ConfigFile {
         ConfigFile(ConfigFiles::new(vec![OutputFile::new(path)]))
     }
 
-    /// Tests new content before it is installed. The command finds it in the file `$HIVEMIND_FILE`. An empty command always succeeds.
+    /// Tests new content before it is installed. The command finds it in the file `$HIVEMIND_FILE`.
+    /// An empty command always succeeds.
     #[must_use]
     pub fn check(self, command: impl Into<ShellCommand>) -> Self {
         ConfigFile(self.0.check(command))
@@ -104,10 +112,11 @@ impl ConfigFile {
         ConfigFile(self.0.reload(command))
     }
 
-    /// Installs new content. Call this again after an error. Content that the program did not accept is tried again after five minutes; until
-    /// then, the same error returns.
+    /// Installs new content. Call this again after an error. Content that the program did not
+    /// accept is tried again after five minutes; until then, the same error returns.
     ///
-    /// The commands run in a thread of their own. If the returned future is dropped, they still finish.
+    /// The commands run in a thread of their own. If the returned future is dropped, they still
+    /// finish.
     ///
     /// # Errors
     /// [`InstallError`].

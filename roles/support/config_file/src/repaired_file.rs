@@ -18,7 +18,8 @@ const INTERVAL: Duration = Duration::from_secs(5);
 /// The file, and its content if the last installation has succeeded.
 type State = Mutex<(ConfigFile, Option<Vec<u8>>)>;
 
-/// The [`ConfigFile`] of a role. Between [`start`](Self::start) and [`stop`](Self::stop), its last content is installed again if it is lost.
+/// The [`ConfigFile`] of a role. Between [`start`](Self::start) and [`stop`](Self::stop), its last
+/// content is installed again if it is lost.
 #[derive(Debug)]
 pub struct RepairedFile {
     state: Arc<State>,
@@ -34,7 +35,8 @@ impl RepairedFile {
         }
     }
 
-    /// Starts to look at the file. A failed repair is a problem of the role. Returns the reporter for the role's other problems.
+    /// Starts to look at the file. A failed repair is a problem of the role. Returns the reporter
+    /// for the role's other problems.
     pub fn start(&mut self, problems: ProblemReporter) -> ProblemReporter {
         let (sources, state) = (ProblemSources::new(problems), Arc::clone(&self.state));
         let (mut supervisor, problems) = (

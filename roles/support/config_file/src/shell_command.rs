@@ -1,7 +1,8 @@
 //! Runs a shell command of the operator with a deadline.
 //!
-//! The operator's commands are trusted: they get the environment of this process, have only a time limit, and may start programs that continue
-//! to run. For programs that are not trusted, use `hivemind-process`.
+//! The operator's commands are trusted: they get the environment of this process, have only a time
+//! limit, and may start programs that continue to run. For programs that are not trusted, use
+//! `hivemind-process`.
 
 use std::ffi::OsStr;
 use std::io::{self, PipeReader, Read as _, Write as _};
@@ -19,7 +20,8 @@ use thiserror::Error;
 const DEFAULT_TIME_LIMIT: Duration = Duration::from_mins(1);
 /// How much of the end of a command's output an error contains, in bytes.
 const MAX_OUTPUT: usize = 1000;
-/// How long the output may stay open after the command has ended, for example because it started a daemon.
+/// How long the output may stay open after the command has ended, for example because it started a
+/// daemon.
 const OUTPUT_GRACE: Duration = Duration::from_millis(200);
 
 /// A command for `sh`.
@@ -57,7 +59,8 @@ impl ShellCommand {
         ShellCommand { time_limit, ..self }
     }
 
-    /// Lets the command print to the output of this process. Otherwise, only errors contain the end of its output.
+    /// Lets the command print to the output of this process. Otherwise, only errors contain the end
+    /// of its output.
     #[must_use]
     pub fn prints(self) -> Self {
         ShellCommand {
@@ -71,7 +74,8 @@ impl ShellCommand {
         self.text.trim().is_empty()
     }
 
-    /// Runs the command with these additional environment variables and this standard input, and waits until it ends. Blocks the thread.
+    /// Runs the command with these additional environment variables and this standard input, and
+    /// waits until it ends. Blocks the thread.
     ///
     /// # Errors
     /// It cannot be started, its exit status is not 0, or it takes too long.
@@ -95,7 +99,8 @@ impl ShellCommand {
         input: Option<Vec<u8>>,
     ) -> io::Result<Result<(), String>> {
         let mut command = Command::new("/bin/sh");
-        // A group of its own, so that a time limit also ends the processes that the command started.
+        // A group of its own, so that a time limit also ends the processes that the command
+        // started.
         command
             .arg("-c")
             .arg(&self.text)
@@ -124,7 +129,8 @@ impl ShellCommand {
         let (sender, ended) = sync_channel(1);
         // Not supervised: it ends with the command, and the caller waits for it.
         thread::spawn(move || {
-            // The process stays a zombie, so that its id cannot belong to another group when the time limit is over.
+            // The process stays a zombie, so that its id cannot belong to another group when the
+            // time limit is over.
             let _ = retry_on_intr(|| {
                 waitid(
                     WaitId::Pid(id),

@@ -9,7 +9,8 @@ use tempfile::TempDir;
 use super::*;
 use crate::config_files::REJECTION_TIME;
 
-/// A configuration file. The command `reload` copies it to `loaded`, and fails if it contains `bad`.
+/// A configuration file. The command `reload` copies it to `loaded`, and fails if it contains
+/// `bad`.
 struct Program {
     folder: TempDir,
 }

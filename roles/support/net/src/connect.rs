@@ -1,4 +1,5 @@
-//! Opens TCP connections to other programs: health checks, web-hooks, syslog servers, and the API of a node.
+//! Opens TCP connections to other programs: health checks, web-hooks, syslog servers, and the API
+//! of a node.
 
 use std::io;
 use std::net::SocketAddr;
@@ -12,7 +13,8 @@ use tokio::time::sleep;
 
 use crate::local_address::is_address_unavailable;
 
-/// The next address is tried after this time, while the attempts for the earlier ones go on (RFC 8305, section 5).
+/// The next address is tried after this time, while the attempts for the earlier ones go on (RFC
+/// 8305, section 5).
 const ATTEMPT_DELAY: Duration = Duration::from_millis(250);
 /// An idle connection probes its peer after 15 s, and ends after three probes without an answer.
 const KEEPALIVE: TcpKeepalive = TcpKeepalive::new()
@@ -23,7 +25,8 @@ const KEEPALIVE: TcpKeepalive = TcpKeepalive::new()
 /// The name lookups of [`connect_to`] that may run at the same time.
 static LOOKUPS: Semaphore = Semaphore::const_new(32);
 
-/// Resolves a name. A lookup needs a thread until the resolver answers, even if its caller has given up. `threads` limits their number.
+/// Resolves a name. A lookup needs a thread until the resolver answers, even if its caller has
+/// given up. `threads` limits their number.
 pub async fn lookup(
     name: impl ToSocketAddrs + Send + 'static,
     threads: &'static Semaphore,
@@ -45,7 +48,8 @@ pub async fn connect_to(server: &str) -> io::Result<TcpStream> {
     }
 }
 
-/// Connects to the first of these addresses that answers, without a time limit. The connection notices if its peer vanishes.
+/// Connects to the first of these addresses that answers, without a time limit. The connection
+/// notices if its peer vanishes.
 pub async fn connect(addresses: &[SocketAddr]) -> io::Result<TcpStream> {
     let (mut untried, mut attempts) = (alternating(addresses).into_iter(), JoinSet::new());
     let mut last_error: Option<io::Error> = None;

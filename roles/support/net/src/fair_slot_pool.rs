@@ -27,7 +27,8 @@ struct Slot<O> {
 }
 
 impl<O: Copy + Ord> FairSlotPool<O> {
-    /// Creates a pool of `capacity` slots, of which one owner may hold at most `max_per_owner`. The minimum of both is 1.
+    /// Creates a pool of `capacity` slots, of which one owner may hold at most `max_per_owner`. The
+    /// minimum of both is 1.
     pub fn new(capacity: usize, max_per_owner: usize) -> Self {
         let state = PoolState {
             next_number: 0,
@@ -40,7 +41,8 @@ impl<O: Copy + Ord> FairSlotPool<O> {
         }
     }
 
-    /// Acquires a free slot. Returns `None` if there is none, or if the owner has reached its limit.
+    /// Acquires a free slot. Returns `None` if there is none, or if the owner has reached its
+    /// limit.
     pub fn try_acquire(&self, owner: O) -> Option<PoolSlot<O>> {
         let mut state = self.state();
         (state.slots.len() < self.capacity && state.count(owner) < self.max_per_owner)
@@ -49,8 +51,9 @@ impl<O: Copy + Ord> FairSlotPool<O> {
 
     /// Acquires a slot, even if none is free.
     ///
-    /// If all slots are in use, this revokes the oldest slot of the owner that holds the most. That owner must still hold at least as many
-    /// slots as `owner` afterwards. Returns `None` if there is no such owner, or if `owner` has reached its limit.
+    /// If all slots are in use, this revokes the oldest slot of the owner that holds the most. That
+    /// owner must still hold at least as many slots as `owner` afterwards. Returns `None` if there
+    /// is no such owner, or if `owner` has reached its limit.
     ///
     /// The holder of a slot must wait for [`PoolSlot::revoked`] and then stop using the slot.
     pub fn acquire_or_revoke(&self, owner: O) -> Option<PoolSlot<O>> {

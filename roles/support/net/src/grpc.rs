@@ -1,6 +1,7 @@
 //! Asks a gRPC server for its health: the method `grpc.health.v1.Health/Check`, over HTTP/2.
 //!
-//! See <https://github.com/grpc/grpc/blob/master/doc/health-checking.md>, and `PROTOCOL-HTTP2.md` beside it.
+//! See <https://github.com/grpc/grpc/blob/master/doc/health-checking.md>, and `PROTOCOL-HTTP2.md`
+//! beside it.
 
 use hyper::body::Bytes;
 use hyper::header::{CONTENT_TYPE, HOST, TE, USER_AGENT};
@@ -18,7 +19,8 @@ const GRPC_TYPE: &str = "application/grpc";
 const MAX_ANSWER: usize = 4 << 10;
 /// The maximum size of its headers, in bytes.
 const MAX_HEADERS: u32 = 64 << 10;
-/// The key of a field in Protocol Buffers is its number, shifted by three bits, and its kind. Both messages have only the field 1.
+/// The key of a field in Protocol Buffers is its number, shifted by three bits, and its kind. Both
+/// messages have only the field 1.
 const SERVICE_FIELD: u8 = 1 << 3 | 2;
 const STATUS_FIELD: u64 = 1 << 3;
 const SERVING: u64 = 1;
@@ -27,7 +29,8 @@ const SERVING: u64 = 1;
 #[derive(Debug, Error)]
 #[non_exhaustive]
 pub enum HealthError {
-    /// TLS could not be set up. The kind is `NotFound` if the system does not trust the certificate.
+    /// TLS could not be set up. The kind is `NotFound` if the system does not trust the
+    /// certificate.
     #[error(transparent)]
     Tls(std::io::Error),
     /// The caller has given an address that no request can have.
@@ -70,7 +73,8 @@ pub struct HealthCall {
 }
 
 impl HealthCall {
-    /// Prepares a call. An empty `service` is the whole server. A `Host` in `metadata` replaces `address`, which is `HOST:PORT`.
+    /// Prepares a call. An empty `service` is the whole server. A `Host` in `metadata` replaces
+    /// `address`, which is `HOST:PORT`.
     pub fn new(
         address: &str,
         is_tls: bool,
@@ -100,7 +104,8 @@ impl HealthCall {
         })
     }
 
-    /// Succeeds only if the service is `SERVING`. It has no time limit. With `tls_host`, as for [`HttpSender::open`], it uses TLS.
+    /// Succeeds only if the service is `SERVING`. It has no time limit. With `tls_host`, as for
+    /// [`HttpSender::open`], it uses TLS.
     pub async fn send(
         self,
         sender: &HttpSender,
@@ -194,7 +199,8 @@ fn encode_request(service: &str) -> Bytes {
     framed.into()
 }
 
-/// The status in exactly one `HealthCheckResponse` that is not compressed. Unknown fields are skipped.
+/// The status in exactly one `HealthCheckResponse` that is not compressed. Unknown fields are
+/// skipped.
 fn decode_status(framed: &[u8]) -> Option<u64> {
     let (length, mut message) = framed.strip_prefix(&[0])?.split_first_chunk()?;
     if u32::from_be_bytes(*length) as usize != message.len() {

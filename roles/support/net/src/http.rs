@@ -46,7 +46,8 @@ pub fn request(method: Method, host: &str, path: &str) -> Builder {
 /// Why a request got no answer.
 #[derive(Debug, Error)]
 pub enum SendError {
-    /// TLS could not be set up. The kind is `NotFound` if the system does not trust the certificate.
+    /// TLS could not be set up. The kind is `NotFound` if the system does not trust the
+    /// certificate.
     #[error(transparent)]
     Tls(io::Error),
     /// The connection ended, or the answer is not HTTP.
@@ -54,7 +55,8 @@ pub enum SendError {
     Http(#[from] hyper::Error),
 }
 
-/// Opens connections. It loads the certificate authorities of the system for its first HTTPS request. Clones share them.
+/// Opens connections. It loads the certificate authorities of the system for its first HTTPS
+/// request. Clones share them.
 #[derive(Clone, Debug, Default)]
 pub struct HttpSender {
     accepts_any_certificate: bool,
@@ -71,7 +73,8 @@ impl HttpSender {
         }
     }
 
-    /// Refuses answers whose headers have more than `bytes`, which must be at least 8 KiB. The default is about 400 KiB.
+    /// Refuses answers whose headers have more than `bytes`, which must be at least 8 KiB. The
+    /// default is about 400 KiB.
     pub fn with_max_header_bytes(self, bytes: usize) -> Self {
         HttpSender {
             max_header_bytes: Some(bytes),
@@ -79,7 +82,8 @@ impl HttpSender {
         }
     }
 
-    /// Prepares a connection for requests. With `tls_host`, a name or an IP address without brackets, it uses TLS.
+    /// Prepares a connection for requests. With `tls_host`, a name or an IP address without
+    /// brackets, it uses TLS.
     pub async fn open(
         &self,
         stream: TcpStream,
@@ -121,7 +125,8 @@ impl HttpSender {
             .map_err(tls::describe)
     }
 
-    /// The stream and the future are boxed, so that hyper's client is compiled once, instead of for each kind of stream in each crate.
+    /// The stream and the future are boxed, so that hyper's client is compiled once, instead of for
+    /// each kind of stream in each crate.
     #[inline(never)]
     pub(crate) fn start_http(&self, stream: Box<dyn ByteStream>) -> Handshake<'_> {
         Box::pin(self.handshake(stream))
@@ -170,7 +175,8 @@ impl Connection {
         })
     }
 
-    /// Closes the connection if no request follows within `time`. `permit` is dropped then, or with the request.
+    /// Closes the connection if no request follows within `time`. `permit` is dropped then, or with
+    /// the request.
     pub fn close_if_idle(&mut self, time: Duration, permit: impl Send + 'static) {
         let driver = self.driver.clone();
         // Not supervised: it only waits.

@@ -1,4 +1,5 @@
-//! What only other crates of hivemind need. It is not offered to programs, and may change with any version.
+//! What only other crates of hivemind need. It is not offered to programs, and may change with any
+//! version.
 
 use std::fs::File;
 use std::io::{self, BufRead, BufReader, Read};
@@ -19,7 +20,8 @@ pub fn host_name() -> String {
         .into_owned()
 }
 
-/// Opens the kernel's tables of TCP sockets as one text, whose lines [`parse_entry`](crate::tcp_table::parse_entry) parses.
+/// Opens the kernel's tables of TCP sockets as one text, whose lines
+/// [`parse_entry`](crate::tcp_table::parse_entry) parses.
 ///
 /// # Errors
 /// A table cannot be opened. The caller must not conclude that there are no sockets.

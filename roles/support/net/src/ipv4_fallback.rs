@@ -1,7 +1,8 @@
 //! Creates sockets on machines without IPv6.
 //!
-//! A kernel that was built or booted without IPv6 creates no such socket (`EAFNOSUPPORT`). With the sysctl `disable_ipv6`, it creates the
-//! socket and binds `[::]`, but it has no address, not even `[::1]` (`EADDRNOTAVAIL`).
+//! A kernel that was built or booted without IPv6 creates no such socket (`EAFNOSUPPORT`). With the
+//! sysctl `disable_ipv6`, it creates the socket and binds `[::]`, but it has no address, not even
+//! `[::1]` (`EADDRNOTAVAIL`).
 
 use std::io;
 use std::net::{Ipv4Addr, Ipv6Addr, SocketAddr};
@@ -31,7 +32,8 @@ pub fn with_ipv4_fallback(address: SocketAddr) -> SocketAddr {
     }
 }
 
-/// Whether `address` falls back to IPv4, and would then collide with one of the other listen addresses of its server.
+/// Whether `address` falls back to IPv4, and would then collide with one of the other listen
+/// addresses of its server.
 pub fn is_redundant_fallback(address: SocketAddr, others: &[SocketAddr]) -> bool {
     let fallback = with_ipv4_fallback(address);
     if fallback == address || address.port() == 0 {
@@ -44,8 +46,8 @@ pub fn is_redundant_fallback(address: SocketAddr, others: &[SocketAddr]) -> bool
     })
 }
 
-/// Creates a socket for `address`, and returns the address to bind. If the kernel has no IPv6, these are `0.0.0.0` for `[::]`, and
-/// `127.0.0.1` for `[::1]`.
+/// Creates a socket for `address`, and returns the address to bind. If the kernel has no IPv6,
+/// these are `0.0.0.0` for `[::]`, and `127.0.0.1` for `[::1]`.
 pub fn create_socket(
     address: SocketAddr,
     kind: Type,

@@ -60,7 +60,8 @@ impl Ipv6Table {
             .unwrap_or(AddressState::Stable)
     }
 
-    /// The address to publish in place of `source`, which the kernel has chosen for outgoing packets. It prefers temporary ones for these.
+    /// The address to publish in place of `source`, which the kernel has chosen for outgoing
+    /// packets. It prefers temporary ones for these.
     pub fn lasting_address(&self, source: IpAddr) -> IpAddr {
         let Some(own) = self.0.iter().find(|row| row.ip == source) else {
             return source;
@@ -73,7 +74,8 @@ impl Ipv6Table {
             let common_bits = (row.ip.to_bits() ^ own.ip.to_bits())
                 .leading_zeros()
                 .min(own.prefix_length);
-            // An address with another prefix length is often a virtual one, which moves between machines.
+            // An address with another prefix length is often a virtual one, which moves between
+            // machines.
             (
                 row.state,
                 Reverse(common_bits),

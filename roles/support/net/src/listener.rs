@@ -13,8 +13,8 @@ pub fn accepts_remote_clients(listen: SocketAddr) -> bool {
     !listen.ip().to_canonical().is_loopback()
 }
 
-/// Like tokio's `TcpListener::bind`, but an IPv6 address accepts no IPv4 clients, unless the kernel has no IPv6. The port can be bound
-/// again as soon as the server has stopped.
+/// Like tokio's `TcpListener::bind`, but an IPv6 address accepts no IPv4 clients, unless the kernel
+/// has no IPv6. The port can be bound again as soon as the server has stopped.
 pub fn listen(address: SocketAddr) -> io::Result<TcpListener> {
     let address = with_ipv4_fallback(address);
     let (socket, address) = create_socket(address, socket2::Type::STREAM, socket2::Protocol::TCP)?;
@@ -22,7 +22,8 @@ pub fn listen(address: SocketAddr) -> io::Result<TcpListener> {
     TcpListener::from_std(socket.into())
 }
 
-/// Like [`listen`], but the address need not exist yet. For example, the bridge for containers may be created after the start of the node.
+/// Like [`listen`], but the address need not exist yet. For example, the bridge for containers may
+/// be created after the start of the node.
 pub fn listen_early(address: SocketAddr) -> io::Result<TcpListener> {
     let (socket, address) = create_socket(address, socket2::Type::STREAM, socket2::Protocol::TCP)?;
     // Linux applies this option to IPv6 too. Old kernels and qemu-user lack `IPV6_FREEBIND`.

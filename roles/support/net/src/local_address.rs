@@ -5,15 +5,18 @@ use std::net::{IpAddr, Ipv6Addr, SocketAddr, UdpSocket};
 
 use rustix::io::Errno;
 
-/// Whether this machine has the address. True if that cannot be found out, for example without a free file descriptor.
+/// Whether this machine has the address. True if that cannot be found out, for example without a
+/// free file descriptor.
 ///
-/// Binding is not enough: with `ip_nonlocal_bind`, as on many proxies, every address can be bound. So a UDP socket is also connected, which
-/// sends nothing. For IPv4, that fails from a foreign address. For IPv6, the kernel prefers the destination as the source if it has it.
+/// Binding is not enough: with `ip_nonlocal_bind`, as on many proxies, every address can be bound.
+/// So a UDP socket is also connected, which sends nothing. For IPv4, that fails from a foreign
+/// address. For IPv6, the kernel prefers the destination as the source if it has it.
 pub fn is_local_address(ip: IpAddr) -> bool {
     is_local_in_scope((ip, 0).into())
 }
 
-/// Like [`is_local_address`], also for a link-local IPv6 address with its interface. The port does not matter.
+/// Like [`is_local_address`], also for a link-local IPv6 address with its interface. The port does
+/// not matter.
 pub fn is_local_in_scope(mut address: SocketAddr) -> bool {
     let ip = address.ip().to_canonical();
     address.set_ip(ip);
@@ -37,7 +40,8 @@ pub fn is_local_in_scope(mut address: SocketAddr) -> bool {
             .is_ok_and(|local| local.ip() == ip)
 }
 
-/// Whether an error says that this machine lacks the local address for a socket, or its whole address family.
+/// Whether an error says that this machine lacks the local address for a socket, or its whole
+/// address family.
 pub(crate) fn is_address_unavailable(error: &io::Error) -> bool {
     matches!(
         Errno::from_io_error(error),
@@ -45,7 +49,8 @@ pub(crate) fn is_address_unavailable(error: &io::Error) -> bool {
     )
 }
 
-/// The address from which this machine would reach `peer`. `None` if it has no route. Connecting a UDP socket sends nothing.
+/// The address from which this machine would reach `peer`. `None` if it has no route. Connecting a
+/// UDP socket sends nothing.
 pub fn source_address(peer: SocketAddr) -> Option<IpAddr> {
     let any: SocketAddr = if peer.is_ipv4() {
         ([0; 4], 0).into()
@@ -58,7 +63,8 @@ pub fn source_address(peer: SocketAddr) -> Option<IpAddr> {
     Some(socket.local_addr().ok()?.ip()).filter(|ip| !ip.is_unspecified())
 }
 
-/// Whether an address is only valid inside a private network (RFC 1918, RFC 4193). Public addresses are often translated on the way (NAT).
+/// Whether an address is only valid inside a private network (RFC 1918, RFC 4193). Public addresses
+/// are often translated on the way (NAT).
 pub fn is_private(ip: IpAddr) -> bool {
     match ip {
         IpAddr::V4(ip) => ip.is_private(),

@@ -2,7 +2,8 @@
 
 use std::net::{IpAddr, Ipv6Addr};
 
-/// Returns the address itself for IPv4, and the first address of the /64 network for IPv6, since one host usually controls a whole /64.
+/// Returns the address itself for IPv4, and the first address of the /64 network for IPv6, since
+/// one host usually controls a whole /64.
 pub fn source_network(address: IpAddr) -> IpAddr {
     match address.to_canonical() {
         IpAddr::V4(address) => address.into(),

@@ -9,7 +9,8 @@ use rustls::{
     CertificateError, ClientConfig, DigitallySignedStruct, RootCertStore, SignatureScheme,
 };
 
-/// A configuration that trusts the certificate authorities of the system, or any certificate. Reads files.
+/// A configuration that trusts the certificate authorities of the system, or any certificate. Reads
+/// files.
 pub(crate) fn client_config(accepts_any_certificate: bool) -> io::Result<Arc<ClientConfig>> {
     let provider = Arc::new(rustls::crypto::ring::default_provider());
     let mut schemes = provider
@@ -39,7 +40,8 @@ pub(crate) fn client_config(accepts_any_certificate: bool) -> io::Result<Arc<Cli
     Ok(Arc::new(config.with_no_client_auth()))
 }
 
-/// Gives the error of a handshake a readable text, and the kind `NotFound` if the certificate of the server is not trusted.
+/// Gives the error of a handshake a readable text, and the kind `NotFound` if the certificate of
+/// the server is not trusted.
 pub(crate) fn describe(error: io::Error) -> io::Error {
     let Some(rustls::Error::InvalidCertificate(invalid)) =
         error.get_ref().and_then(|inner| inner.downcast_ref())
@@ -80,8 +82,9 @@ fn words(error: &str) -> String {
     words.trim_start().to_owned()
 }
 
-/// Accepts any certificate with these signature schemes, without reading it. The handshake's signature is not checked either: it proves
-/// nothing without a trusted issuer, and rustls cannot read all certificates that are in use.
+/// Accepts any certificate with these signature schemes, without reading it. The handshake's
+/// signature is not checked either: it proves nothing without a trusted issuer, and rustls cannot
+/// read all certificates that are in use.
 #[derive(Debug)]
 struct AnyCertificate(Vec<SignatureScheme>);
 

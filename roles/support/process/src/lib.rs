@@ -10,9 +10,10 @@
 //! # }
 //! ```
 //!
-//! Each program runs in a process group of its own. All processes in it are killed when the program ends, at the deadline, when the future
-//! is dropped, and when the calling process ends, even by SIGKILL. Only a process that creates another process group escapes this. It keeps
-//! the limits for memory and processes.
+//! Each program runs in a process group of its own. All processes in it are killed when the program
+//! ends, at the deadline, when the future is dropped, and when the calling process ends, even by
+//! SIGKILL. Only a process that creates another process group escapes this. It keeps the limits for
+//! memory and processes.
 //!
 //! [`check_protected`] checks whether other users could replace a program.
 

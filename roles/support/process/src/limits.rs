@@ -8,11 +8,13 @@ use rustix::process::{Pid, Resource, Rlimit, getrlimit, prlimit};
 /// What a program and the processes that it starts may use. `u64::MAX` stands for no limit.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Limits {
-    /// Maximum size of the output, in bytes. The program is killed if it prints more. Default: 64 KiB.
+    /// Maximum size of the output, in bytes. The program is killed if it prints more. Default: 64
+    /// KiB.
     pub output: usize,
     /// Maximum memory that each process can allocate, in bytes. Default: 512 MiB.
     pub memory: u64,
-    /// Maximum number of processes and threads. The system does not limit those of root. Default: 64.
+    /// Maximum number of processes and threads. The system does not limit those of root.
+    /// Default: 64.
     pub processes: u64,
     /// Maximum size of each file that it writes, in bytes. Default: no limit.
     pub file_size: u64,

@@ -26,16 +26,18 @@ use tokio::time::{Instant, sleep, timeout};
 use crate::limits::Limits;
 use crate::process_tree::{descendants, ignored_signals, members};
 
-/// The shell script that starts the program. It waits for a line, which arrives when the limits are set, and then becomes the program.
+/// The shell script that starts the program. It waits for a line, which arrives when the limits are
+/// set, and then becomes the program.
 ///
-/// Before that, it starts a guard process, which kills the group when the other end of the pipe is closed. While the guard exists, the system
-/// cannot give the id of the group to other processes.
+/// Before that, it starts a guard process, which kills the group when the other end of the pipe is
+/// closed. While the guard exists, the system cannot give the id of the group to other processes.
 const LAUNCHER: &str = r#"read -r hivemind_guard <&3 || exit 1
 { trap '' TERM; read -r hivemind_guard <&3; kill -KILL 0; } >/dev/null 2>&1 &
 exec "$0" "$@" 3<&-"#;
 /// The line before [`LAUNCHER`]. It moves the pipe of the guard away from the standard input.
 const WITHOUT_INPUT: &str = "exec 3<&0 </dev/null";
-/// The same for a program with input. Only three descriptors can be passed, so the input arrives in the place of the standard error.
+/// The same for a program with input. Only three descriptors can be passed, so the input arrives in
+/// the place of the standard error.
 const WITH_INPUT: &str = "exec 3<&0 <&2 2>&1";
 /// Starts a program as another user, with all groups of that user. It is part of util-linux.
 const SETPRIV: &str = "/usr/bin/setpriv";
@@ -43,11 +45,13 @@ const SETPRIV: &str = "/usr/bin/setpriv";
 const DEFAULT_SIGNALS: [&str; 2] = ["/usr/bin/env", "--default-signal"];
 /// The search path of programs that the program starts by name.
 pub const DEFAULT_PATH: &str = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin";
-/// How long to read the last output of a program that has ended. Only a process outside its group keeps the output open for longer.
+/// How long to read the last output of a program that has ended. Only a process outside its group
+/// keeps the output open for longer.
 const LAST_OUTPUT_TIMEOUT: Duration = Duration::from_millis(100);
 /// How long a program that must stop has between SIGTERM and SIGKILL.
 const STOP_TIMEOUT: Duration = Duration::from_secs(5);
-/// How long the processes that a program leaves behind have to end, or to leave its group. `setsid` may not have run yet.
+/// How long the processes that a program leaves behind have to end, or to leave its group. `setsid`
+/// may not have run yet.
 const LEFTOVER_TIMEOUT: Duration = Duration::from_secs(1);
 /// The maximum size of one piece of streamed output, in bytes.
 const PIECE_BYTES: usize = 64 << 10;
@@ -57,7 +61,8 @@ const REAP_TIMEOUT: Duration = Duration::from_secs(60);
 /// The pause between two attempts.
 const REAP_POLL: Duration = Duration::from_millis(20);
 
-/// Whether programs would inherit ignored signals, and [`DEFAULT_SIGNALS`] can prevent that. The standard library resets only SIGPIPE.
+/// Whether programs would inherit ignored signals, and [`DEFAULT_SIGNALS`] can prevent that. The
+/// standard library resets only SIGPIPE.
 static RESETS_SIGNALS: LazyLock<bool> = LazyLock::new(|| {
     let [program, option] = DEFAULT_SIGNALS;
     let works = || {
@@ -87,7 +92,8 @@ pub struct Process {
     pub deadline: Duration,
     /// What it may use.
     pub limits: Limits,
-    /// The ids of the user and the group that run it. Only root can set them. Default: those of this process.
+    /// The ids of the user and the group that run it. Only root can set them. Default: those of
+    /// this process.
     pub user: Option<(u32, u32)>,
 }
 
@@ -151,7 +157,8 @@ impl Process {
         }
     }
 
-    /// Runs the program, and waits for its end. If the future is dropped, all processes are killed. Needs a tokio runtime with io and time.
+    /// Runs the program, and waits for its end. If the future is dropped, all processes are killed.
+    /// Needs a tokio runtime with io and time.
     ///
     /// # Errors
     /// The program was not started. A program that fails is not an error.
@@ -204,9 +211,10 @@ impl Process {
         })
     }
 
-    /// Runs the program like [`Process::run`], but passes on its standard output and standard error while it runs, in the order in which it
-    /// prints them. At the deadline, at the limit of the output, and when `stop` completes, its processes get SIGTERM, and SIGKILL 5 s later.
-    /// This includes the process groups that its descendants lead at that time.
+    /// Runs the program like [`Process::run`], but passes on its standard output and standard error
+    /// while it runs, in the order in which it prints them. At the deadline, at the limit of the
+    /// output, and when `stop` completes, its processes get SIGTERM, and SIGKILL 5 s later. This
+    /// includes the process groups that its descendants lead at that time.
     ///
     /// # Errors
     /// The program was not started. A program that fails is not an error.
@@ -220,8 +228,9 @@ impl Process {
             .map(|(end, _)| end)
     }
 
-    /// Like [`Process::stream`]. The program gets `input` as its standard input, or else `/dev/null`. Also returns the names of the
-    /// processes that were killed because the program left them behind.
+    /// Like [`Process::stream`]. The program gets `input` as its standard input, or else
+    /// `/dev/null`. Also returns the names of the processes that were killed because the program
+    /// left them behind.
     ///
     /// # Errors
     /// The program was not started. A program that fails is not an error.
@@ -234,7 +243,8 @@ impl Process {
         let (writer, reader) = pipe::pipe()?;
         let writer = writer.into_blocking_fd()?;
         if self.user.is_some() {
-            // Opening `/dev/stdout` needs the right to write to the pipe. Only a process that has the pipe can reach it.
+            // Opening `/dev/stdout` needs the right to write to the pipe. Only a process that has
+            // the pipe can reach it.
             fchmod(&writer, Mode::from_raw_mode(0o666)).map_err(io::Error::from)?;
         }
         let (mut child, group, launcher) = match input {
@@ -315,7 +325,8 @@ impl Process {
         }
         command.arg("-c").arg(format!("{redirections}\n{LAUNCHER}"));
         if let Some((user, group)) = self.user {
-            // The user changes after the limits are set, which would otherwise need a capability that containers lack.
+            // The user changes after the limits are set, which would otherwise need a capability
+            // that containers lack.
             check_executable(Path::new(SETPRIV))?;
             command.args([
                 SETPRIV,
@@ -381,7 +392,8 @@ impl PipedOutput<'_> {
         }
     }
 
-    /// Passes on what a program printed last. A process outside its group may keep the pipe open, and print without end.
+    /// Passes on what a program printed last. A process outside its group may keep the pipe open,
+    /// and print without end.
     async fn pass_on_rest(&mut self) -> Result<(), LimitExceeded> {
         let mut left = rustix::io::ioctl_fionread(&self.reader).unwrap_or(0) as usize;
         while self.is_open && left > 0 {
@@ -441,8 +453,9 @@ impl Drop for ProcessGroup {
     }
 }
 
-/// Waits for the ends of those processes of a killed group that are children of this process. The guard and processes whose parent has ended
-/// are, if this process is the init process of a container. Otherwise, they would stay zombies.
+/// Waits for the ends of those processes of a killed group that are children of this process. The
+/// guard and processes whose parent has ended are, if this process is the init process of a
+/// container. Otherwise, they would stay zombies.
 async fn reap(group: Pid) {
     let start = Instant::now();
     while start.elapsed() < REAP_TIMEOUT {

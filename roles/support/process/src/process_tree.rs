@@ -13,7 +13,8 @@ use tokio::time::{sleep, timeout};
 /// The pause between two looks at the processes.
 const INTERVAL: Duration = Duration::from_millis(20);
 
-/// Keeps processes in the tree when the one that has started them ends: the kernel makes this process their new parent.
+/// Keeps processes in the tree when the one that has started them ends: the kernel makes this
+/// process their new parent.
 ///
 /// # Errors
 /// The kernel cannot do that.
@@ -64,7 +65,8 @@ pub fn signal_all(signal: Signal) -> bool {
     !processes.is_empty()
 }
 
-/// Removes adopted processes that have ended from the kernel's table. `child` is the one for which the caller waits.
+/// Removes adopted processes that have ended from the kernel's table. `child` is the one for which
+/// the caller waits.
 pub fn reap_orphans(child: Option<u32>) {
     let (own, child) = (getpid().as_raw_pid(), child.map(u32::cast_signed));
     for (process, status) in processes() {

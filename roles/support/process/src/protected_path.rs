@@ -42,8 +42,8 @@ pub enum Unprotected {
     },
 }
 
-/// Checks that only root and the user of this process can change or replace a file. No other user may own or write to the file, the folders
-/// above it, and the symbolic links on the way.
+/// Checks that only root and the user of this process can change or replace a file. No other user
+/// may own or write to the file, the folders above it, and the symbolic links on the way.
 ///
 /// # Errors
 /// The first file or folder that is not protected.

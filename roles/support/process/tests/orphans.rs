@@ -1,4 +1,5 @@
-//! Orphans of programs leave no zombies. This test has a process of its own, which becomes their parent.
+//! Orphans of programs leave no zombies. This test has a process of its own, which becomes their
+//! parent.
 
 use std::fs;
 use std::time::Duration;

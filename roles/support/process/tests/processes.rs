@@ -28,7 +28,8 @@ fn program<const N: usize>(arguments: [&str; N]) -> Process {
     }
 }
 
-/// Waits until no process has this id. A process that was killed and not waited for counts as ended.
+/// Waits until no process has this id. A process that was killed and not waited for counts as
+/// ended.
 async fn wait_for_end(process: &str) {
     let is_running = || {
         let status =

@@ -14,6 +14,7 @@ pub struct DnsHandle {
     pub set_publishers: Box<dyn Fn(PublisherRules) + Send + Sync>,
     /// The further addresses that it leaves to Consul's agent until the switch.
     pub standby_addresses: Vec<SocketAddr>,
-    /// Answers at these addresses too, or with `false` frees them. After an error, none of them is bound.
+    /// Answers at these addresses too, or with `false` frees them. After an error, none of them is
+    /// bound.
     pub serve_standby_addresses: Box<dyn Fn(bool) -> Result<(), String> + Send + Sync>,
 }

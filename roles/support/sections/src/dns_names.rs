@@ -8,9 +8,11 @@ use thiserror::Error;
 
 /// Maximum length of a label, in bytes (RFC 1035 section 2.3.4).
 pub const MAX_LABEL: usize = 63;
-/// Maximum length of a name in wire format, in bytes: each label with its length byte, and the root (RFC 1035 section 2.3.4).
+/// Maximum length of a name in wire format, in bytes: each label with its length byte, and the root
+/// (RFC 1035 section 2.3.4).
 pub const MAX_NAME: usize = 255;
-/// Maximum length of a service name or tag, in bytes. SRV names put a `_` before it, and the result must still be a label.
+/// Maximum length of a service name or tag, in bytes. SRV names put a `_` before it, and the result
+/// must still be a label.
 pub const MAX_SERVICE_LABEL: usize = MAX_LABEL - 1;
 
 /// Why a text is not a valid DNS name or label.
@@ -55,8 +57,9 @@ pub enum DnsNameError {
 /// Checks an absolute name and returns its canonical form: lower case, with the final dot.
 /// A name without the final dot is absolute too.
 ///
-/// Labels contain `a-z`, `0-9`, `-` and `_`, and have no hyphen at either end. DNS allows other bytes
-/// (RFC 2181 section 11), but in names that people write they are mistakes, so there are no escapes.
+/// Labels contain `a-z`, `0-9`, `-` and `_`, and have no hyphen at either end. DNS allows other
+/// bytes (RFC 2181 section 11), but in names that people write they are mistakes, so there are no
+/// escapes.
 ///
 /// # Errors
 /// [`DnsNameError`] says which rule the name breaks.
@@ -137,10 +140,11 @@ pub fn is_in_zone(name: &str, zone: &str) -> bool {
         .is_some_and(|rest| rest.is_empty() || rest.ends_with('.'))
 }
 
-/// Whether hivemind creates `name` for another host, a service or a DNS server, so that `host` cannot publish records there.
-/// Both names must be canonical.
+/// Whether hivemind creates `name` for another host, a service or a DNS server, so that `host`
+/// cannot publish records there. Both names must be canonical.
 ///
-/// In the cluster's zone, these are all names at and below `node`, `service` and `ns`, except `<host>.node` and the names below it.
+/// In the cluster's zone, these are all names at and below `node`, `service` and `ns`, except
+/// `<host>.node` and the names below it.
 pub fn belongs_to_others(name: &str, cluster_zone: &str, host: &NodeName) -> bool {
     if !is_in_zone(name, cluster_zone) {
         return false;

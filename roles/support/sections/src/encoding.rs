@@ -1,4 +1,5 @@
-//! The bytes of the section `service`, and of what the registry adds to a view. Only this file knows them.
+//! The bytes of the section `service`, and of what the registry adds to a view. Only this file
+//! knows them.
 //!
 //! | the services fit | the section is |
 //! |---|---|
@@ -58,7 +59,8 @@ struct PlainSection {
     is_ephemeral: bool,
     #[serde(skip_serializing_if = "is_default")]
     is_shutting_down: bool,
-    /// The instances about which the other fields cannot say all, by their positions in `services` and then `instances`.
+    /// The instances about which the other fields cannot say all, by their positions in `services`
+    /// and then `instances`.
     #[serde(skip_serializing_if = "is_default")]
     model: Vec<(usize, ServiceEntry)>,
 }
@@ -87,7 +89,8 @@ impl PlainSection {
     }
 
     fn parse(bytes: &[u8]) -> Result<Self, SectionError> {
-        // A program that publishes only `services` may use the names of the other fields for something else.
+        // A program that publishes only `services` may use the names of the other fields for
+        // something else.
         from_json(bytes).or_else(|_| {
             from_json(bytes).map(|ServiceSection { services }| PlainSection {
                 services,

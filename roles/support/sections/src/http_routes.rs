@@ -1,4 +1,5 @@
-//! The section `http` with the options for which the released [`HttpRoute`](crate::HttpRoute) has no fields.
+//! The section `http` with the options for which the released [`HttpRoute`](crate::HttpRoute) has
+//! no fields.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -6,17 +7,20 @@ use serde::{Deserialize, Serialize};
 
 use crate::{HttpSection, Section, SectionError};
 
-/// The routes of a host with all their options. A proxy with version 0.1.1 reads only the routes, and uses the instances of all sites.
+/// The routes of a host with all their options. A proxy with version 0.1.1 reads only the routes,
+/// and uses the instances of all sites.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct HttpRoutes {
     /// The routes with the options that 0.1.1 has.
     #[serde(flatten)]
     pub section: HttpSection,
-    /// The positions of the routes whose requests go to the [nearest](crate::catalog::nearest) instances.
+    /// The positions of the routes whose requests go to the [nearest](crate::catalog::nearest)
+    /// instances.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub near: BTreeSet<usize>,
-    /// The options of the routes that have some, by position. A proxy with version 0.1.2 ignores them.
+    /// The options of the routes that have some, by position. A proxy with version 0.1.2 ignores
+    /// them.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub options: BTreeMap<usize, RouteOptions>,
 }
@@ -52,7 +56,8 @@ impl RouteOptions {
             .map(|(name, _)| name)
     }
 
-    /// Adds the options that another host gives the same route. `grpc` stays, because another protocol would stop a working route.
+    /// Adds the options that another host gives the same route. `grpc` stays, because another
+    /// protocol would stop a working route.
     pub fn include(&mut self, other: RouteOptions) {
         self.keepalive |= other.keepalive;
         self.sticky |= other.sticky;

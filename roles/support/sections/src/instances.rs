@@ -1,5 +1,5 @@
-//! Decides which instances of a service clients should use. All roles that send clients to services share these rules, so that DNS servers,
-//! reverse proxies and programs always agree.
+//! Decides which instances of a service clients should use. All roles that send clients to services
+//! share these rules, so that DNS servers, reverse proxies and programs always agree.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::{IpAddr, SocketAddr};
@@ -47,11 +47,13 @@ pub struct ServiceInstance {
 /// The instances on one host, with their standings.
 type HostInstances = Arc<[(Standing, ServiceInstance)]>;
 
-/// The service instances of the whole cluster. Cheap to clone; an update only reads the hosts that changed.
+/// The service instances of the whole cluster. Cheap to clone; an update only reads the hosts that
+/// changed.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct ServiceInstances {
     hosts: OrdMap<NodeId, HostInstances>,
-    /// For each service, the entries of `hosts` with an instance of it, in the order of their names.
+    /// For each service, the entries of `hosts` with an instance of it, in the order of their
+    /// names.
     services: OrdMap<String, OrdMap<(NodeName, NodeId), HostInstances>>,
 }
 
@@ -102,7 +104,8 @@ impl ServiceInstances {
         self.hosts.insert(node, instances);
     }
 
-    /// All instances of all services that are not drained, also those that clients should not use now.
+    /// All instances of all services that are not drained, also those that clients should not use
+    /// now.
     pub fn iter(&self) -> impl Iterator<Item = &ServiceInstance> {
         self.hosts
             .values()
@@ -128,15 +131,16 @@ impl ServiceInstances {
             .collect()
     }
 
-    /// The served instances of a service in the site of this node, or else in the nearest site that has some. Sorted by host.
+    /// The served instances of a service in the site of this node, or else in the nearest site that
+    /// has some. Sorted by host.
     pub fn near(&self, service: &str) -> Vec<&ServiceInstance> {
         nearest(self.served_among(service, |_| true), |instance| {
             instance.distance.clone()
         })
     }
 
-    /// The instances of a service that clients should use if they can only use those that `is_usable` accepts, sorted by host. `is_usable`
-    /// sees each instance of the service once.
+    /// The instances of a service that clients should use if they can only use those that
+    /// `is_usable` accepts, sorted by host. `is_usable` sees each instance of the service once.
     pub fn served_among(
         &self,
         service: &str,

@@ -1,4 +1,5 @@
-//! What only other crates of hivemind need. It is not offered to programs, and may change with any version.
+//! What only other crates of hivemind need. It is not offered to programs, and may change with any
+//! version.
 
 pub use hivemind_types::internal::{HostTrials, PortState, PortTrials};
 

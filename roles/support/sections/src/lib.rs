@@ -1,5 +1,5 @@
-//! The schema of the sections in a host's config. `roles/host` writes them, `roles/dns_processor` and other
-//! subscribers read them. The cluster itself never decodes a section.
+//! The schema of the sections in a host's config. `roles/host` writes them, `roles/dns_processor`
+//! and other subscribers read them. The cluster itself never decodes a section.
 //!
 //! | kind | type | content |
 //! |---|---|---|
@@ -8,10 +8,12 @@
 //! | `http` | [`HttpRoutes`] | the HTTP requests that reverse proxies send to its services |
 //! | `dns` | [`DnsSection`] | additional DNS records |
 //!
-//! A section is a JSON object, unless a host has hundreds of services. Readers ignore unknown fields, and a missing field has its default, so that hosts with a newer or older
-//! version can publish to the same subscribers.
+//! A section is a JSON object, unless a host has hundreds of services. Readers ignore unknown
+//! fields, and a missing field has its default, so that hosts with a newer or older version can
+//! publish to the same subscribers.
 //!
-//! [`limits`] and [`dns_names`] define what a section may contain. The parser of host files and [`Section::decode`] check it.
+//! [`limits`] and [`dns_names`] define what a section may contain. The parser of host files and
+//! [`Section::decode`] check it.
 
 pub mod catalog;
 mod dns_handle;
@@ -61,8 +63,8 @@ pub use service_registry::{ResponseFuture, ServiceRegistry};
 pub use shown_url::ShownUrl;
 pub use url::Url;
 
-/// The reverse zones of private and other local addresses (RFC 6303 sections 4.1 to 4.6). A host may always publish PTR
-/// records in them, and DNS servers always answer for them.
+/// The reverse zones of private and other local addresses (RFC 6303 sections 4.1 to 4.6). A host
+/// may always publish PTR records in them, and DNS servers always answer for them.
 pub const PRIVATE_REVERSE_ZONES: &[&str] = &[
     "10.in-addr.arpa.",
     "16.172.in-addr.arpa.",
@@ -114,8 +116,8 @@ pub trait Section: Serialize + DeserializeOwned {
         serde_json::to_vec(self).expect("a section consists of strings, numbers and lists")
     }
 
-    /// Checks the content, for example the [`limits`]. Publishing fails with the error, and subscribers skip the section. Default: any
-    /// content is valid.
+    /// Checks the content, for example the [`limits`]. Publishing fails with the error, and
+    /// subscribers skip the section. Default: any content is valid.
     ///
     /// # Errors
     /// The first limit or rule that the section breaks.
@@ -141,7 +143,8 @@ pub trait Section: Serialize + DeserializeOwned {
         Ok(section)
     }
 
-    /// The sections of this kind that the hosts in a view have published, with their hosts. Skips invalid ones.
+    /// The sections of this kind that the hosts in a view have published, with their hosts. Skips
+    /// invalid ones.
     fn published(view: &View) -> impl Iterator<Item = (&MemberInfo, Self)> {
         view.hosts()
             .filter_map(|(host, signed)| Some((&**host, Self::of(&signed.config)?)))
@@ -188,7 +191,8 @@ pub struct HostSection {
     pub addresses: Vec<IpAddr>,
 }
 
-/// The services of a host that have neither an id nor an address. [`catalog::HostServices`] has all, with all their options.
+/// The services of a host that have neither an id nor an address. [`catalog::HostServices`] has
+/// all, with all their options.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
 pub struct ServiceSection {
@@ -196,7 +200,8 @@ pub struct ServiceSection {
     pub services: Vec<Service>,
 }
 
-/// A service instance. `<name>.service.<zone>` resolves to the host's addresses; its SRV record also has the port.
+/// A service instance. `<name>.service.<zone>` resolves to the host's addresses; its SRV record
+/// also has the port.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Service {
     /// The name: one DNS label in lower case.
@@ -307,7 +312,8 @@ impl Service {
     }
 }
 
-/// The HTTP requests that reverse proxies, such as those with the role `nginx`, send to the services of the cluster.
+/// The HTTP requests that reverse proxies, such as those with the role `nginx`, send to the
+/// services of the cluster.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
 pub struct HttpSection {
@@ -318,7 +324,8 @@ pub struct HttpSection {
 /// Sends requests for a server name and path to a service.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct HttpRoute {
-    /// Server names in lower case, without the final dot. `*.example.org` stands for all names below `example.org`.
+    /// Server names in lower case, without the final dot. `*.example.org` stands for all names
+    /// below `example.org`.
     pub names: Vec<String>,
     /// The beginning of the path. The longest matching one decides.
     #[serde(default = "default_path")]
@@ -503,7 +510,8 @@ mod tests {
         }
     }
 
-    /// Sections are JSON. They may get fields that are omitted by default, and that older versions can ignore.
+    /// Sections are JSON. They may get fields that are omitted by default, and that older versions
+    /// can ignore.
     #[test]
     fn the_encoding_of_sections_is_as_released() {
         use hivemind_types::testing::Format;

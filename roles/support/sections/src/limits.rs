@@ -1,7 +1,7 @@
 //! Limits and rules for the contents of sections.
 //!
-//! The parser of host files checks them, and so does every subscriber ([`Section::decode`](crate::Section::decode)):
-//! a faulty member can sign any bytes as its config.
+//! The parser of host files checks them, and so does every subscriber
+//! ([`Section::decode`](crate::Section::decode)): a faulty member can sign any bytes as its config.
 
 use std::borrow::Cow;
 use std::collections::BTreeSet;
@@ -16,15 +16,18 @@ use crate::{
 
 /// Maximum number of addresses per host.
 pub const MAX_ADDRESSES: usize = 64;
-/// Maximum number of instances that a host publishes. If one caller uses them up, others have a small reserve.
+/// Maximum number of instances that a host publishes. If one caller uses them up, others have a
+/// small reserve.
 pub const MAX_INSTANCES: usize = 1024;
 /// Maximum number of checks per host.
 pub const MAX_CHECKS: usize = 2048;
 /// Maximum number of checks that count for all instances of a host.
 pub const MAX_HOST_CHECKS: usize = 512;
-/// Maximum number of tags per host that are in DNS. Each creates names with all addresses of the host, in each DNS server.
+/// Maximum number of tags per host that are in DNS. Each creates names with all addresses of the
+/// host, in each DNS server.
 pub const MAX_DNS_TAGS: usize = 8192;
-/// Maximum size of all services of a host as JSON, in bytes. Compressed, they must also fit into a section.
+/// Maximum size of all services of a host as JSON, in bytes. Compressed, they must also fit into a
+/// section.
 pub const MAX_SERVICES_TEXT: usize = 2 << 20;
 /// Maximum number of services in a [`ServiceSection`].
 pub const MAX_SERVICES: usize = 256;
@@ -40,13 +43,15 @@ pub const MAX_WEIGHT: u16 = 256;
 pub const MAX_ROUTES: usize = 256;
 /// Maximum number of server names per HTTP route.
 pub const MAX_SERVER_NAMES: usize = 32;
-/// Maximum number of server names per host, over all its HTTP routes. A proxy needs a server for each.
+/// Maximum number of server names per host, over all its HTTP routes. A proxy needs a server for
+/// each.
 pub const MAX_SERVER_NAMES_PER_HOST: usize = 256;
 /// Maximum number of response headers per host, over all its HTTP routes and their server names.
 pub const MAX_HEADERS_PER_HOST: usize = 1024;
 /// Maximum size of the path of an HTTP route, in bytes. nginx 1.22 confuses longer ones.
 pub const MAX_PATH: usize = 255;
-/// Response headers that decide how a response is read. A wrong one could mix up the responses of several server names.
+/// Response headers that decide how a response is read. A wrong one could mix up the responses of
+/// several server names.
 const FRAMING_HEADERS: [&str; 7] = [
     "connection",
     "content-length",
@@ -64,7 +69,8 @@ pub const MAX_HTTP_TEXT: usize = 1024;
 pub const MAX_RECORDS: usize = 1024;
 /// Maximum time to live of a record, in seconds (RFC 2181 section 8).
 pub const MAX_TTL: u32 = (1 << 31) - 1;
-/// Maximum size of the data of a TXT record, in bytes. It keeps answers far below the maximum size of a DNS message.
+/// Maximum size of the data of a TXT record, in bytes. It keeps answers far below the maximum size
+/// of a DNS message.
 pub const MAX_TXT_DATA: usize = 4096;
 /// Maximum size of one string in a TXT record, in bytes (RFC 1035 section 3.3).
 pub const MAX_TXT_STRING: usize = 255;
@@ -117,12 +123,14 @@ pub enum SectionError {
     /// A server name of an HTTP route is not a DNS name in lower case.
     #[error("the server name `{name}` is not valid: {reason}")]
     InvalidServerName { name: String, reason: String },
-    /// The path of an HTTP route contains characters that have a meaning in the configuration of proxies.
+    /// The path of an HTTP route contains characters that have a meaning in the configuration of
+    /// proxies.
     #[error(
         "the path `{path}` is not valid; it must start with `/`, have no `..` and no `//`, and may contain letters, digits and -._~%!&'()*+,=:@/"
     )]
     InvalidPath { path: String },
-    /// The path of an HTTP route has an escape that no proxy can decode, or that stands for a character with a meaning in configurations.
+    /// The path of an HTTP route has an escape that no proxy can decode, or that stands for a
+    /// character with a meaning in configurations.
     #[error(
         "the path `{path}` has an invalid escape; write `%` and two hexadecimal digits, but no control character, `..`, \", \\ or $ in this way"
     )]
@@ -135,7 +143,8 @@ pub enum SectionError {
     /// A response header of an HTTP route has an invalid name or value.
     #[error("the header `{name}` is not valid: {reason}")]
     InvalidHeader { name: String, reason: &'static str },
-    /// The output of a health check is longer than [`MAX_CHECK_OUTPUT`], or is not one line of text.
+    /// The output of a health check is longer than [`MAX_CHECK_OUTPUT`], or is not one line of
+    /// text.
     #[error("the output of the health check of `{name}` must be one line of at most 200 bytes")]
     InvalidCheckOutput { name: String },
     /// A TXT record has no string, or exceeds [`MAX_TXT_STRING`] or [`MAX_TXT_DATA`].
@@ -327,7 +336,8 @@ impl HttpSection {
 }
 
 impl HttpRoute {
-    /// Checks the route. Its texts become part of the configuration of proxies, so only harmless characters are valid.
+    /// Checks the route. Its texts become part of the configuration of proxies, so only harmless
+    /// characters are valid.
     ///
     /// # Errors
     /// The first limit or rule that the route breaks.
@@ -427,7 +437,8 @@ fn short(text: &str) -> String {
     text.chars().take(100).collect()
 }
 
-/// Checks the server name of an HTTP route: a DNS name without the final dot, with `*.` before it for all names below.
+/// Checks the server name of an HTTP route: a DNS name without the final dot, with `*.` before it
+/// for all names below.
 fn check_server_name(name: &str) -> Result<(), SectionError> {
     if !name.is_ascii() {
         return Err(SectionError::NotAsciiServerName { name: short(name) });
@@ -466,7 +477,8 @@ impl DnsRecord {
         match &self.data {
             RecordData::A(_) | RecordData::Aaaa(_) => Ok(()),
             RecordData::Cname(target) | RecordData::Ptr(target) => check_name(target),
-            // The target `.` means that the service does not exist, or that the domain accepts no mail (RFC 2782, RFC 7505).
+            // The target `.` means that the service does not exist, or that the domain accepts no
+            // mail (RFC 2782, RFC 7505).
             RecordData::Srv { target, .. }
             | RecordData::Mx {
                 exchange: target, ..

@@ -18,7 +18,8 @@ pub trait ProxyHandle: Send + Sync {
     /// The addresses for HTTPS.
     fn listen_tls(&self) -> &[SocketAddr];
 
-    /// What the proxy does with each route whose server name includes `name`. `None` before it has installed a configuration.
+    /// What the proxy does with each route whose server name includes `name`. `None` before it has
+    /// installed a configuration.
     fn routes_of(&self, name: &str) -> Option<Vec<RouteVerdict>>;
 
     /// The services whose current instances the proxy has not loaded yet.

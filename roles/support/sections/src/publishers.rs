@@ -1,4 +1,5 @@
-//! The operator's rules for which hosts may publish a name. All roles that resolve conflicts between hosts share them.
+//! The operator's rules for which hosts may publish a name. All roles that resolve conflicts
+//! between hosts share them.
 
 use std::collections::BTreeSet;
 
@@ -74,8 +75,8 @@ pub struct PublisherRuleError {
 }
 
 impl PublisherRules {
-    /// Parses rules of the form `example.org web* mail1`. In a host, `*` stands for any text, and `?` for one character.
-    /// For a name within several rules, the closest one applies.
+    /// Parses rules of the form `example.org web* mail1`. In a host, `*` stands for any text, and
+    /// `?` for one character. For a name within several rules, the closest one applies.
     ///
     /// # Errors
     /// The first invalid rule.
@@ -93,7 +94,8 @@ impl PublisherRules {
         self.0.is_empty()
     }
 
-    /// The rules: absolute names, and the hosts that may publish there and below, without patterns. The longest names are first.
+    /// The rules: absolute names, and the hosts that may publish there and below, without patterns.
+    /// The longest names are first.
     pub fn iter(&self) -> impl Iterator<Item = (&str, &BTreeSet<NodeName>)> {
         self.0.iter().map(|rule| (rule.zone.as_str(), &rule.hosts))
     }

@@ -1,4 +1,5 @@
-//! Finds the server names and paths in an invalid section `http`, so that their requests do not reach other services.
+//! Finds the server names and paths in an invalid section `http`, so that their requests do not
+//! reach other services.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -10,7 +11,8 @@ use crate::{HttpRoute, HttpSection};
 /// Stands for a service whose name is not valid.
 const UNKNOWN_SERVICE: &str = "unknown";
 
-/// A valid route for each valid server name and path. It may lack options, so a proxy must not serve it.
+/// A valid route for each valid server name and path. It may lack options, so a proxy must not
+/// serve it.
 pub fn readable_routes(section: &[u8]) -> HttpSection {
     let section: Value = serde_json::from_slice(section).unwrap_or_default();
     let mut routes = Vec::new();

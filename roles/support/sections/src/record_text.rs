@@ -1,7 +1,8 @@
-//! The JSON form of DNS records: `{"name": "a.hive.", "ttl": 60, "type": "SRV", "data": "10 5 80 b.hive."}`.
+//! The JSON form of DNS records:
+//! `{"name": "a.hive.", "ttl": 60, "type": "SRV", "data": "10 5 80 b.hive."}`.
 //!
-//! The data is in zone file format (RFC 1035 section 5.1). Non-ASCII text in TXT strings stays readable; only bytes that are not UTF-8 are
-//! escaped.
+//! The data is in zone file format (RFC 1035 section 5.1). Non-ASCII text in TXT strings stays
+//! readable; only bytes that are not UTF-8 are escaped.
 
 use std::fmt::{self, Write as _};
 
@@ -32,7 +33,8 @@ impl From<DnsRecord> for EncodedRecord {
     }
 }
 
-/// Deserializes a list of records. Skips types that this version does not know, so that a newer host can publish them.
+/// Deserializes a list of records. Skips types that this version does not know, so that a newer
+/// host can publish them.
 pub(crate) fn known_records<'de, D: Deserializer<'de>>(
     deserializer: D,
 ) -> Result<Vec<DnsRecord>, D::Error> {

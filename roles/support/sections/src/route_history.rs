@@ -1,7 +1,9 @@
-//! Since when a host has published its routes. Proxies decide from this which route was first, without a memory of their own.
+//! Since when a host has published its routes. Proxies decide from this which route was first,
+//! without a memory of their own.
 //!
-//! The node adds the field `history` to each section `http` that it publishes, and takes the earlier entries from its stored config. So
-//! they last as long as its data folder. Version 0.1.2 ignores the field, and its routes count as old as their host.
+//! The node adds the field `history` to each section `http` that it publishes, and takes the
+//! earlier entries from its stored config. So they last as long as its data folder. Version 0.1.2
+//! ignores the field, and its routes count as old as their host.
 
 use std::collections::BTreeMap;
 
@@ -14,7 +16,8 @@ use crate::{HttpRoute, HttpSection};
 /// The field of the section that has the history.
 const FIELD: &str = "history";
 
-/// A moment in the life of the cluster. The event log orders moments, and the time only those between two events. The default is earliest.
+/// A moment in the life of the cluster. The event log orders moments, and the time only those
+/// between two events. The default is earliest.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub struct Moment {
     /// The index of the last event.
@@ -24,7 +27,8 @@ pub struct Moment {
 }
 
 impl Moment {
-    /// A part that the node does not know yet. It is later than all known ones, and is exact in each reader of JSON.
+    /// A part that the node does not know yet. It is later than all known ones, and is exact in
+    /// each reader of JSON.
     pub const UNKNOWN: u64 = (1 << 53) - 1;
 
     /// This moment, with its unknown parts from `now`.
@@ -49,7 +53,8 @@ pub struct NameHistory {
     pub since: Moment,
     /// The same for each path with a route, without escapes.
     pub paths: BTreeMap<String, Moment>,
-    /// The routes that it has changed or removed, the earliest first. Other hosts may still serve them.
+    /// The routes that it has changed or removed, the earliest first. Other hosts may still serve
+    /// them.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub former: Vec<FormerRoute>,
 }
@@ -143,7 +148,8 @@ impl RouteHistory {
         self.0.get(name)
     }
 
-    /// Adds the history to the section `next`, which replaces `last`. `None` if it has no routes, or would exceed `limit` bytes.
+    /// Adds the history to the section `next`, which replaces `last`. `None` if it has no routes,
+    /// or would exceed `limit` bytes.
     pub fn add_to(next: &[u8], last: &[u8], now: Moment, limit: usize) -> Option<Vec<u8>> {
         let next_routes: HttpSection = serde_json::from_slice(next).ok()?;
         if next_routes.routes.is_empty() {

@@ -1,4 +1,5 @@
-//! How programs change the services of a node's own host, without knowing the role that publishes them.
+//! How programs change the services of a node's own host, without knowing the role that publishes
+//! them.
 
 use std::fmt;
 use std::pin::Pin;
@@ -12,7 +13,8 @@ use crate::catalog::{ChangeRequest, ChangeResponse, ServiceRequestError};
 /// The response of a [`ServiceRegistry`].
 pub type ResponseFuture<A> = Pin<Box<dyn Future<Output = Result<A, ServiceRequestError>> + Send>>;
 
-/// Changes the services of a node's own host. Cheap to clone. The role that publishes the services creates it.
+/// Changes the services of a node's own host. Cheap to clone. The role that publishes the services
+/// creates it.
 #[derive(Clone)]
 pub struct ServiceRegistry {
     handle: Arc<dyn Fn(ChangeRequest) -> ResponseFuture<ChangeResponse> + Send + Sync>,
@@ -49,8 +51,9 @@ impl ServiceRegistry {
         Ok(response)
     }
 
-    /// Publishes the deferred registrations, so that a client can read its own. If there were any, `until_visible` gets the version
-    /// of the config. Other readers skip this only when that has ended.
+    /// Publishes the deferred registrations, so that a client can read its own. If there were any,
+    /// `until_visible` gets the version of the config. Other readers skip this only when that has
+    /// ended.
     #[doc(hidden)]
     pub async fn publish_deferred<F: Future>(&self, until_visible: impl FnOnce(Seq) -> F) {
         let deferred = self.deferred.load(Ordering::SeqCst);

@@ -19,7 +19,8 @@ pub struct ServicesSize {
 }
 
 impl ServicesSize {
-    /// What one caller can use up, and 0.1.2 accepts. A part of the section stays free, because statuses change without a request.
+    /// What one caller can use up, and 0.1.2 accepts. A part of the section stays free, because
+    /// statuses change without a request.
     pub const LIMIT: Self = ServicesSize {
         instances: MAX_INSTANCES,
         checks: MAX_CHECKS,
@@ -58,7 +59,8 @@ impl ServicesSize {
         self.combine(other, usize::max)
     }
 
-    /// The most that these services have together with `added` ones. The new text counts as if it could not be compressed.
+    /// The most that these services have together with `added` ones. The new text counts as if it
+    /// could not be compressed.
     #[must_use]
     pub fn bound_with(self, added: Self) -> Self {
         self.combine(

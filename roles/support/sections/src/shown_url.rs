@@ -4,7 +4,8 @@ use std::fmt;
 
 use crate::url::Url;
 
-/// Displays a URL with `***` in place of its user, password and query. The text need not be a valid URL.
+/// Displays a URL with `***` in place of its user, password and query. The text need not be a valid
+/// URL.
 #[derive(Clone, Copy)]
 pub struct ShownUrl<'a>(&'a str);
 

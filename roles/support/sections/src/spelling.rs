@@ -1,7 +1,7 @@
 //! Suggests the known word that is closest to a misspelled one.
 
-/// Returns the word of `known` that is closest to `word`, if at most a third of its letters differ, or one letter.
-/// Letter case does not matter; `known` must be in lower case.
+/// Returns the word of `known` that is closest to `word`, if at most a third of its letters differ,
+/// or one letter. Letter case does not matter; `known` must be in lower case.
 pub fn closest_match<'a>(word: &str, known: impl IntoIterator<Item = &'a str>) -> Option<&'a str> {
     let word = word.to_lowercase();
     let candidates = known

@@ -4,7 +4,8 @@ use std::num::ParseIntError;
 
 use http::uri::{Authority, Scheme};
 
-/// The parts of `SCHEME://CREDENTIALS@HOST:PORT/PATH?QUERY#FRAGMENT` (RFC 3986), as they were written.
+/// The parts of `SCHEME://CREDENTIALS@HOST:PORT/PATH?QUERY#FRAGMENT` (RFC 3986), as they were
+/// written.
 ///
 /// It has no `Debug`, because it can contain a password. [`ShownUrl`](crate::ShownUrl) hides that.
 #[derive(Clone, Copy)]
@@ -15,8 +16,8 @@ pub struct Url<'a> {
 }
 
 impl<'a> Url<'a> {
-    /// Parses the URL of a server to connect to. `None` unless it has a valid scheme, a host, and a valid port or none.
-    /// The caller decides which schemes, credentials and paths it accepts.
+    /// Parses the URL of a server to connect to. `None` unless it has a valid scheme, a host, and a
+    /// valid port or none. The caller decides which schemes, credentials and paths it accepts.
     pub fn parse(text: &'a str) -> Option<Self> {
         let url = Url::split(text);
         url.scheme?.parse::<Scheme>().ok()?;
@@ -27,7 +28,8 @@ impl<'a> Url<'a> {
         Some(url)
     }
 
-    /// Splits any text, and checks nothing. The URLs of other programs need not follow the RFC: `jdbc:postgresql://db/shop`.
+    /// Splits any text, and checks nothing. The URLs of other programs need not follow the RFC:
+    /// `jdbc:postgresql://db/shop`.
     pub fn split(text: &'a str) -> Self {
         match text.split_once("://") {
             Some((scheme, rest)) => Url {

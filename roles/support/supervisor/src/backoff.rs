@@ -24,7 +24,8 @@ impl Backoff {
         }
     }
 
-    /// Scales each delay at random, to between `least` and `greatest` percent, so that nodes do not retry at the same time.
+    /// Scales each delay at random, to between `least` and `greatest` percent, so that nodes do not
+    /// retry at the same time.
     pub const fn with_jitter(self, least: u32, greatest: u32) -> Self {
         Backoff {
             jitter: (least, greatest),
@@ -45,7 +46,8 @@ impl Backoff {
             .saturating_mul(2_u32.saturating_pow(failures.saturating_sub(1)))
             .min(self.limit);
         let (least, greatest) = self.jitter;
-        // `RandomState` is the random generator of the standard library. The share is in parts of 100,000.
+        // `RandomState` is the random generator of the standard library. The share is in parts of
+        // 100,000.
         let share = least * 1000
             + RandomState::new().hash_one(failures) as u32 % ((greatest - least) * 1000 + 1);
         delay.saturating_mul(share) / 100_000

@@ -1,5 +1,5 @@
-//! No background task ends unnoticed. If one panics, or returns although it is still needed, its [`Supervisor`] shows a problem, waits, and lets
-//! it start again.
+//! No background task ends unnoticed. If one panics, or returns although it is still needed, its
+//! [`Supervisor`] shows a problem, waits, and lets it start again.
 //!
 //! ```
 //! # use hivemind_types::role::ProblemReporter;
@@ -44,8 +44,9 @@ pub struct Supervisor {
 }
 
 impl Supervisor {
-    /// `job` completes the words "the task that", for example "renews the certificate". The supervisor replaces all problems of `problems`, so
-    /// it needs a reporter of its own: see [`ProblemSources`].
+    /// `job` completes the words "the task that", for example "renews the certificate". The
+    /// supervisor replaces all problems of `problems`, so it needs a reporter of its own: see
+    /// [`ProblemSources`].
     pub fn new(job: impl Into<String>, problems: ProblemReporter) -> Self {
         Supervisor {
             job: job.into(),
@@ -54,10 +55,11 @@ impl Supervisor {
         }
     }
 
-    /// Runs the task until it returns or panics. Returns `true` after a delay if it must run again. It is a problem from its failure until it has run
-    /// for ten seconds.
+    /// Runs the task until it returns or panics. Returns `true` after a delay if it must run again.
+    /// It is a problem from its failure until it has run for ten seconds.
     ///
-    /// `stopped` is ready when the task is not needed any more. It is first polled after the task has ended, so the task must notice a stop itself.
+    /// `stopped` is ready when the task is not needed any more. It is first polled after the task
+    /// has ended, so the task must notice a stop itself.
     pub async fn must_restart(
         &mut self,
         task: impl Future<Output = ()>,

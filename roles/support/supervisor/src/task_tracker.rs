@@ -11,7 +11,8 @@ pub trait TaskOwner: Clone + Send + Sync + 'static {
     /// A supervisor for a task. `job` completes the words "the task that".
     fn supervisor(&self, job: &str) -> Supervisor;
 
-    /// Waits until the owner begins to stop. That is earlier than any of its tasks has a reason to end.
+    /// Waits until the owner begins to stop. That is earlier than any of its tasks has a reason to
+    /// end.
     fn stopping(&self) -> impl Future<Output = ()> + Send;
 }
 
@@ -31,8 +32,9 @@ impl TaskTracker {
         TaskTracker::default()
     }
 
-    /// Spawns a task that must run until the node stops, and ends by itself then. If it fails before, `run` is called again with the same `state`.
-    /// `job` completes the words "the task that" in the problem.
+    /// Spawns a task that must run until the node stops, and ends by itself then. If it fails
+    /// before, `run` is called again with the same `state`. `job` completes the words "the task
+    /// that" in the problem.
     pub fn supervise<S: Send + 'static>(
         &self,
         node: &impl TaskOwner,
@@ -50,12 +52,14 @@ impl TaskTracker {
         });
     }
 
-    /// Spawns a task. It counts as running until it returns, panics or is dropped. A task that lives longer than a request needs a supervisor.
+    /// Spawns a task. It counts as running until it returns, panics or is dropped. A task that
+    /// lives longer than a request needs a supervisor.
     pub fn spawn(&self, task: impl Future<Output = ()> + Send + 'static) {
         self.spawn_boxed(Box::pin(task));
     }
 
-    /// tokio's code for a task is compiled again for each type of future, so all tasks have the same type.
+    /// tokio's code for a task is compiled again for each type of future, so all tasks have the
+    /// same type.
     fn spawn_boxed(&self, task: TaskRun<'static>) {
         let guard = self.running.subscribe();
         // Not supervised here: the caller decides that.

@@ -30,7 +30,8 @@ use thiserror::Error;
 
 use crate::limited_output::{LimitedOutput, MAX_OUTPUT};
 
-/// Limits the work of one rendering, so that a template cannot loop forever. 10,000 services need about a million.
+/// Limits the work of one rendering, so that a template cannot loop forever. 10,000 services need
+/// about a million.
 const FUEL: u64 = 10_000_000;
 
 /// A template. Parsing and rendering have no side effects.
@@ -40,7 +41,8 @@ pub struct Template {
     name: String,
 }
 
-/// A list in the data of a template. Its items are only converted if the template reads them, which matters for thousands of items.
+/// A list in the data of a template. Its items are only converted if the template reads them, which
+/// matters for thousands of items.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct LazyList<T>(Arc<Items<T>>);
 
@@ -173,7 +175,8 @@ impl Template {
         })
     }
 
-    /// Parses the content of a file. An empty one is a mistake: an editor is saving it, or a deployment has failed.
+    /// Parses the content of a file. An empty one is a mistake: an editor is saving it, or a
+    /// deployment has failed.
     ///
     /// # Errors
     /// The text is not a valid template, or has only white space.
@@ -223,7 +226,8 @@ impl Template {
     /// Renders the template with the fields of `data` as variables.
     ///
     /// # Errors
-    /// The template uses a variable that does not exist, or a value in a way that is not possible. Or it writes more than 128 MiB.
+    /// The template uses a variable that does not exist, or a value in a way that is not possible.
+    /// Or it writes more than 128 MiB.
     pub fn render(&self, data: impl Serialize) -> Result<String, TemplateError> {
         let template = self
             .environment
@@ -237,7 +241,8 @@ impl Template {
     }
 }
 
-/// Turns the values into texts that minijinja would write as Python does, which configuration files do not understand.
+/// Turns the values into texts that minijinja would write as Python does, which configuration files
+/// do not understand.
 fn spelled_as_json(value: &Value) -> Result<Value, Error> {
     match value.kind() {
         ValueKind::Bool

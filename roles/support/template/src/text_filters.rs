@@ -44,7 +44,8 @@ fn without_spaces(value: &Value) -> Value {
         .map_or_else(|| value.clone(), |text| Value::from(trimmed(text)))
 }
 
-/// The filter `fromjson`. Other values than texts stay as they are, so that the default of a key can be a list or a map.
+/// The filter `fromjson`. Other values than texts stay as they are, so that the default of a key
+/// can be a list or a map.
 pub(crate) fn from_json(value: &Value) -> Result<Value, Error> {
     if value.is_undefined() {
         return Err(ErrorKind::UndefinedError.into());

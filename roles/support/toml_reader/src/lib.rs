@@ -1,4 +1,5 @@
-//! Finds the positions, the unknown keys and the suggestions for errors in host files and in `node.toml`.
+//! Finds the positions, the unknown keys and the suggestions for errors in host files and in
+//! `node.toml`.
 
 use std::path::Path;
 
@@ -64,7 +65,8 @@ pub fn line_and_column(text: &str, offset: usize) -> (usize, usize) {
     )
 }
 
-/// The message for a syntax error at a byte offset in `text`. It names a character in that line that only looks like a plain one.
+/// The message for a syntax error at a byte offset in `text`. It names a character in that line
+/// that only looks like a plain one.
 pub fn syntax_message(text: &str, offset: usize, message: &str) -> String {
     let line = text
         .split('\n')
@@ -73,7 +75,8 @@ pub fn syntax_message(text: &str, offset: usize, message: &str) -> String {
     lookalike_advice(line).unwrap_or_else(|| message.to_owned())
 }
 
-/// Whether a file in a folder of TOML files is one of them: `*.toml` in any letter case, unless it is hidden, as the files of editors are.
+/// Whether a file in a folder of TOML files is one of them: `*.toml` in any letter case, unless it
+/// is hidden, as the files of editors are.
 pub fn is_toml_file(path: &Path) -> bool {
     let is_hidden = path
         .file_name()

@@ -202,7 +202,8 @@ async fn each_invalid_enrollment_has_its_own_error() {
         "{without_certificate:?}"
     );
 
-    // A certificate of the CA is not sufficient to join, and a certificate of another CA is not sufficient to connect.
+    // A certificate of the CA is not sufficient to join, and a certificate of another CA is not
+    // sufficient to connect.
     let unknown = Node::builder(name("web2"))
         .in_memory()
         .certificate_authority(cluster.authority.clone());

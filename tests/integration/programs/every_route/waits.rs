@@ -1,4 +1,5 @@
-//! A wait ends at once if its position is unknown. Each request asks for a wait that outlasts the time limit of the test's client.
+//! A wait ends at once if its position is unknown. Each request asks for a wait that outlasts the
+//! time limit of the test's client.
 
 use hivemind_test_support::host::{Host, send};
 use hivemind_test_support::http::EventStream;
@@ -70,7 +71,8 @@ async fn every_waiting_route_answers_at_once_to_an_unknown_position() {
 }
 
 async fn poll_all(site: &Site, statuses: &[u16]) {
-    // The region keeps the position of a consumer, so the client has none. Nor has one that waits to acquire something.
+    // The region keeps the position of a consumer, so the client has none. Nor has one that waits
+    // to acquire something.
     for route in Route::all().iter().filter(|route| {
         route.has("wait")
             && !["awaitTurn", "fetchRecords", "leadService", "transact"].contains(&route.id())

@@ -1,12 +1,13 @@
-//! Scenarios for whole clusters. Each scenario is one function, generic over a [`ClusterHarness`], and runs on both:
+//! Scenarios for whole clusters. Each scenario is one function, generic over a [`ClusterHarness`],
+//! and runs on both:
 //!
 //! | harness | what it runs |
 //! |---|---|
 //! | [`simulated_cluster`] | machines in virtual time (`hivemind_sim`), with all checkers; one seed gives one trace |
 //! | [`real_cluster`] | nodes of `hivemind_node` in real time: QUIC over loopback, folders on disk |
 //!
-//! A harness panics if an operation fails, because it is used only in tests. Nothing here sleeps: a scenario waits for
-//! a condition with one of the [`timeouts`].
+//! A harness panics if an operation fails, because it is used only in tests. Nothing here sleeps: a
+//! scenario waits for a condition with one of the [`timeouts`].
 
 pub mod real_cluster;
 pub mod scenarios;
@@ -27,14 +28,14 @@ use hivemind_core::wire::host_config::Section;
 pub use hivemind_sim::cluster::{NodeSpec, ViewsByName};
 pub use hivemind_sim::node::NodeKind;
 
-/// Operations on a test cluster. Nodes have names. An unknown name is a mistake in the scenario. Every method panics if
-/// the cluster misbehaves.
+/// Operations on a test cluster. Nodes have names. An unknown name is a mistake in the scenario.
+/// Every method panics if the cluster misbehaves.
 pub trait ClusterHarness: Sized {
     /// Options of the harness.
     type Options;
 
-    /// Starts a cluster. The voters come first in `nodes`: the first one bootstraps the cluster, and the others join through
-    /// the voters. Returns at once.
+    /// Starts a cluster. The voters come first in `nodes`: the first one bootstraps the cluster,
+    /// and the others join through the voters. Returns at once.
     fn start(options: Self::Options, nodes: Vec<NodeSpec>) -> Self;
 
     /// Returns the settings of the nodes.
@@ -46,8 +47,8 @@ pub trait ClusterHarness: Sized {
     /// Starts another node, which joins through `member`.
     fn add_node_through(&mut self, node: NodeSpec, member: &str);
 
-    /// Starts a node with the name of an existing one but another key, and waits until it has stopped. Afterwards, only
-    /// [`ClusterHarness::views`] may be used for this name.
+    /// Starts a node with the name of an existing one but another key, and waits until it has
+    /// stopped. Afterwards, only [`ClusterHarness::views`] may be used for this name.
     fn add_impostor(&mut self, node: NodeSpec) -> HaltReason;
 
     /// Kills a node's process.
@@ -80,7 +81,8 @@ pub trait ClusterHarness: Sized {
     /// Changes the region `global` at a node.
     fn change_region(&mut self, name: &str, command: RegionCommand) -> RegionResult;
 
-    /// Asks the region `global` at a node. The answer includes everything that was acknowledged before.
+    /// Asks the region `global` at a node. The answer includes everything that was acknowledged
+    /// before.
     fn ask_region(&mut self, name: &str, query: RegionQuery) -> RegionAnswer;
 
     /// Returns the views of all running nodes that have one.
@@ -89,11 +91,12 @@ pub trait ClusterHarness: Sized {
     /// Returns the status of a running node.
     fn status(&self, name: &str) -> Option<Status>;
 
-    /// Returns how many messages of this kind all nodes have sent; `None` if the harness does not count them.
+    /// Returns how many messages of this kind all nodes have sent; `None` if the harness does not
+    /// count them.
     fn sent_messages(&self, kind: &str) -> Option<u64>;
 
-    /// Waits until `is_met` returns true for the views of all running nodes. `condition` describes it for errors.
-    /// `timeout` is for an idle machine; the real harness adds time for a busy one.
+    /// Waits until `is_met` returns true for the views of all running nodes. `condition` describes
+    /// it for errors. `timeout` is for an idle machine; the real harness adds time for a busy one.
     fn wait_until(
         &mut self,
         condition: &str,

@@ -38,8 +38,8 @@ pub struct RealCluster {
 
 type Specs = BTreeMap<String, (NodeSpec, Option<SocketAddr>)>;
 
-/// Returns settings with shorter intervals, because loopback is faster than a LAN. Failure detection keeps its timeouts,
-/// because a busy machine must not look like a crash.
+/// Returns settings with shorter intervals, because loopback is faster than a LAN. Failure
+/// detection keeps its timeouts, because a busy machine must not look like a crash.
 pub fn fast_settings() -> Settings {
     let mut settings = Settings::default();
     settings.control.leader_heartbeat_interval = Duration::from_millis(250);
@@ -51,12 +51,13 @@ pub fn fast_settings() -> Settings {
 }
 
 impl RealCluster {
-    /// Copies the disk of a stopped node and starts both, so that two nodes have the same key and id. Returns why one
-    /// of them stops.
+    /// Copies the disk of a stopped node and starts both, so that two nodes have the same key and
+    /// id. Returns why one of them stops.
     pub fn start_with_cloned_disk(&mut self, name: &str) -> HaltReason {
         let address = self.address_of(name);
         self.kill(name);
-        // Neither listens at the address that it advertises, so they cannot find each other at their start.
+        // Neither listens at the address that it advertises, so they cannot find each other at
+        // their start.
         let [original, copied] = ["original", "copy"].map(|folder| {
             let builder = self.clone_of(name, folder, address).advertise([address]);
             self.runtime.block_on(builder.start()).expect("it starts")
@@ -76,7 +77,8 @@ impl RealCluster {
         halt_reason(name, reason)
     }
 
-    /// Copies the data of a stopped node to `folder`. The clone listens on another port of `address`.
+    /// Copies the data of a stopped node to `folder`. The clone listens on another port of
+    /// `address`.
     fn clone_of(&self, name: &str, folder: &str, address: SocketAddr) -> NodeBuilder {
         let folder = self.folder.path().join(folder);
         copy_folder(&self.folder.path().join(name), &folder).expect("a test folder can be copied");

@@ -1,4 +1,5 @@
-//! The harness in virtual time. All checkers are on. A violation fails the scenario and prints the seed that repeats it.
+//! The harness in virtual time. All checkers are on. A violation fails the scenario and prints the
+//! seed that repeats it.
 
 use std::time::Duration;
 

@@ -1,4 +1,5 @@
-//! Timeouts for tests, derived from the settings. They are for an idle machine and a LAN with 1 % packet loss.
+//! Timeouts for tests, derived from the settings. They are for an idle machine and a LAN with 1 %
+//! packet loss.
 
 use std::time::Duration;
 
@@ -10,15 +11,17 @@ pub fn election(settings: &Settings) -> Duration {
     raft.tick * u32::try_from(raft.election_ticks * 4).unwrap_or(u32::MAX)
 }
 
-/// Time until all nodes of a neighborhood know a committed event, a leader heartbeat or a config. It is pushed and gossiped; a
-/// node that missed it compares or pulls, twice if the first attempt is lost.
+/// Time until all nodes of a neighborhood know a committed event, a leader heartbeat or a config.
+/// It is pushed and gossiped; a node that missed it compares or pulls, twice if the first attempt
+/// is lost.
 pub fn spread(settings: &Settings) -> Duration {
     let events = settings.events.pull_jitter + settings.events.pull_timeout * 2;
     let configs = settings.configs.offer_retry * 2 + settings.configs.compare_interval * 3;
     settings.membership.gossip_period * 10 + events.max(configs)
 }
 
-/// Time until a joining node is a member and known to all: three attempts with jitter, and one lost proposal.
+/// Time until a joining node is a member and known to all: three attempts with jitter, and one lost
+/// proposal.
 pub fn join(settings: &Settings) -> Duration {
     settings.admission_retry * 5
         + election(settings)
@@ -26,8 +29,9 @@ pub fn join(settings: &Settings) -> Duration {
         + spread(settings)
 }
 
-/// Time until all `members` know that a crashed node was removed. Each member is probed within as many periods as there are
-/// members, plus one for a lost probe. Then come suspicion, confirmation pings and failure reports.
+/// Time until all `members` know that a crashed node was removed. Each member is probed within as
+/// many periods as there are members, plus one for a lost probe. Then come suspicion, confirmation
+/// pings and failure reports.
 pub fn leave(settings: &Settings, members: u32) -> Duration {
     let swim = &settings.membership;
     let found = swim.probe_period * (members + 2) + swim.suspicion_timeout;
@@ -36,8 +40,8 @@ pub fn leave(settings: &Settings, members: u32) -> Duration {
     found + confirmed + election(settings) + spread(settings)
 }
 
-/// Time until every node reports that there is no quorum. The last leader heartbeat may still be in transit, voters wait for
-/// the leader to notice, and all check once per heartbeat.
+/// Time until every node reports that there is no quorum. The last leader heartbeat may still be in
+/// transit, voters wait for the leader to notice, and all check once per heartbeat.
 pub fn degraded(settings: &Settings) -> Duration {
     let control = &settings.control;
     let voters = election(settings) + control.voter_degraded_after;

@@ -41,7 +41,8 @@ fn one_of_two_nodes_with_the_same_id_stops() {
     });
     let [id, others @ ..] = ["web1", "voter1", "dns1"].map(|name| cluster.id(name));
     let reason = cluster.start_with_cloned_disk("web1");
-    // The cluster may remove the killed host before it hears one of the two. They join again then, and get a new id.
+    // The cluster may remove the killed host before it hears one of the two. They join again then,
+    // and get a new id.
     assert!(
         matches!(reason, HaltReason::DuplicateIdentity { node } if node >= id && !others.contains(&node)),
         "{reason:?}"

@@ -6,8 +6,8 @@ use hivemind_sim::fault_profile::FaultLevel;
 use hivemind_tests::simulated_cluster::{SimulatedCluster, SimulatedClusterOptions};
 use hivemind_tests::{for_each_scenario, scenarios};
 
-/// Number of seeds per scenario and fault level. A failure prints its seed. `cargo run -p hivemind-tests --bin scenario -- NAME
-/// SEED FAULTS` repeats it.
+/// Number of seeds per scenario and fault level. A failure prints its seed.
+/// `cargo run -p hivemind-tests --bin scenario -- NAME SEED FAULTS` repeats it.
 const SEEDS: u64 = 5;
 
 macro_rules! simulated {

@@ -1,6 +1,8 @@
-//! L3: while a majority of the voters is healthy and connected, members get answers to reads and proposals in time.
+//! L3: while a majority of the voters is healthy and connected, members get answers to reads and
+//! proposals in time.
 //!
-//! The scenario `gray-failure` tells the checker which voter is impaired and since when. All others are healthy.
+//! The scenario `gray-failure` tells the checker which voter is impaired and since when. All others
+//! are healthy.
 
 use std::time::Duration;
 
@@ -47,8 +49,8 @@ pub struct AvailabilityChecker {
 }
 
 impl AvailabilityChecker {
-    /// Starts to check: at most one voter is impaired, and everything else is healthy. Slow disks may delay answers by
-    /// `extra_time`.
+    /// Starts to check: at most one voter is impaired, and everything else is healthy. Slow disks
+    /// may delay answers by `extra_time`.
     pub fn start(
         &mut self,
         now: Time,
@@ -88,13 +90,14 @@ impl AvailabilityChecker {
         self.checked_requests
     }
 
-    /// Returns since when a leader can answer a request, and how long the answer may take. `None` if nothing is checked.
+    /// Returns since when a leader can answer a request, and how long the answer may take. `None`
+    /// if nothing is checked.
     fn available_since(&self, request: &ClientRequest) -> Option<(Time, Duration)> {
         let period = self
             .period
             .filter(|period| period.impaired_voter != Some(request.slot))?;
-        // A new leader can answer reads at once. A proposal may have been lost with the previous leader; the client notices
-        // only at the timeout, and retries.
+        // A new leader can answer reads at once. A proposal may have been lost with the previous
+        // leader; the client notices only at the timeout, and retries.
         let available_since = match period.new_leader_since {
             Some(new_leader_since) if request.is_read => new_leader_since,
             Some(_) | None => period.since + self.takeover,
@@ -155,8 +158,8 @@ impl AvailabilityChecker {
             | Reply::Problems { .. }
             | Reply::Runs(_) => false,
         };
-        // The request can succeed if there was a leader for at least half of its time. Members may learn of a new
-        // leader a little later.
+        // The request can succeed if there was a leader for at least half of its time. Members may
+        // learn of a new leader a little later.
         let had_enough_time = available_since <= request.sent_at + self.response / 2;
         let is_leader_unknown = request.sent_at <= available_since + self.leader_announcement
             && at.time.since(request.sent_at) < self.response / 2;

@@ -1,4 +1,5 @@
-//! S4: on a subscriber, a config never goes back to an older version, and it is signed by its owner.
+//! S4: on a subscriber, a config never goes back to an older version, and it is signed by its
+//! owner.
 
 use std::collections::BTreeMap;
 
@@ -24,7 +25,8 @@ pub struct ConfigVersionChecker {
 }
 
 impl ConfigVersionChecker {
-    /// Resets a node whose process starts. Its cache may be lost, so it may get older configs again.
+    /// Resets a node whose process starts. Its cache may be lost, so it may get older configs
+    /// again.
     pub fn process_started(&mut self, slot: Slot) {
         self.held_versions.of(slot).clear();
     }

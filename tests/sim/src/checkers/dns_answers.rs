@@ -1,5 +1,5 @@
-//! S5: a member disappears from a view or from DNS only because of a committed event or its own newer config. While no daemon of
-//! a service is up, its hosts with open ports stay even then.
+//! S5: a member disappears from a view or from DNS only because of a committed event or its own
+//! newer config. While no daemon of a service is up, its hosts with open ports stay even then.
 
 use hivemind_core::ids::{Index, NodeId, NodeName};
 use hivemind_core::view::View;
@@ -13,8 +13,9 @@ use super::{CheckContext, EventHistory, Invariant, PerSlot, Violation};
 use crate::network::Slot;
 use crate::roles::{ConfigDirectory, Zone, resolves};
 
-/// The checker of S5 for DNS; S1 already covers the members of a view. A host's name may vanish only if its membership has
-/// ended in the view behind the answers. It must stay if the same host joined again in the same event.
+/// The checker of S5 for DNS; S1 already covers the members of a view. A host's name may vanish
+/// only if its membership has ended in the view behind the answers. It must stay if the same host
+/// joined again in the same event.
 #[derive(Debug, Default)]
 pub struct DnsAnswerChecker {
     last_directory: PerSlot<Option<ConfigDirectory>>,
@@ -166,7 +167,8 @@ fn check_silent_hosts(at: CheckContext<'_>, view: &View, zone: &Zone) -> Result<
     Ok(())
 }
 
-/// Returns whether clients in the site of a DNS server cannot use the address of a host. All simulated addresses are private.
+/// Returns whether clients in the site of a DNS server cannot use the address of a host. All
+/// simulated addresses are private.
 fn is_out_of_reach(view: &View, name: &NodeName) -> bool {
     let Some(host) = view.member_by_name(name).filter(|_| view.site().is_some()) else {
         return false;

@@ -1,5 +1,5 @@
-//! S16: a subscriber keeps the last config of a host that is down, until the host is gone or its new config arrives. That config
-//! routes traffic only to ports that are not known to be closed.
+//! S16: a subscriber keeps the last config of a host that is down, until the host is gone or its
+//! new config arrives. That config routes traffic only to ports that are not known to be closed.
 
 use std::sync::Arc;
 

@@ -1,8 +1,8 @@
 //! S8: acknowledged proposals survive any crash of all voters, and the loss of a minority of disks.
 //!
-//! The checker tests two things. When a proposal takes effect, enough voters must have it on disk that one copy remains
-//! after the loss of any minority. This finds a risk without a crash at the worst moment. Later, each node must find an
-//! acknowledged event at its index.
+//! The checker tests two things. When a proposal takes effect, enough voters must have it on disk
+//! that one copy remains after the loss of any minority. This finds a risk without a crash at the
+//! worst moment. Later, each node must find an acknowledged event at its index.
 
 use std::collections::BTreeMap;
 
@@ -20,16 +20,18 @@ const MAX_ACKNOWLEDGED: usize = 4096;
 pub struct Replicas {
     /// Number of voters that have it on disk.
     pub on_disk: usize,
-    /// Number of voters that lost their logs. They may have had it, so the others need not make up for them.
+    /// Number of voters that lost their logs. They may have had it, so the others need not make up
+    /// for them.
     pub lost: usize,
     /// Number of voters.
     pub voters: usize,
 }
 
 impl Replicas {
-    /// Counts the voters that have the encoded command `wanted` on disk, as an entry or in a snapshot. `logs` has one item per voter; `None` is a
-    /// lost log. The command may have been proposed several times, so copies can differ between logs. A log with a later entry
-    /// also has all earlier ones, so the most frequent copy is the one that took effect.
+    /// Counts the voters that have the encoded command `wanted` on disk, as an entry or in a
+    /// snapshot. `logs` has one item per voter; `None` is a lost log. The command may have been
+    /// proposed several times, so copies can differ between logs. A log with a later entry also has
+    /// all earlier ones, so the most frequent copy is the one that took effect.
     pub fn of(logs: &[Option<&RecoveredRaftLog>], wanted: &[u8]) -> Self {
         let wanted = memmem::Finder::new(wanted);
         let copies = logs.iter().flatten().flat_map(|log| {

@@ -1,4 +1,5 @@
-//! S15: an ephemeral host keeps its name for as long as promised. Afterwards its key is not a member, and its waiting runs never start.
+//! S15: an ephemeral host keeps its name for as long as promised. Afterwards its key is not a
+//! member, and its waiting runs never start.
 
 use std::time::Duration;
 
@@ -22,7 +23,8 @@ pub struct EphemeralHostChecker {
 }
 
 impl EphemeralHostChecker {
-    /// Watches the host in `slot`, whose token names the time `forget_after`. `run` is the nonce of a run that is sent to it now.
+    /// Watches the host in `slot`, whose token names the time `forget_after`. `run` is the nonce of
+    /// a run that is sent to it now.
     pub fn new(world: &World, slot: Slot, forget_after: Duration, run: u128) -> Self {
         EphemeralHostChecker {
             slot,

@@ -1,6 +1,7 @@
 //! S18: a difference between copies is found in bounded time, and equal copies are never reported.
 //!
-//! The checker uses no digest of the nodes. It compares the whole content of their copies, and it knows which ones a scenario has changed.
+//! The checker uses no digest of the nodes. It compares the whole content of their copies, and it
+//! knows which ones a scenario has changed.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -25,13 +26,15 @@ pub struct DifferenceReport {
 /// The checker of the reports.
 #[derive(Debug, Default)]
 pub struct EqualCopiesChecker {
-    /// The voters whose copies of the region are wrong. `None` unless a scenario has caused a difference.
+    /// The voters whose copies of the region are wrong. `None` unless a scenario has caused a
+    /// difference.
     wrong: Option<BTreeSet<Slot>>,
     is_reported: bool,
 }
 
 impl EqualCopiesChecker {
-    /// A checker for the time in which the copies of the region differ. Without a majority, none is wrong.
+    /// A checker for the time in which the copies of the region differ. Without a majority, none is
+    /// wrong.
     pub fn with_difference(wrong: &[Slot]) -> Self {
         EqualCopiesChecker {
             wrong: Some(wrong.iter().copied().collect()),
@@ -78,7 +81,8 @@ impl EqualCopiesChecker {
     }
 }
 
-/// Groups voters by the content of their copies. `None` unless all copies are whole, and have applied the same commands.
+/// Groups voters by the content of their copies. `None` unless all copies are whole, and have
+/// applied the same commands.
 pub fn group_by_content(world: &World, voters: &[Slot]) -> Option<Vec<Vec<Slot>>> {
     let mut positions = BTreeSet::new();
     for &slot in voters {

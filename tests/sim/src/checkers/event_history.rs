@@ -1,4 +1,5 @@
-//! The events that voters committed, each as the first voter applied it, and the cluster state after each.
+//! The events that voters committed, each as the first voter applied it, and the cluster state
+//! after each.
 
 use std::collections::VecDeque;
 
@@ -12,7 +13,8 @@ use super::{CheckContext, Invariant, Violation};
 
 /// Largest number of events kept. Older positions are not checked any more.
 const MAX_EVENTS: usize = 4096;
-/// Number of events that are always kept, because a restarted process may start from an older position.
+/// Number of events that are always kept, because a restarted process may start from an older
+/// position.
 const MIN_EVENTS: usize = 512;
 
 /// A committed event as the first voter applied it, with the cluster state after it.
@@ -40,7 +42,8 @@ pub struct ChangedItems {
 }
 
 impl ChangedItems {
-    /// Compares two states. The cost is proportional to the difference, because they share structure.
+    /// Compares two states. The cost is proportional to the difference, because they share
+    /// structure.
     pub fn between(before: &ClusterState, after: &ClusterState) -> Self {
         let mut members = keys(before.members().diff(after.members()));
         members.extend(keys(before.raft_members().diff(after.raft_members())));
@@ -118,8 +121,8 @@ impl EventHistory {
     /// Adds an event that a voter applied. Returns false if another voter applied it before.
     ///
     /// # Errors
-    /// S3, if events before it are missing; S1, if it contradicts the cluster state; S2, if the voter's position differs from
-    /// the computed one.
+    /// S3, if events before it are missing; S1, if it contradicts the cluster state; S2, if the
+    /// voter's position differs from the computed one.
     pub fn commit(
         &mut self,
         at: CheckContext<'_>,

@@ -7,8 +7,8 @@ use hivemind_core::wire::event::{Event, LeaveReason};
 
 use super::{CheckContext, Invariant, Violation};
 
-/// A process that has run undisturbed for this long must not be evicted. Failure reports about its previous start have
-/// expired by then.
+/// A process that has run undisturbed for this long must not be evicted. Failure reports about its
+/// previous start have expired by then.
 pub const STABLE_PERIOD: Duration = Duration::from_secs(15);
 
 /// Whether a member was alive when it was evicted.
@@ -20,7 +20,8 @@ pub enum Liveness {
     NotAlive,
 }
 
-/// The checker of wrong evictions. The health checker covers the other half of L2: the removal of crashed members.
+/// The checker of wrong evictions. The health checker covers the other half of L2: the removal of
+/// crashed members.
 #[derive(Debug, Default)]
 pub struct EvictionChecker {
     /// If true, no running process may be evicted, however recently it started.

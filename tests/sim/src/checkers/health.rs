@@ -77,7 +77,8 @@ pub struct HealthChecker {
 }
 
 impl HealthChecker {
-    /// Creates a checker for faults that stopped at `since`. Nodes in `ignored` may be members or not.
+    /// Creates a checker for faults that stopped at `since`. Nodes in `ignored` may be members or
+    /// not.
     pub fn new(since: Time, settings: &Settings, ignored: BTreeSet<Slot>) -> Self {
         HealthChecker {
             since,
@@ -286,8 +287,8 @@ fn reachability_problem(node: &SimNode, running: &[&SimNode]) -> Option<(Slot, S
     ))
 }
 
-/// Checks the number of voters. Members that an operator excluded do not count. Members that an operator added may exceed the
-/// configured number.
+/// Checks the number of voters. Members that an operator excluded do not count. Members that an
+/// operator added may exceed the configured number.
 fn voter_problem(
     running: &[&SimNode],
     cluster_state: &ClusterState,
@@ -338,7 +339,8 @@ fn voter_problem(
         .values()
         .filter(|status| **status == VotingStatus::Voter)
         .count();
-    // An even number may remain for a while, for example if a voter left that no member can replace.
+    // An even number may remain for a while, for example if a voter left that no member can
+    // replace.
     let (min, max) = (
         settings.voters_among(available).min(available),
         available.min(settings.voters + added),

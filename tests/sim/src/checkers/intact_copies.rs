@@ -1,7 +1,8 @@
 //! S13 and L5: which voters have each record of the region `global` intact.
 //!
-//! A record is intact on a disk if a restart would find it in a block with the right checksum. A read that fails for a while changes nothing
-//! about that. The checker reads copies of the files, so that it finds no damage for the node.
+//! A record is intact on a disk if a restart would find it in a block with the right checksum. A
+//! read that fails for a while changes nothing about that. The checker reads copies of the files,
+//! so that it finds no damage for the node.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -79,7 +80,8 @@ impl Inventory {
     }
 }
 
-/// Changes whenever a node changes its snapshot, or a file of it: the index of the snapshot, and the size of the files.
+/// Changes whenever a node changes its snapshot, or a file of it: the index of the snapshot, and
+/// the size of the files.
 type DiskVersion = (Option<u64>, usize);
 
 fn disk_version(node: &SimNode) -> DiskVersion {
@@ -211,7 +213,8 @@ impl IntactCopiesChecker {
         disk.covers(stream, record) || (is_applied && disk.region.revision() < record.revision)
     }
 
-    /// Whether the condition of L5 still holds if a node has these files: another voter has all that they lack.
+    /// Whether the condition of L5 still holds if a node has these files: another voter has all
+    /// that they lack.
     pub fn is_repairable(&self, world: &World, slot: Slot, damaged: &MemoryFiles) -> bool {
         let voters = world.wanted_region_voters().unwrap_or_default();
         let mut others = Vec::new();

@@ -1,4 +1,5 @@
-//! S19: a state machine has each acknowledged command once, with the result that was acknowledged, and no refused one.
+//! S19: a state machine has each acknowledged command once, with the result that was acknowledged,
+//! and no refused one.
 //!
 //! The checker knows only what a client of the [journal](crate::program) has heard.
 

@@ -1,7 +1,8 @@
-//! S12: no recovery, restore or change of voters deletes a copy of a region that has acknowledged records which no running group holds.
+//! S12: no recovery, restore or change of voters deletes a copy of a region that has acknowledged
+//! records which no running group holds.
 //!
-//! Scenarios write records with unique bodies. The checker searches the bytes on disk for them, so it does not depend on how a node sets a
-//! copy aside.
+//! Scenarios write records with unique bodies. The checker searches the bytes on disk for them, so
+//! it does not depend on how a node sets a copy aside.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -18,8 +19,9 @@ const CONFIRMATION_AGE: Duration = Duration::from_secs(6);
 /// The checker of S12.
 #[derive(Debug, Default)]
 pub struct KeptCopiesChecker {
-    /// The bodies of the acknowledged records, and when a running group of each generation last held them. The voters of `global` that a
-    /// recovery has given up may still run, but do not count for a node that follows it.
+    /// The bodies of the acknowledged records, and when a running group of each generation last
+    /// held them. The voters of `global` that a recovery has given up may still run, but do not
+    /// count for a node that follows it.
     held_at: BTreeMap<Bytes, BTreeMap<u16, Time>>,
 }
 
@@ -34,7 +36,8 @@ impl KeptCopiesChecker {
         !self.held_at.is_empty()
     }
 
-    /// This is the log of a voter of a group of which a majority runs. The group exists up to this generation of the cluster.
+    /// This is the log of a voter of a group of which a majority runs. The group exists up to this
+    /// generation of the cluster.
     pub fn observe_running(&mut self, log: &RecoveredRaftLog, generation: u16, now: Time) {
         for (_, held_at) in self
             .held_at
@@ -45,8 +48,8 @@ impl KeptCopiesChecker {
         }
     }
 
-    /// Checks a write that removes the logs `removed` from a disk, where the logs and slots in `kept` remain. The node follows
-    /// `generation`.
+    /// Checks a write that removes the logs `removed` from a disk, where the logs and slots in
+    /// `kept` remain. The node follows `generation`.
     ///
     /// # Errors
     /// A violation of S12.

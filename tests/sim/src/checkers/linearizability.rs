@@ -1,8 +1,8 @@
 //! S7: acknowledged proposals and reads are linearizable.
 //!
-//! A register is the version of one member's addresses. A proposal raises it or is refused as outdated; a read finds it
-//! in the view of the node that answered. The history of a register is checked in windows (compare Herlihy and Wing,
-//! "Linearizability", 1990).
+//! A register is the version of one member's addresses. A proposal raises it or is refused as
+//! outdated; a read finds it in the view of the node that answered. The history of a register is
+//! checked in windows (compare Herlihy and Wing, "Linearizability", 1990).
 
 mod order;
 mod window;
@@ -41,8 +41,8 @@ pub struct LinearizabilityChecker {
 }
 
 impl LinearizabilityChecker {
-    /// Records a client's request to a node about a register. A client waits for the reply before its next
-    /// request. A client without a reply is not used again.
+    /// Records a client's request to a node about a register. A client waits for the reply before
+    /// its next request. A client without a reply is not used again.
     pub fn request_sent(
         &mut self,
         request: RequestId,
@@ -114,12 +114,16 @@ impl LinearizabilityChecker {
             return Ok(());
         };
         window.finish(pending.number, response).map_err(|history| {
-            let details = format!("no order of these operations on the addresses of {} explains the replies: {history}", pending.member);
+            let details = format!(
+                "no order of these operations on the addresses of {} explains the replies: {history}",
+                pending.member
+            );
             at.violation(Invariant::S7, details)
         })
     }
 
-    /// Records a committed event. A member may raise its own version, and its register ends with its membership.
+    /// Records a committed event. A member may raise its own version, and its register ends with
+    /// its membership.
     pub fn event_committed(&mut self, event: &Event) {
         if let Some(node) = event.ended() {
             self.windows.remove(&node);

@@ -1,11 +1,13 @@
-//! S17: a subscriber never stops serving a healthy host of its own site, whatever happens to the link of the site.
+//! S17: a subscriber never stops serving a healthy host of its own site, whatever happens to the
+//! link of the site.
 
 use hivemind_core::ids::{NodeId, NodeName};
 use hivemind_core::view::{Availability, View, ViewChanges};
 
 use super::{CheckContext, Invariant, Violation};
 
-/// Compares two consecutive views of a subscriber. `is_healthy`: whether a host has run undisturbed for some time.
+/// Compares two consecutive views of a subscriber. `is_healthy`: whether a host has run undisturbed
+/// for some time.
 ///
 /// # Errors
 /// A violation of S17.

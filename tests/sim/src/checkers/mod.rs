@@ -1,7 +1,7 @@
 //! The invariants of the design, checked after every step that could break them.
 //!
-//! Each checker knows one invariant and keeps only what it needs to judge the next step. Each has a test with a made-up
-//! history that breaks its invariant.
+//! Each checker knows one invariant and keeps only what it needs to judge the next step. Each has a
+//! test with a made-up history that breaks its invariant.
 
 mod availability;
 mod config_seqs;
@@ -83,9 +83,11 @@ pub enum Invariant {
     S2,
     /// No node applies events out of order or skips one.
     S3,
-    /// On a subscriber, a config never goes back to an older version, and it is signed by its owner.
+    /// On a subscriber, a config never goes back to an older version, and it is signed by its
+    /// owner.
     S4,
-    /// A member disappears from a view or from DNS only because of a committed event. A DNS server with a site also leaves out what it cannot reach.
+    /// A member disappears from a view or from DNS only because of a committed event. A DNS server
+    /// with a site also leaves out what it cannot reach.
     S5,
     /// A node accepts only resync messages from senders below its floor or with another epoch tag.
     S6,
@@ -93,48 +95,63 @@ pub enum Invariant {
     S7,
     /// Acknowledged proposals survive any crash, and the loss of a minority of disks.
     S8,
-    /// The config sequence numbers that a host acknowledged never go back. Readers of a region get every record after their position, or an
-    /// announced gap. A consumer passes only records that are processed or failed.
+    /// The config sequence numbers that a host acknowledged never go back. Readers of a region get
+    /// every record after their position, or an announced gap. A consumer passes only records that
+    /// are processed or failed.
     S9,
-    /// A command starts at most once on each target, unless its run asks otherwise. Each target has one true state, and never goes back.
+    /// A command starts at most once on each target, unless its run asks otherwise. Each target has
+    /// one true state, and never goes back.
     S10,
-    /// After all voters have applied the revocation of a credential, no target of its runs that was still waiting starts.
+    /// After all voters have applied the revocation of a credential, no target of its runs that was
+    /// still waiting starts.
     S11,
-    /// No recovery, restore or change of voters deletes a copy of a region that has acknowledged records which no running group holds.
+    /// No recovery, restore or change of voters deletes a copy of a region that has acknowledged
+    /// records which no running group holds.
     S12,
-    /// No repair, transfer or recovery lowers the number of intact copies of a record, unless a majority has it intact.
+    /// No repair, transfer or recovery lowers the number of intact copies of a record, unless a
+    /// majority has it intact.
     S13,
     /// A fault that ends before its time limit changes no vote, copy, session or bound entry.
     S14,
-    /// An ephemeral host keeps its name for as long as promised. Afterwards its key is not a member, and its waiting runs never start.
+    /// An ephemeral host keeps its name for as long as promised. Afterwards its key is not a
+    /// member, and its waiting runs never start.
     S15,
     /// A host that is down keeps its last config, which routes no traffic.
     S16,
     /// A subscriber never stops serving a healthy host of its own site.
     S17,
-    /// A difference between copies is found and mended in bounded time. Equal copies are never reported.
+    /// A difference between copies is found and mended in bounded time. Equal copies are never
+    /// reported.
     S18,
-    /// A state machine has each acknowledged command once, with the result that was acknowledged, and no refused one.
+    /// A state machine has each acknowledged command once, with the result that was acknowledged,
+    /// and no refused one.
     S19,
     /// A node without the program of a state machine never votes in its group.
     S20,
-    /// The version of a state machine rises only if all its voters support it. An orderly stop leaves no applied command to replay.
+    /// The version of a state machine rises only if all its voters support it. An orderly stop
+    /// leaves no applied command to replay.
     S21,
     /// After faults stop, the cluster becomes healthy within a time limit.
     L1,
     /// Crashed members are removed, and no running member is evicted.
     L2,
-    /// While a majority of the voters is healthy and connected, members get answers to reads and proposals in time.
+    /// While a majority of the voters is healthy and connected, members get answers to reads and
+    /// proposals in time.
     L3,
-    /// A voter that does not answer the leader is reported, and replaced if another member can take its place.
+    /// A voter that does not answer the leader is reported, and replaced if another member can take
+    /// its place.
     L4,
-    /// If each record is intact on some running voter, and the logs of a majority are intact, all copies become whole without an operator.
+    /// If each record is intact on some running voter, and the logs of a majority are intact, all
+    /// copies become whole without an operator.
     L5,
-    /// On a link that carries anything, every transfer ends, and its bytes are a small multiple of its size. A ship stays within its budget.
+    /// On a link that carries anything, every transfer ends, and its bytes are a small multiple of
+    /// its size. A ship stays within its budget.
     L6,
-    /// A sick voter is never worse than a dead one: if switching a minority off would let keys and locks go on, they go on.
+    /// A sick voter is never worse than a dead one: if switching a minority off would let keys and
+    /// locks go on, they go on.
     L7,
-    /// A machine never panics, never stops without a reason, and never sends a frame that its channel cannot carry.
+    /// A machine never panics, never stops without a reason, and never sends a frame that its
+    /// channel cannot carry.
     Sound,
 }
 

@@ -1,4 +1,5 @@
-//! S8, S9 and L6 for events that cross in pieces: no confirmed piece is lost, each event is written once and whole, and each contact counts.
+//! S8, S9 and L6 for events that cross in pieces: no confirmed piece is lost, each event is written
+//! once and whole, and each contact counts.
 
 use bytes::Bytes;
 
@@ -43,7 +44,8 @@ impl PieceChecker {
         Ok(())
     }
 
-    /// A contact has ended. `delivered` has the events that have left the queue, and `written` the records of their log.
+    /// A contact has ended. `delivered` has the events that have left the queue, and `written` the
+    /// records of their log.
     ///
     /// # Errors
     /// S9, if the log does not begin with these events. L6, if the contact has brought no progress.

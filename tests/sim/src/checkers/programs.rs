@@ -1,4 +1,5 @@
-//! S20 and S21: only a node with the program takes part in its state machine, and the version rises only if all voters support it.
+//! S20 and S21: only a node with the program takes part in its state machine, and the version rises
+//! only if all voters support it.
 //!
 //! The checker knows which program each node really runs. It uses nothing that the nodes declare.
 

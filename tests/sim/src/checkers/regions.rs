@@ -1,10 +1,13 @@
 //! S7, S8 and S9 for regions: everything that clients are told about records is true.
 //!
-//! Each answer names a revision: the one that a write got, or the last one that a read includes. So the order of all operations is known,
-//! and the checker only has to verify it (compare Herlihy and Wing, "Linearizability", 1990):
+//! Each answer names a revision: the one that a write got, or the last one that a read includes. So
+//! the order of all operations is known, and the checker only has to verify it (compare Herlihy and
+//! Wing, "Linearizability", 1990):
 //!
-//! - S7: the revision of an operation is not below that of any operation that ended before it started.
-//! - S7: the answer is right for this revision, according to the records that the voters have committed.
+//! - S7: the revision of an operation is not below that of any operation that ended before it
+//!   started.
+//! - S7: the answer is right for this revision, according to the records that the voters have
+//!   committed.
 //! - S8: when a record takes effect, enough voters have it on disk.
 //! - S9: a reader gets every record after its position, or an announced gap.
 //! - S9: no lifetime ends before the time that a client was told.
@@ -124,7 +127,8 @@ pub struct RegionChecker {
 }
 
 impl RegionChecker {
-    /// Records the state of a voter. `replicas_of` counts the voters that have a command with this text on disk.
+    /// Records the state of a voter. `replicas_of` counts the voters that have a command with this
+    /// text on disk.
     ///
     /// # Errors
     /// S9, if a batch was written twice, or a lifetime ended too early.
@@ -481,7 +485,8 @@ impl RegionChecker {
         let expected = self
             .history
             .records_between(stream, filter, position, through);
-        // After an announced gap, some records may be missing. A reader that starts with the oldest record misses nothing.
+        // After an announced gap, some records may be missing. A reader that starts with the oldest
+        // record misses nothing.
         let is_right = match has_gap || position == Revision(0) {
             true => found
                 .iter()
@@ -529,7 +534,8 @@ impl RegionChecker {
         })
     }
 
-    /// A recovery may have undone records. The history begins anew with what the surviving voter has.
+    /// A recovery may have undone records. The history begins anew with what the surviving voter
+    /// has.
     pub fn generation_began(&mut self) {
         let consumers = std::mem::take(&mut self.consumers);
         let history = self.history.next_generation();

@@ -1,5 +1,6 @@
-//! Checks S10 and S11 for runs: a command starts at most once on each target unless its run asks otherwise, the state of each target is true
-//! and never goes back, and nothing new starts after the credential of a run was revoked.
+//! Checks S10 and S11 for runs: a command starts at most once on each target unless its run asks
+//! otherwise, the state of each target is true and never goes back, and nothing new starts after
+//! the credential of a run was revoked.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;

@@ -11,7 +11,8 @@ use hivemind_core::wire::timing::Timing;
 use super::{Invariant, Violation, ask_region};
 use crate::world::World;
 
-/// The leader last heard a voter up to one heartbeat before its fault, and notices its return at the next review.
+/// The leader last heard a voter up to one heartbeat before its fault, and notices its return at
+/// the next review.
 const HEARTBEAT_MARGIN: Duration = Duration::from_secs(1);
 
 /// The checker of S14. Create it in a healthy cluster, just before a fault.

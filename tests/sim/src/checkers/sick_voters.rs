@@ -1,7 +1,8 @@
 //! L7: a sick voter is never worse than a dead one.
 //!
-//! While only a minority is sick, a client on a healthy host takes a lock, writes a key, reads it, and releases the lock. It repeats each
-//! request until that succeeds, which may take as long as after the crash of a leader.
+//! While only a minority is sick, a client on a healthy host takes a lock, writes a key, reads it,
+//! and releases the lock. It repeats each request until that succeeds, which may take as long as
+//! after the crash of a leader.
 
 use std::time::Duration;
 

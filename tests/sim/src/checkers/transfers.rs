@@ -1,6 +1,8 @@
-//! L6: on a link that carries anything, every transfer ends, and its bytes are a small multiple of its size.
+//! L6: on a link that carries anything, every transfer ends, and its bytes are a small multiple of
+//! its size.
 //!
-//! The checker decodes no frame. It sees requests, replies, and the sizes of the frames on slow links.
+//! The checker decodes no frame. It sees requests, replies, and the sizes of the frames on slow
+//! links.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -79,7 +81,8 @@ impl TransferChecker {
         }
     }
 
-    /// Checks the bytes of all large frames on the link of a node, and the number of frames that full queues have dropped.
+    /// Checks the bytes of all large frames on the link of a node, and the number of frames that
+    /// full queues have dropped.
     ///
     /// # Errors
     /// L6, if the link got too many bytes, or a frame was dropped.

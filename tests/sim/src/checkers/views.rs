@@ -1,7 +1,9 @@
-//! S1: a view equals the state after applying all committed events up to its position. Positions only grow, except by a resync.
+//! S1: a view equals the state after applying all committed events up to its position. Positions
+//! only grow, except by a resync.
 //!
-//! A view that follows a verified one is checked only where something changed: in the view itself, or in the committed state
-//! since then. These are the complete comparisons: the first view of a process, a view after a resync, and a regular sample.
+//! A view that follows a verified one is checked only where something changed: in the view itself,
+//! or in the committed state since then. These are the complete comparisons: the first view of a
+//! process, a view after a resync, and a regular sample.
 
 use hivemind_core::cluster_state::{ClusterState, Scope};
 use hivemind_core::ids::{Index, NeighborhoodId, NodeId};
@@ -11,11 +13,12 @@ use super::event_history::ChangedItems;
 use super::{CheckContext, EventHistory, Invariant, PerSlot, Violation};
 use crate::network::Slot;
 
-/// A view is compared completely once in this many events. Nodes take turns, so that they do not all do it at
-/// the same event.
+/// A view is compared completely once in this many events. Nodes take turns, so that they do not
+/// all do it at the same event.
 const FULL_CHECK_INTERVAL: u64 = 64;
 
-/// The checker of S1. It keeps the last cluster state of each node, which shares structure with the node's own.
+/// The checker of S1. It keeps the last cluster state of each node, which shares structure with the
+/// node's own.
 #[derive(Debug, Default)]
 pub struct ViewChecker {
     last: PerSlot<Option<LastView>>,
@@ -62,7 +65,8 @@ impl ViewChecker {
             is_verified,
         }) = last
         {
-            // The cluster state is replaced as a whole. If position and memory are the same, there is nothing to check.
+            // The cluster state is replaced as a whole. If position and memory are the same, there
+            // is nothing to check.
             if *is_verified
                 && cluster_state.position() == position
                 && cluster_state.members().ptr_eq(view.cluster_state.members())
@@ -119,8 +123,8 @@ impl ViewChecker {
     }
 }
 
-/// Returns all items that changed between two views of a node, in the views or in the committed state. `None` if the history
-/// does not cover that time, or if the scope has changed.
+/// Returns all items that changed between two views of a node, in the views or in the committed
+/// state. `None` if the history does not cover that time, or if the scope has changed.
 fn changed_items(
     history: &EventHistory,
     before: &ClusterState,
@@ -148,7 +152,8 @@ fn own_neighborhood(cluster_state: &ClusterState) -> Option<(NeighborhoodId, Ind
     Some((*number, neighborhood.created))
 }
 
-/// Returns the first difference between a view and the committed state within its scope, among the changed items.
+/// Returns the first difference between a view and the committed state within its scope, among the
+/// changed items.
 fn difference_in(
     changed_items: &ChangedItems,
     found: &ClusterState,

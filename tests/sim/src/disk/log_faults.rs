@@ -7,7 +7,8 @@ use super::SimDisk;
 use crate::text_change::TextChange;
 
 impl SimDisk {
-    /// Loses the entries that a log has got since `earlier`, and leaves the evidence that the storage of a real node has.
+    /// Loses the entries that a log has got since `earlier`, and leaves the evidence that the
+    /// storage of a real node has.
     pub fn lose_log_end(&mut self, group: GroupId, earlier: &SimDisk) {
         let (Some(log), Some(earlier)) = (self.raft_logs.get_mut(&group), earlier.raft_log(group))
         else {
@@ -16,7 +17,8 @@ impl SimDisk {
         lose_entries_above(log, earlier.entries.last().map_or(0, |entry| entry.index));
     }
 
-    /// Takes the log, the snapshot and the files of the only region from `earlier`. All other data stays.
+    /// Takes the log, the snapshot and the files of the only region from `earlier`. All other data
+    /// stays.
     pub fn set_region_back(&mut self, group: GroupId, earlier: &SimDisk) {
         let Some(log) = earlier.raft_log(group) else {
             return;

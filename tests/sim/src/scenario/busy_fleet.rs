@@ -1,6 +1,8 @@
-//! The scenario `busy-fleet`: a ship of three DNS servers stays within its daily budget, while much changes that it does not use.
+//! The scenario `busy-fleet`: a ship of three DNS servers stays within its daily budget, while much
+//! changes that it does not use.
 //!
-//! First, a private service flaps on another ship. Then the ship is limited to one service, and hosts ashore come and go too.
+//! First, a private service flaps on another ship. Then the ship is limited to one service, and
+//! hosts ashore come and go too.
 
 use std::time::Duration;
 
@@ -32,7 +34,8 @@ const WEB: Slot = Slot(8);
 /// The length of each half, if no duration is given.
 const DEFAULT_TIME: Duration = Duration::from_mins(8);
 const CHANGE_INTERVAL: Duration = Duration::from_secs(2);
-/// After this time, the ship has compared its configs with the shore, even if that took a second attempt.
+/// After this time, the ship has compared its configs with the shore, even if that took a second
+/// attempt.
 const COMPARISON_TIME: Duration = Duration::from_secs(250);
 /// What the ship needs arrives within this time.
 const PROMPTLY: Duration = Duration::from_secs(15);
@@ -132,7 +135,8 @@ impl ScenarioRun<'_> {
         })
     }
 
-    /// At each interval, the private service changes, one of `hosts` leaves, and the one before it joins with a new config.
+    /// At each interval, the private service changes, one of `hosts` leaves, and the one before it
+    /// joins with a new config.
     fn churn(&mut self, hosts: &[Slot]) -> Result<(), Violation> {
         let changes = self
             .options

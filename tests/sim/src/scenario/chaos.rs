@@ -1,4 +1,5 @@
-//! The scenario `chaos`: all kinds of faults happen while the cluster is used; then they stop, and the cluster must recover.
+//! The scenario `chaos`: all kinds of faults happen while the cluster is used; then they stop, and
+//! the cluster must recover.
 //!
 //! The seed chooses the size, the settings and the mix of faults.
 //!
@@ -170,7 +171,8 @@ enum NextAction {
 }
 
 impl ScenarioRun<'_> {
-    /// Causes chaos for the given duration, ends all faults, and waits until the cluster is healthy.
+    /// Causes chaos for the given duration, ends all faults, and waits until the cluster is
+    /// healthy.
     pub(super) fn run_chaos(&mut self) -> Result<(), Violation> {
         let begin = self.world.now();
         let duration = self.options.duration.unwrap_or(DEFAULT_DURATION);
@@ -301,7 +303,8 @@ impl ScenarioRun<'_> {
             .collect()
     }
 
-    /// Returns up to `max` random nodes for which `matches` returns true, and at least one if there is one.
+    /// Returns up to `max` random nodes for which `matches` returns true, and at least one if there
+    /// is one.
     pub(super) fn random_slots(
         &mut self,
         max: u64,

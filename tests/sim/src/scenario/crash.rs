@@ -1,4 +1,5 @@
-//! The scenario `crash`: hosts crash one after another, and restart after they have disappeared from the cluster.
+//! The scenario `crash`: hosts crash one after another, and restart after they have disappeared
+//! from the cluster.
 
 use std::time::Duration;
 
@@ -10,7 +11,8 @@ use crate::latency_samples::LatencyMetric;
 use crate::network::Slot;
 use crate::world::World;
 
-/// With faults, before one in this many measured crashes, another process crashes and restarts at once.
+/// With faults, before one in this many measured crashes, another process crashes and restarts at
+/// once.
 const EXTRA_CRASH_INTERVAL: u64 = 8;
 
 impl ScenarioRun<'_> {

@@ -1,7 +1,8 @@
-//! The scenario `damaged-copy`, and the fault of the same kind: a voter loses the log of one Raft group, and keeps the others.
+//! The scenario `damaged-copy`, and the fault of the same kind: a voter loses the log of one Raft
+//! group, and keeps the others.
 //!
-//! In the worst case, only this voter and the leader had acknowledged the last changes, and the leader crashes too. So the changes survive only if
-//! the voter takes no part in the election.
+//! In the worst case, only this voter and the leader had acknowledged the last changes, and the
+//! leader crashes too. So the changes survive only if the voter takes no part in the election.
 
 use std::time::Duration;
 
@@ -42,7 +43,8 @@ impl ScenarioRun<'_> {
         Ok(())
     }
 
-    /// Damages the log of the control plane or of the region `global` on a voter, if Raft can survive that.
+    /// Damages the log of the control plane or of the region `global` on a voter, if Raft can
+    /// survive that.
     pub(super) fn damage_copy_of_voter(&mut self) -> Result<(), Violation> {
         let (group, leader) = match self.rng.below(3) {
             0 => (GroupId::CONTROL, self.world.leader()),
@@ -52,8 +54,8 @@ impl ScenarioRun<'_> {
         self.damage_copy(group, &voters, leader, Self::may_lose_disk)
     }
 
-    /// Restarts one of `voters` without its log of `group`, if `is_allowed` says that Raft survives it. Often, the leader crashes
-    /// too, after another voter has missed some changes.
+    /// Restarts one of `voters` without its log of `group`, if `is_allowed` says that Raft survives
+    /// it. Often, the leader crashes too, after another voter has missed some changes.
     pub(super) fn damage_copy(
         &mut self,
         group: GroupId,

@@ -1,7 +1,9 @@
-//! The scenario `damaged-files`: the files of records of all voters get faults while clients use the region.
+//! The scenario `damaged-files`: the files of records of all voters get faults while clients use
+//! the region.
 //!
-//! In each round, faults overlap, but each record stays intact somewhere. Then all copies must become whole and equal. At the end, some records
-//! are damaged on all voters, and an operator salvages them.
+//! In each round, faults overlap, but each record stays intact somewhere. Then all copies must
+//! become whole and equal. At the end, some records are damaged on all voters, and an operator
+//! salvages them.
 
 mod archive;
 mod faults;
@@ -33,12 +35,14 @@ use crate::world::World;
 const DEFAULT_ROUNDS: u32 = 2;
 /// Clients fill the region for this long before the first fault.
 const FILL_TIME: Duration = Duration::from_secs(8);
-/// The time limit of L5. It covers the longest pause between two attempts of a repair, and pages that got lost.
+/// The time limit of L5. It covers the longest pause between two attempts of a repair, and pages
+/// that got lost.
 const REPAIR_LIMIT: Duration = Duration::from_secs(90);
 /// How often [`FileWatch`] acts. A node replaces its snapshot less often.
 const WATCH_INTERVAL: Duration = Duration::from_millis(160);
 const REPAIR_CHECK_INTERVAL: Duration = Duration::from_millis(250);
-/// A worker may have applied more than its machine knows, so two copies differ only if they do at this many checks.
+/// A worker may have applied more than its machine knows, so two copies differ only if they do at
+/// this many checks.
 const MAX_COMPARISONS: u32 = 10;
 
 /// A bug in the way that nodes treat their files, to show that the checkers find it.
@@ -199,7 +203,8 @@ impl ScenarioRun<'_> {
         }
     }
 
-    /// Does what a nightly backup does on each voter. The regular check would take a day to find all damage.
+    /// Does what a nightly backup does on each voter. The regular check would take a day to find
+    /// all damage.
     pub(super) fn read_all_files(&self, voters: &[Slot]) {
         for file in voters
             .iter()

@@ -1,4 +1,5 @@
-//! The scenario `deaf-host`: a host still sends, but receives nothing. It must disappear from DNS as fast as a crashed one.
+//! The scenario `deaf-host`: a host still sends, but receives nothing. It must disappear from DNS
+//! as fast as a crashed one.
 
 use std::time::Duration;
 

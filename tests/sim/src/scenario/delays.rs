@@ -1,7 +1,8 @@
-//! Faults that lose nothing, but make messages arrive late and in another order: held links, and a paused leader.
+//! Faults that lose nothing, but make messages arrive late and in another order: held links, and a
+//! paused leader.
 //!
-//! They find answers that are taken for those of later requests. `chaos` mixes them with its other faults. Other scenarios call
-//! [`ScenarioRun::run_with_delays`].
+//! They find answers that are taken for those of later requests. `chaos` mixes them with its other
+//! faults. Other scenarios call [`ScenarioRun::run_with_delays`].
 
 use std::time::Duration;
 
@@ -28,7 +29,8 @@ pub(super) struct Delays {
 }
 
 impl ScenarioRun<'_> {
-    /// Runs the world for at least `duration`, with delays at the rates of the fault level. Returns when all of them have ended.
+    /// Runs the world for at least `duration`, with delays at the rates of the fault level. Returns
+    /// when all of them have ended.
     pub(super) fn run_with_delays(&mut self, duration: Duration) -> Result<(), Violation> {
         let rates = self.world.profile().rates;
         let (holds, pauses) = (
@@ -52,7 +54,8 @@ impl ScenarioRun<'_> {
         self.run_for(end.max(self.delays.end).since(self.world.now()))
     }
 
-    /// Holds the packets of a few links, often between voters, and releases each link at another time.
+    /// Holds the packets of a few links, often between voters, and releases each link at another
+    /// time.
     pub(super) fn hold_links(&mut self) {
         let voters = self.slots(|node| matches!(node.kind, NodeKind::Voter | NodeKind::RegionHost));
         let all = self.slots(|_| true);
@@ -70,8 +73,9 @@ impl ScenarioRun<'_> {
         self.delays.end = self.delays.end.max(self.world.now() + length);
     }
 
-    /// Pauses the leader of the cluster or of the region while it confirms reads of all voters. The others repeat theirs, and usually elect
-    /// another leader. After its pause, the leader gets a new read, and then the held packets of one voter after another.
+    /// Pauses the leader of the cluster or of the region while it confirms reads of all voters. The
+    /// others repeat theirs, and usually elect another leader. After its pause, the leader gets a
+    /// new read, and then the held packets of one voter after another.
     pub(super) fn pause_a_leader(&mut self) -> Result<(), Violation> {
         let leader = if self.rng.below(3) == 0 {
             self.world.leader()

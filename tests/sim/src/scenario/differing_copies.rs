@@ -1,7 +1,9 @@
-//! The scenario `differing-copies`: the copies of the region come to differ, although all checksums are right.
+//! The scenario `differing-copies`: the copies of the region come to differ, although all checksums
+//! are right.
 //!
-//! The voters must find that in time, and blame no right copy (S18). Then all copies must get the content of the majority, or that which
-//! an operator has chosen. Keys and locks go on meanwhile (L7).
+//! The voters must find that in time, and blame no right copy (S18). Then all copies must get the
+//! content of the majority, or that which an operator has chosen. Keys and locks go on meanwhile
+//! (L7).
 
 mod causes;
 
@@ -27,7 +29,8 @@ pub(super) const REPORT_LIMIT: Duration = Duration::from_secs(10);
 pub(super) const MENDING_LIMIT: Duration = Duration::from_secs(60);
 /// An operator repeats a request to compare after this time.
 pub(super) const REQUEST_INTERVAL: Duration = Duration::from_secs(2);
-/// It is not a multiple of the intervals of the clients, so that some checks fall between their commands.
+/// It is not a multiple of the intervals of the clients, so that some checks fall between their
+/// commands.
 const CHECK_INTERVAL: Duration = Duration::from_millis(170);
 
 impl ScenarioRun<'_> {
@@ -55,7 +58,8 @@ impl ScenarioRun<'_> {
         Ok(())
     }
 
-    /// Asks for comparisons until each voter has a new verdict that all copies are equal, and reports nothing else.
+    /// Asks for comparisons until each voter has a new verdict that all copies are equal, and
+    /// reports nothing else.
     pub(super) fn verify_copies(
         &mut self,
         voters: &[Slot],

@@ -1,6 +1,7 @@
 //! The scenario `ephemeral`: hosts with one name and one ephemeral token follow each other.
 //!
-//! Each crashes, and a run waits for it. It then returns, is replaced, or is forgotten. In half of the rounds, the leader crashes meanwhile.
+//! Each crashes, and a run waits for it. It then returns, is replaced, or is forgotten. In half of
+//! the rounds, the leader crashes meanwhile.
 
 use std::time::Duration;
 
@@ -109,7 +110,8 @@ impl ScenarioRun<'_> {
         Ok(successor)
     }
 
-    /// Adds a host that asks for the name until it gets it. The token has a single use, which each host must get from its predecessor.
+    /// Adds a host that asks for the name until it gets it. The token has a single use, which each
+    /// host must get from its predecessor.
     fn start_ephemeral_host(
         &mut self,
         mut predecessor: Option<&mut EphemeralHostChecker>,

@@ -30,7 +30,8 @@ impl ScenarioRun<'_> {
         Ok(())
     }
 
-    /// Lets a host announce its addresses again. Returns within a millisecond after the next commit.
+    /// Lets a host announce its addresses again. Returns within a millisecond after the next
+    /// commit.
     pub(super) fn commit_event(&mut self) -> Result<Index, Violation> {
         let (host, last, begin) = (
             self.random_host().unwrap_or(Slot(0)),

@@ -1,4 +1,5 @@
-//! The scenario `failing-logs`, and the fault of the same kind: several voters cannot write the logs of their regions for a while.
+//! The scenario `failing-logs`, and the fault of the same kind: several voters cannot write the
+//! logs of their regions for a while.
 
 use std::time::Duration;
 

@@ -1,7 +1,9 @@
-//! The scenario `gray-failure`: one voter at a time is impaired in a way that probes do not detect, or stops.
+//! The scenario `gray-failure`: one voter at a time is impaired in a way that probes do not detect,
+//! or stops.
 //!
-//! Its disk hangs or is slow, its link to the leader is cut, it crashes, or it pauses. All others are healthy, so
-//! members must get answers. A voter that does not answer the leader must be reported and replaced.
+//! Its disk hangs or is slow, its link to the leader is cut, it crashes, or it pauses. All others
+//! are healthy, so members must get answers. A voter that does not answer the leader must be
+//! reported and replaced.
 
 use std::time::Duration;
 

@@ -1,4 +1,5 @@
-//! The scenario `halves`: random halves of the nodes cannot reach each other. Afterwards, all must return by themselves.
+//! The scenario `halves`: random halves of the nodes cannot reach each other. Afterwards, all must
+//! return by themselves.
 
 use std::time::Duration;
 

@@ -1,4 +1,5 @@
-//! The scenario `large-run`: one command for all nodes. Measures how fast all have taken it, and how many messages the leader sends meanwhile.
+//! The scenario `large-run`: one command for all nodes. Measures how fast all have taken it, and
+//! how many messages the leader sends meanwhile.
 
 use std::time::Duration;
 

@@ -1,5 +1,6 @@
-//! The scenario `leader-crash`: the leader crashes again and again. At the same moment, a client sends a proposal or a read to
-//! another voter, or to a member that does not vote. The run measures how long the client waits.
+//! The scenario `leader-crash`: the leader crashes again and again. At the same moment, a client
+//! sends a proposal or a read to another voter, or to a member that does not vote. The run measures
+//! how long the client waits.
 
 use std::time::Duration;
 

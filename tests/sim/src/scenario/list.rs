@@ -12,7 +12,8 @@ pub enum Scenario {
     Idle,
     /// Members join, leave and announce restarts. Measures how fast events spread.
     Membership,
-    /// Hosts crash. Measures how fast they disappear from DNS. With faults, any process may also crash and restart in between.
+    /// Hosts crash. Measures how fast they disappear from DNS. With faults, any process may also
+    /// crash and restart in between.
     Crash,
     /// Hosts still send, but receive nothing. Measures how fast they disappear from DNS.
     DeafHost,
@@ -20,51 +21,67 @@ pub enum Scenario {
     Join,
     /// Hosts publish new configs. Measures how fast all subscribers have them.
     Publish,
-    /// A tenth of the hosts gets little CPU time, and another tenth loses 20 % of its packets, while other hosts crash.
+    /// A tenth of the hosts gets little CPU time, and another tenth loses 20 % of its packets,
+    /// while other hosts crash.
     Starvation,
     /// The leader crashes. Measures how long a client waits that sends a request at that moment.
     LeaderCrash,
-    /// 50, 80 and 90 % of the nodes crash at once. Measures how fast the others learn of the next event.
+    /// 50, 80 and 90 % of the nodes crash at once. Measures how fast the others learn of the next
+    /// event.
     MassCrash,
-    /// Half of the subscribers are cut off while hosts publish. Measures how fast they resync, and with how many bytes.
+    /// Half of the subscribers are cut off while hosts publish. Measures how fast they resync, and
+    /// with how many bytes.
     Partition,
-    /// All faults of the level happen while members join, leave and publish; then they stop. The seed chooses settings, faults
-    /// and, without `--nodes`, the size.
+    /// All faults of the level happen while members join, leave and publish; then they stop. The
+    /// seed chooses settings, faults and, without `--nodes`, the size.
     Chaos,
-    /// One voter at a time is impaired in a way that probes do not detect. Members must still get answers.
+    /// One voter at a time is impaired in a way that probes do not detect. Members must still get
+    /// answers.
     GrayFailure,
-    /// A cluster starts on two slow cores, loses most of its CPU time for a while, and gets it back. No running member
-    /// may be evicted.
+    /// A cluster starts on two slow cores, loses most of its CPU time for a while, and gets it
+    /// back. No running member may be evicted.
     Overload,
-    /// The cluster loses the majority of its voters, and an operator continues it with one. The others may return later.
+    /// The cluster loses the majority of its voters, and an operator continues it with one. The
+    /// others may return later.
     Recovery,
-    /// A voter is started from an old copy of its disk, and then the leader crashes. No acknowledged change may be lost.
+    /// A voter is started from an old copy of its disk, and then the leader crashes. No
+    /// acknowledged change may be lost.
     OldDisk,
-    /// A voter loses the log of one Raft group, and the leader crashes. No acknowledged change may be lost, and the voter gets a new copy.
+    /// A voter loses the log of one Raft group, and the leader crashes. No acknowledged change may
+    /// be lost, and the voter gets a new copy.
     DamagedCopy,
-    /// Several voters cannot write the logs of their regions for a while. The region must continue without a restart.
+    /// Several voters cannot write the logs of their regions for a while. The region must continue
+    /// without a restart.
     FailingLogs,
     /// Nodes pause for 1 to 60 s. A short pause must change no vote, copy or session.
     Pauses,
-    /// Ephemeral hosts crash, and return, are replaced or are forgotten. No new host may inherit a run.
+    /// Ephemeral hosts crash, and return, are replaced or are forgotten. No new host may inherit a
+    /// run.
     Ephemeral,
-    /// Files of records get wrong bits, vanish and fail, and disks fill, on all voters at once. All copies must become whole and equal.
+    /// Files of records get wrong bits, vanish and fail, and disks fill, on all voters at once. All
+    /// copies must become whole and equal.
     DamagedFiles,
-    /// The disks of a minority misplace blocks, lose the end of a log, go back or fill. Keys and locks must go on, with no wrong answer.
+    /// The disks of a minority misplace blocks, lose the end of a log, go back or fill. Keys and
+    /// locks must go on, with no wrong answer.
     SickDisks,
     /// A bug changes copies of the region. The voters must find and mend them.
     DifferingCopies,
-    /// Large writes and many large reads cross slow links. All must succeed, and no body may be sent again and again.
+    /// Large writes and many large reads cross slow links. All must succeed, and no body may be
+    /// sent again and again.
     SlowLinks,
     /// The leader of the region crashes again and again. 1,000 watchers must see every change.
     Watchers,
-    /// Hosts keep a region of their own while they crash, lose disks, are cut off, leave and return.
+    /// Hosts keep a region of their own while they crash, lose disks, are cut off, leave and
+    /// return.
     Region,
-    /// The state machine of a program has the faults of `region`. It also gets a second version, loses its majority, and gives wrong results.
+    /// The state machine of a program has the faults of `region`. It also gets a second version,
+    /// loses its majority, and gives wrong results.
     StateMachine,
-    /// Operators send and cancel runs under the faults of `chaos`, while a stolen voter tries to change, redirect and repeat them.
+    /// Operators send and cancel runs under the faults of `chaos`, while a stolen voter tries to
+    /// change, redirect and repeat them.
     Runs,
-    /// One command for all nodes. Measures how fast all have taken it, and how many messages the leader sends.
+    /// One command for all nodes. Measures how fast all have taken it, and how many messages the
+    /// leader sends.
     LargeRun,
     /// Single events in an idle cluster. Measures how fast 99.9 % and all nodes have each.
     Event,
@@ -74,17 +91,22 @@ pub enum Scenario {
     MassJoin,
     /// All hosts publish within a second, for up to 50 subscribers.
     MassPublish,
-    /// The network is cut in halves, for half an hour by default. Measures how fast all nodes are back.
+    /// The network is cut in halves, for half an hour by default. Measures how fast all nodes are
+    /// back.
     Halves,
     /// A third of the hosts is behind NAT. They publish, lose their mappings, and crash.
     Nat,
-    /// The links of data centres and ships come and go. Measures how fast a crashed host leaves the DNS of a site that is cut off.
+    /// The links of data centres and ships come and go. Measures how fast a crashed host leaves the
+    /// DNS of a site that is cut off.
     Sites,
-    /// A ship is away, for an hour by default. Its hosts crash, restart and publish, and the cluster drops the events that it lacks.
+    /// A ship is away, for an hour by default. Its hosts crash, restart and publish, and the
+    /// cluster drops the events that it lacks.
     Voyage,
-    /// Services and hosts that a ship does not use change all the time. Measures the bytes on its link, without and with `remote_services`.
+    /// Services and hosts that a ship does not use change all the time. Measures the bytes on its
+    /// link, without and with `remote_services`.
     BusyFleet,
-    /// A ship sends large events over a link that comes and goes. Each contact must make progress, and each event must arrive once.
+    /// A ship sends large events over a link that comes and goes. Each contact must make progress,
+    /// and each event must arrive once.
     Pieces,
 }
 

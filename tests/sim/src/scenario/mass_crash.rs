@@ -1,4 +1,5 @@
-//! The scenario `mass-crash`: most nodes crash at once, but no voter. Then an event is committed, and the others must learn of it.
+//! The scenario `mass-crash`: most nodes crash at once, but no voter. Then an event is committed,
+//! and the others must learn of it.
 
 use std::time::Duration;
 

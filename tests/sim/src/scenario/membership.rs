@@ -1,5 +1,5 @@
-//! The scenario `membership`: several times a second, a member joins, leaves or announces a restart.
-//! Old events are removed from time to time.
+//! The scenario `membership`: several times a second, a member joins, leaves or announces a
+//! restart. Old events are removed from time to time.
 
 use std::time::Duration;
 

@@ -1,5 +1,5 @@
-//! The scenarios that `hivemind-sim` can run. Each forms a cluster, applies its kind of load or faults, and requires a
-//! healthy cluster at the end.
+//! The scenarios that `hivemind-sim` can run. Each forms a cluster, applies its kind of load or
+//! faults, and requires a healthy cluster at the end.
 
 mod busy_fleet;
 mod chaos;
@@ -67,7 +67,8 @@ use crate::roles;
 use crate::traffic::Traffic;
 use crate::world::{CatchUpSources, World, WorldOptions};
 
-/// Number of samples to take if no duration is given. With fewer, the 99th percentile would be the maximum.
+/// Number of samples to take if no duration is given. With fewer, the 99th percentile would be the
+/// maximum.
 pub const MIN_SAMPLES: usize = 200;
 /// A condition is checked this often while the run waits for it.
 const POLL_INTERVAL: Duration = Duration::from_millis(20);
@@ -85,8 +86,8 @@ pub struct SimRunOptions {
     pub nodes: u32,
     /// Seed of all random choices.
     pub seed: u64,
-    /// Virtual duration of the load. If absent, it lasts until there are [`MIN_SAMPLES`] samples; idle: 60 s, chaos: 20 s,
-    /// starvation: one hour, mass-crash: 3 times, partition: 10 times.
+    /// Virtual duration of the load. If absent, it lasts until there are [`MIN_SAMPLES`] samples;
+    /// idle: 60 s, chaos: 20 s, starvation: one hour, mass-crash: 3 times, partition: 10 times.
     pub duration: Option<Duration>,
     /// The scenario to run.
     pub scenario: Scenario,
@@ -97,9 +98,11 @@ pub struct SimRunOptions {
 impl SimRunOptions {
     /// Number of voters.
     pub const VOTERS: u32 = 3;
-    /// Up to this size, nodes join at the start of a run. Larger clusters start from prebuilt disks.
+    /// Up to this size, nodes join at the start of a run. Larger clusters start from prebuilt
+    /// disks.
     pub const MAX_JOINING: u32 = 200;
-    /// Smallest cluster: 3 voters, 2 subscribers and 3 hosts. The scenario `starvation` needs three hosts.
+    /// Smallest cluster: 3 voters, 2 subscribers and 3 hosts. The scenario `starvation` needs three
+    /// hosts.
     pub const MIN_NODES: u32 = 8;
 
     /// Returns the number of subscribers.
@@ -445,8 +448,8 @@ impl ScenarioRun<'_> {
         }
     }
 
-    /// Bootstraps the cluster with its first voter, and starts the other nodes within a second. A large cluster is
-    /// prebuilt instead.
+    /// Bootstraps the cluster with its first voter, and starts the other nodes within a second. A
+    /// large cluster is prebuilt instead.
     fn form_cluster(&mut self) -> Result<(), Violation> {
         match self.options.scenario {
             Scenario::Sites | Scenario::Voyage | Scenario::Pieces => self.add_sites(),
@@ -480,8 +483,9 @@ impl ScenarioRun<'_> {
         }
     }
 
-    /// Starts a prebuilt cluster: first the voters, and the others once there is a leader. Meanwhile, nodes accept any number of
-    /// connections, which is cheaper to simulate. The scenario `mass-start` has the real limits.
+    /// Starts a prebuilt cluster: first the voters, and the others once there is a leader.
+    /// Meanwhile, nodes accept any number of connections, which is cheaper to simulate. The
+    /// scenario `mass-start` has the real limits.
     fn start_prebuilt_cluster(&mut self) -> Result<(), Violation> {
         self.world.prebuild_cluster(
             self.voters,
@@ -543,14 +547,16 @@ impl ScenarioRun<'_> {
         }
     }
 
-    /// Returns whether a repeated fault has happened often enough: for the given duration, otherwise `times` times.
+    /// Returns whether a repeated fault has happened often enough: for the given duration,
+    /// otherwise `times` times.
     fn has_enough_rounds(&self, begin: Time, rounds: u32, times: u32) -> bool {
         self.options.duration.map_or(rounds >= times, |duration| {
             self.world.now().since(begin) >= duration
         })
     }
 
-    /// Runs the world. Meanwhile clients send requests, and voters report that they hold the CA key.
+    /// Runs the world. Meanwhile clients send requests, and voters report that they hold the CA
+    /// key.
     fn run_for(&mut self, duration: Duration) -> Result<(), Violation> {
         let end = self.world.now() + duration;
         while self.world.now() < end {
@@ -595,7 +601,8 @@ impl ScenarioRun<'_> {
         Ok(())
     }
 
-    /// Runs the world until `is_met` returns true. Returns false if that takes longer than `timeout`.
+    /// Runs the world until `is_met` returns true. Returns false if that takes longer than
+    /// `timeout`.
     fn wait_until(
         &mut self,
         timeout: Duration,

@@ -1,4 +1,5 @@
-//! The scenario `nat`: hosts behind NAT get events, publish, and stay members while their routers and the leader restart. A crash is noticed.
+//! The scenario `nat`: hosts behind NAT get events, publish, and stay members while their routers
+//! and the leader restart. A crash is noticed.
 
 use std::time::Duration;
 

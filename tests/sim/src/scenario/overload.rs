@@ -1,6 +1,8 @@
-//! The scenario `overload`: a cluster starts on two slow cores, loses most of its CPU time for a while, and gets it back at once.
+//! The scenario `overload`: a cluster starts on two slow cores, loses most of its CPU time for a
+//! while, and gets it back at once.
 //!
-//! In half of the runs the power also fails, and all nodes restart. No process crashes on its own, so no member may be evicted.
+//! In half of the runs the power also fails, and all nodes restart. No process crashes on its own,
+//! so no member may be evicted.
 
 use std::time::Duration;
 
@@ -13,8 +15,8 @@ use crate::network::Slot;
 
 /// Smallest and largest number of nodes that a seed can choose.
 const SIZES: (u64, u64) = (30, 90);
-/// Range of the emulated cluster sizes. The cores are slowed down so that the small cluster is as much work for them as one of
-/// this size on two real cores.
+/// Range of the emulated cluster sizes. The cores are slowed down so that the small cluster is as
+/// much work for them as one of this size on two real cores.
 const EMULATED_SIZES: (u64, u64) = (200, 500);
 const CORES: u32 = 2;
 /// Range of the CPU share of a throttled cluster, in percent.
@@ -89,7 +91,8 @@ impl ScenarioRun<'_> {
         self.run_for(rest)
     }
 
-    /// Starts all nodes like `hivemind-lite`: a few at a time, and the next one when a node has joined or takes too long.
+    /// Starts all nodes like `hivemind-lite`: a few at a time, and the next one when a node has
+    /// joined or takes too long.
     fn start_all(&mut self) -> Result<(), Violation> {
         for slot in self.slots(|_| true) {
             while self.starting_count() >= MAX_STARTING {

@@ -1,7 +1,8 @@
-//! The scenario `partition`: half of the subscribers are isolated while hosts publish. Then the links heal, and the
-//! subscribers must resync.
+//! The scenario `partition`: half of the subscribers are isolated while hosts publish. Then the
+//! links heal, and the subscribers must resync.
 //!
-//! The run measures how long that takes, and how many bytes it takes compared with what they missed.
+//! The run measures how long that takes, and how many bytes it takes compared with what they
+//! missed.
 
 use std::time::Duration;
 

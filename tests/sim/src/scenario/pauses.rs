@@ -1,6 +1,8 @@
-//! The scenario `pauses`: voters, hosts of a region and holders of sessions pause for 1 to 60 s, often together with the leader.
+//! The scenario `pauses`: voters, hosts of a region and holders of sessions pause for 1 to 60 s,
+//! often together with the leader.
 //!
-//! The control plane has a spare voter, and in half of the runs the region has one too. Each node has a session.
+//! The control plane has a spare voter, and in half of the runs the region has one too. Each node
+//! has a session.
 
 use std::time::Duration;
 

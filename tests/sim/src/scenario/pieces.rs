@@ -1,4 +1,5 @@
-//! The scenario `pieces`: a host of a ship sends large events over a link that comes and goes. It crashes once, and so does the leader.
+//! The scenario `pieces`: a host of a ship sends large events over a link that comes and goes. It
+//! crashes once, and so does the leader.
 
 use std::time::Duration;
 

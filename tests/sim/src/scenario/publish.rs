@@ -1,4 +1,5 @@
-//! The scenarios `publish` and `mass-publish`: hosts publish new configs, one after another or all within a second.
+//! The scenarios `publish` and `mass-publish`: hosts publish new configs, one after another or all
+//! within a second.
 
 use std::time::Duration;
 

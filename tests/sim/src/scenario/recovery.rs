@@ -1,9 +1,10 @@
-//! The scenario `recovery`: the cluster loses the majority of its voters, and an operator continues it with one that is left. Or it loses
-//! all voters, and a new one continues from a backup.
+//! The scenario `recovery`: the cluster loses the majority of its voters, and an operator continues
+//! it with one that is left. Or it loses all voters, and a new one continues from a backup.
 //!
-//! The other voters lose their disks, or are only stopped, or are only cut off and continue without the survivor. In the last two
-//! cases they return later, and must follow the new generation. Hosts join and processes restart while the members learn of it. A region
-//! must outlast all this (`region_recovery.rs`).
+//! The other voters lose their disks, or are only stopped, or are only cut off and continue without
+//! the survivor. In the last two cases they return later, and must follow the new generation. Hosts
+//! join and processes restart while the members learn of it. A region must outlast all this
+//! (`region_recovery.rs`).
 
 use std::time::Duration;
 
@@ -25,12 +26,15 @@ const DEFAULT_ROUNDS: u32 = 3;
 const CLIENT_TIME: Duration = Duration::from_secs(4);
 /// The survivor notices within this time that there is no leader.
 const NOTICE_TIME: Duration = Duration::from_secs(8);
-/// After this time without faults, all running nodes follow the new generation. If both sides have removed each other's members, they meet
-/// only when the survivor announces the generation, which it does every 5 s.
+/// After this time without faults, all running nodes follow the new generation. If both sides have
+/// removed each other's members, they meet only when the survivor announces the generation, which
+/// it does every 5 s.
 const FOLLOW_LIMIT: Duration = Duration::from_secs(12);
-/// Up to this many hosts join or processes restart after a recovery, and again after the links are repaired.
+/// Up to this many hosts join or processes restart after a recovery, and again after the links are
+/// repaired.
 const MAX_DISTURBANCES: u64 = 6;
-/// The longest pause between two of them. Most members learn of a new generation within a few such pauses.
+/// The longest pause between two of them. Most members learn of a new generation within a few such
+/// pauses.
 const DISTURBANCE_PAUSE: Duration = Duration::from_millis(80);
 /// Members that have not followed the new generation after this time count as failed.
 const FOLLOW_TIME: Duration = Duration::from_secs(130);
@@ -130,7 +134,8 @@ impl ScenarioRun<'_> {
         self.world.heal();
         self.start_stopped_nodes()?;
         self.disturb(survivor)?;
-        // A host of the region that needs a new id gets a view only when the region has replaced its former one.
+        // A host of the region that needs a new id gets a view only when the region has replaced
+        // its former one.
         let follows = |world: &World, node: &SimNode| match node.kind {
             NodeKind::RegionHost => node
                 .disk
@@ -158,7 +163,8 @@ impl ScenarioRun<'_> {
         self.run_for(FOLLOW_TIME)
     }
 
-    /// Hosts join and processes restart. The survivor restarts only when its recovery is durable; otherwise the operator would repeat it.
+    /// Hosts join and processes restart. The survivor restarts only when its recovery is durable;
+    /// otherwise the operator would repeat it.
     fn disturb(&mut self, survivor: Slot) -> Result<(), Violation> {
         for _ in 0..self.rng.below(MAX_DISTURBANCES + 1) {
             let pause = self.rng.duration_below(DISTURBANCE_PAUSE);
@@ -180,7 +186,8 @@ impl ScenarioRun<'_> {
         Ok(())
     }
 
-    /// Cuts the survivor and some of the other nodes off from the rest, which still has a majority and commits events.
+    /// Cuts the survivor and some of the other nodes off from the rest, which still has a majority
+    /// and commits events.
     fn cut_off(&mut self, survivor: Slot, majority: &[Slot]) -> Result<(), Violation> {
         let others = self.slots(|node| node.kind != NodeKind::Voter);
         let with_survivor = self.rng.below(others.len() as u64) as usize;

@@ -1,5 +1,6 @@
-//! The scenario `region`: five hosts take part in a region of their own, of which three are its voters. They crash, lose their disks, are cut off,
-//! leave and return while clients use the region. The voters of the cluster fail as well.
+//! The scenario `region`: five hosts take part in a region of their own, of which three are its
+//! voters. They crash, lose their disks, are cut off, leave and return while clients use the
+//! region. The voters of the cluster fail as well.
 
 use std::time::Duration;
 
@@ -64,7 +65,8 @@ impl ScenarioRun<'_> {
         Ok(())
     }
 
-    /// Causes faults for the given duration, or else this many. Afterwards, the region has its voters.
+    /// Causes faults for the given duration, or else this many. Afterwards, the region has its
+    /// voters.
     pub(super) fn cause_region_faults(&mut self, count: u32) -> Result<(), Violation> {
         let begin = self.world.now();
         let mut faults = 0;
@@ -120,7 +122,8 @@ impl ScenarioRun<'_> {
         )))
     }
 
-    /// Returns whether a disk may be lost. Consensus does not survive the loss of what a majority has promised, so all voters must remember it.
+    /// Returns whether a disk may be lost. Consensus does not survive the loss of what a majority
+    /// has promised, so all voters must remember it.
     fn may_lose_region_disk(&self) -> bool {
         let remembers = |node: &SimNode| {
             self.world

@@ -1,5 +1,6 @@
-//! The region in the scenario `recovery`. Between the backup and the loss of the cluster's voters, it is created, gets other voters, or is
-//! recovered itself. The recovery of the cluster may then discard these events.
+//! The region in the scenario `recovery`. Between the backup and the loss of the cluster's voters,
+//! it is created, gets other voters, or is recovered itself. The recovery of the cluster may then
+//! discard these events.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -96,7 +97,8 @@ impl ScenarioRun<'_> {
         Ok(())
     }
 
-    /// Creates the region if it does not exist. Otherwise, some of its voters may fail. Afterwards it has all voters again.
+    /// Creates the region if it does not exist. Otherwise, some of its voters may fail. Afterwards
+    /// it has all voters again.
     pub(super) fn change_region(&mut self) -> Result<(), Violation> {
         if self
             .world
@@ -138,7 +140,8 @@ impl ScenarioRun<'_> {
         self.rng.sample(&slots, slots.len())
     }
 
-    /// A voter is replaced while it restarts. It returns when all others have lost their disks, so it has the last copy.
+    /// A voter is replaced while it restarts. It returns when all others have lost their disks, so
+    /// it has the last copy.
     fn replace_voter_and_lose_the_others(&mut self, voter: Slot) -> Result<(), Violation> {
         self.world.kill(voter);
         self.run_for(NOTICE_TIME * 3)?;
@@ -155,7 +158,8 @@ impl ScenarioRun<'_> {
         self.recover_region_if_lost()
     }
 
-    /// An operator recovers the region. In half of the cases, the recovered voter is lost at once, and the former ones return.
+    /// An operator recovers the region. In half of the cases, the recovered voter is lost at once,
+    /// and the former ones return.
     fn lose_region_majority(&mut self, lost: &[Slot]) -> Result<(), Violation> {
         lost.iter().for_each(|voter| self.world.kill(*voter));
         self.run_for(NOTICE_TIME)?;
@@ -224,7 +228,8 @@ impl ScenarioRun<'_> {
         Err(self.lost_region("it cannot be recovered"))
     }
 
-    /// The cluster was recovered. If a majority of the region's voters has kept its ids, it must have continued by itself.
+    /// The cluster was recovered. If a majority of the region's voters has kept its ids, it must
+    /// have continued by itself.
     pub(super) fn continue_region(
         &mut self,
         before: Option<(GroupId, BTreeSet<NodeId>)>,
@@ -232,7 +237,8 @@ impl ScenarioRun<'_> {
         let Some((group, voters)) = before else {
             return Ok(());
         };
-        // Voters of the cluster that were only cut off may have changed the voters of the region since.
+        // Voters of the cluster that were only cut off may have changed the voters of the region
+        // since.
         let replicas = self
             .world
             .region_copies()

@@ -1,7 +1,8 @@
-//! The scenario `sick-disks`: the disks of a minority of the voters misplace blocks, forget writes, or fill, while clients use the region.
+//! The scenario `sick-disks`: the disks of a minority of the voters misplace blocks, forget writes,
+//! or fill, while clients use the region.
 //!
-//! No answer may be wrong (S7 to S9), and keys and locks must go on (L7). Afterwards all copies must be whole and equal (L5), and no
-//! comparison may find a difference (S18).
+//! No answer may be wrong (S7 to S9), and keys and locks must go on (L7). Afterwards all copies
+//! must be whole and equal (L5), and no comparison may find a difference (S18).
 
 mod misplaced_blocks;
 
@@ -35,7 +36,8 @@ enum Sickness {
     OlderState,
 }
 
-/// The rounds take these in turn, and the seed chooses the first. Their number is odd, so each occurs with and without workers.
+/// The rounds take these in turn, and the seed chooses the first. Their number is odd, so each
+/// occurs with and without workers.
 const SICKNESSES: [Sickness; 5] = [
     Sickness::MisplacedBlocks,
     Sickness::LowDisk,
@@ -151,7 +153,8 @@ impl ScenarioRun<'_> {
             .try_for_each(|slot| self.world.set_disk_low(*slot, false))
     }
 
-    /// Only a bare majority gets the last entries. It crashes, and all but one of its voters lose these entries.
+    /// Only a bare majority gets the last entries. It crashes, and all but one of its voters lose
+    /// these entries.
     fn lose_log_ends(&mut self, voters: &[Slot], group: GroupId) -> Result<(), Violation> {
         let leader = if group == GLOBAL {
             self.world.region_leader()

@@ -1,4 +1,5 @@
-//! The scenarios `sites` and `voyage`: data centres and ships lose their links, and work by themselves meanwhile.
+//! The scenarios `sites` and `voyage`: data centres and ships lose their links, and work by
+//! themselves meanwhile.
 
 use std::time::Duration;
 
@@ -48,8 +49,8 @@ fn next_feature() -> FeatureName {
     FeatureName::new(NEXT_FEATURE).expect("the constant is valid")
 }
 
-/// A data centre has several neighborhoods. During a voyage, the events that the ship lacks are dropped. In long scenarios, idle
-/// timers within a site are slower.
+/// A data centre has several neighborhoods. During a voyage, the events that the ship lacks are
+/// dropped. In long scenarios, idle timers within a site are slower.
 pub(super) fn settings(scenario: Scenario) -> Settings {
     let mut settings = Settings::default();
     settings.control.neighborhoods.max_members = 8;
@@ -85,8 +86,9 @@ impl ServedSite {
 }
 
 impl ScenarioRun<'_> {
-    /// Adds the voters, 3 to 20 data centres of ten nodes, and ships of two nodes. So 2,203 nodes have 20 data centres and 1,000 ships.
-    /// A cluster that is too small for that has one small data centre.
+    /// Adds the voters, 3 to 20 data centres of ten nodes, and ships of two nodes. So 2,203 nodes
+    /// have 20 data centres and 1,000 ships. A cluster that is too small for that has one small
+    /// data centre.
     pub(super) fn add_sites(&mut self) {
         let nodes = self.options.nodes;
         let (centres, size) = if nodes < 35 {
@@ -218,7 +220,8 @@ impl ScenarioRun<'_> {
         self.run_for(LOCAL_LIMIT)
     }
 
-    /// A ship goes back to an older version while it is away, and the shore enables a feature. The ship must work until it is upgraded.
+    /// A ship goes back to an older version while it is away, and the shore enables a feature. The
+    /// ship must work until it is upgraded.
     fn refuse_for_version(&mut self, ship: &ServedSite) -> Result<(), Violation> {
         let voters = self.voters();
         self.world.cut_site_of(ship.server, true);
@@ -285,7 +288,8 @@ impl ScenarioRun<'_> {
             .collect()
     }
 
-    /// A host crashes, and returns with a new config. Every other time, the whole site restarts with it. Its DNS server must follow.
+    /// A host crashes, and returns with a new config. Every other time, the whole site restarts
+    /// with it. Its DNS server must follow.
     fn change_while_cut_off(&mut self, site: &ServedSite, round: u32) -> Result<(), Violation> {
         let host = self.rng.sample(&site.hosts, 1)[0];
         let name = self.world.node(host).name.clone();

@@ -1,5 +1,6 @@
-//! The scenario `slow-links`: a client writes large values over slow links, and then reads them many times at once.
-//! It sends small requests beside them. L6 must hold. The seed chooses the links, and the nodes behind them.
+//! The scenario `slow-links`: a client writes large values over slow links, and then reads them
+//! many times at once. It sends small requests beside them. L6 must hold. The seed chooses the
+//! links, and the nodes behind them.
 
 use std::time::Duration;
 
@@ -58,7 +59,8 @@ impl Placement {
         }
     }
 
-    /// How often a write must cross the busiest link. A leader gets it, and sends it to two followers.
+    /// How often a write must cross the busiest link. A leader gets it, and sends it to two
+    /// followers.
     fn write_crossings(self) -> u64 {
         match self {
             Placement::DistantHost | Placement::NearHost => 1,
@@ -194,7 +196,8 @@ impl ScenarioRun<'_> {
             let request = write(&format!("large{number}"), setup.value_bytes, &mut self.rng);
             self.start_transfer(setup, &mut checker, request, transfer)?;
         }
-        // A log has one order. If it crosses the link, a small request must wait for the entries before it.
+        // A log has one order. If it crosses the link, a small request must wait for the entries
+        // before it.
         let small_limit = if crossings > 1 {
             transfer.time_limit
         } else {

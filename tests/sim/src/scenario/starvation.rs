@@ -1,5 +1,5 @@
-//! The scenario `starvation`: a tenth of the hosts runs only in bursts, another tenth loses a fifth of its packets, and
-//! some of the others crash.
+//! The scenario `starvation`: a tenth of the hosts runs only in bursts, another tenth loses a fifth
+//! of its packets, and some of the others crash.
 
 use std::time::Duration;
 
@@ -10,7 +10,8 @@ use crate::node::NodeKind;
 
 /// Length of each burst of a starved process.
 const BURST: Duration = Duration::from_millis(100);
-/// Pause after each burst. It is shorter than the suspicion time; otherwise the process would count as crashed.
+/// Pause after each burst. It is shorter than the suspicion time; otherwise the process would count
+/// as crashed.
 const PAUSE: Duration = Duration::from_millis(1_000);
 /// Packet loss of the lossy hosts, in parts per million.
 const LOSS_PPM: u32 = 200_000;

@@ -1,7 +1,8 @@
 //! The scenario `state-machine`: the life of a program's state machine, while a client uses it.
 //!
-//! It gets hosts of its own, and the voters of the cluster are daemons. Then it has the faults of the scenario `region`, a second version,
-//! a faulty program, and a recovery. After each step, all its voters must have all acknowledged commands.
+//! It gets hosts of its own, and the voters of the cluster are daemons. Then it has the faults of
+//! the scenario `region`, a second version, a faulty program, and a recovery. After each step, all
+//! its voters must have all acknowledged commands.
 
 mod origin;
 mod upgrade;
@@ -74,7 +75,8 @@ impl ScenarioRun<'_> {
         }
     }
 
-    /// The state machine must have all its voters, and take commands. Then each copy must get all that the client knows.
+    /// The state machine must have all its voters, and take commands. Then each copy must get all
+    /// that the client knows.
     fn check_journals(&mut self) -> Result<(), Violation> {
         self.journal_client().is_busy = true;
         self.require("it does not get its voters", |world| {
@@ -133,7 +135,8 @@ impl ScenarioRun<'_> {
         self.check_journals()
     }
 
-    /// A voter loses its disk, or starts the daemon instead of the program. The spare host must replace it.
+    /// A voter loses its disk, or starts the daemon instead of the program. The spare host must
+    /// replace it.
     fn lose_a_host(&mut self) -> Result<(), Violation> {
         let lost = self.region_voter_slots()[0];
         let program = self.world.node(lost).program;
@@ -150,7 +153,8 @@ impl ScenarioRun<'_> {
         self.check_journals()
     }
 
-    /// The recovery must keep each command that the last voter has on its disk. The others may return with their copies.
+    /// The recovery must keep each command that the last voter has on its disk. The others may
+    /// return with their copies.
     fn lose_majority_of_hosts(&mut self) -> Result<(), Violation> {
         let voters = self.region_voter_slots();
         self.run_for_millis(0, 500)?;

@@ -1,6 +1,8 @@
-//! The scenario `watchers`: 1,000 watchers follow a table through all nodes while it changes, and the leader of the region crashes 50 times.
+//! The scenario `watchers`: 1,000 watchers follow a table through all nodes while it changes, and
+//! the leader of the region crashes 50 times.
 //!
-//! After some crashes, the voter is away for so long that another node replaces it, which gets a snapshot.
+//! After some crashes, the voter is away for so long that another node replaces it, which gets a
+//! snapshot.
 
 use std::time::Duration;
 

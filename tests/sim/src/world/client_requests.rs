@@ -1,5 +1,5 @@
-//! Requests of clients, and what the checkers of linearizability (S7), durability (S8) and availability (L3) learn from them. Those of regions are in
-//! `region_requests`.
+//! Requests of clients, and what the checkers of linearizability (S7), durability (S8) and
+//! availability (L3) learn from them. Those of regions are in `region_requests`.
 
 use std::time::Duration;
 
@@ -19,8 +19,9 @@ use crate::network::Slot;
 use crate::time_bounds::TimeBounds;
 
 impl World {
-    /// Sends a client's request for the register of a member to a node: the version of its addresses. `None` if no process runs there, if it
-    /// is paused, or if it does not know the member.
+    /// Sends a client's request for the register of a member to a node: the version of its
+    /// addresses. `None` if no process runs there, if it is paused, or if it does not know the
+    /// member.
     ///
     /// # Errors
     /// A violation that a checker found.
@@ -63,8 +64,8 @@ impl World {
         }
     }
 
-    /// Makes a member propose the next version of its own addresses, without changing them. `None` as for
-    /// [`World::send_register_request`].
+    /// Makes a member propose the next version of its own addresses, without changing them. `None`
+    /// as for [`World::send_register_request`].
     ///
     /// # Errors
     /// A violation that a checker found.
@@ -119,8 +120,8 @@ impl World {
         })
     }
 
-    /// Starts to check availability: at most one voter is impaired, and everything else is healthy. See
-    /// [`AvailabilityChecker::start`](crate::checkers::AvailabilityChecker::start).
+    /// Starts to check availability: at most one voter is impaired, and everything else is healthy.
+    /// See [`AvailabilityChecker::start`](crate::checkers::AvailabilityChecker::start).
     pub fn expect_availability(&mut self, impaired: Option<Slot>, extra_time: Duration) {
         self.checkers
             .availability
@@ -171,13 +172,14 @@ impl World {
         self.checkers.availability.checked_requests()
     }
 
-    /// Sets whether every eviction of a running process is a violation, however recently it started. Use it while no
-    /// process has died.
+    /// Sets whether every eviction of a running process is a violation, however recently it
+    /// started. Use it while no process has died.
     pub fn set_strict_evictions(&mut self, is_strict: bool) {
         self.checkers.eviction.is_strict = is_strict;
     }
 
-    /// Returns the number of frames that a node had to reject because the sender has another history.
+    /// Returns the number of frames that a node had to reject because the sender has another
+    /// history.
     pub fn fenced_frames(&self) -> u64 {
         self.checkers.epoch_fence.checked_frames()
     }
@@ -248,8 +250,9 @@ impl World {
         }
     }
 
-    /// Returns how many reporters the eviction rule requires for the node `suspect`, which the last event removed. The voter in
-    /// `slot` counts the voters and neighbors of the node that it believed to be alive.
+    /// Returns how many reporters the eviction rule requires for the node `suspect`, which the last
+    /// event removed. The voter in `slot` counts the voters and neighbors of the node that it
+    /// believed to be alive.
     pub(super) fn required_reporters(&self, slot: Slot, suspect: Slot) -> usize {
         let cluster_state = self.cluster_state_before(1);
         let neighborhood = cluster_state

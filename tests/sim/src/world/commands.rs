@@ -1,4 +1,5 @@
-//! Drives the executor of each host: its journal is on the simulated disk, and its commands only take time.
+//! Drives the executor of each host: its journal is on the simulated disk, and its commands only
+//! take time.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -117,7 +118,8 @@ impl World {
         )
     }
 
-    /// Passes an order to the executor of a running process. Returns the token with which it took the command, if it did.
+    /// Passes an order to the executor of a running process. Returns the token with which it took
+    /// the command, if it did.
     pub(super) fn handle_order(
         &mut self,
         slot: Slot,
@@ -157,7 +159,8 @@ impl World {
         self.perform_executor_outputs(slot, is_reported)
     }
 
-    /// Does what a stolen voter can do: offers any order to a host, and tells it to start if it takes that.
+    /// Does what a stolen voter can do: offers any order to a host, and tells it to start if it
+    /// takes that.
     ///
     /// # Errors
     /// S10 if the command starts.

@@ -1,4 +1,5 @@
-//! Lets processes share CPU cores: inputs wait until their process has a core, and keep it busy for as long as they take.
+//! Lets processes share CPU cores: inputs wait until their process has a core, and keep it busy for
+//! as long as they take.
 
 use std::time::Duration;
 
@@ -65,7 +66,8 @@ impl World {
         Ok(())
     }
 
-    /// Continues after a core has finished an input: with the same process, or with the next one in turn.
+    /// Continues after a core has finished an input: with the same process, or with the next one in
+    /// turn.
     pub(super) fn core_finished(&mut self, slot: Slot, boot_count: u32) -> Result<(), Violation> {
         if self.network.is_up(slot, boot_count) {
             if self.nodes[slot.index()].queue.continues_with_frames()

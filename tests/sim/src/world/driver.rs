@@ -1,4 +1,5 @@
-//! Does what the driver of a real node does, for all nodes: gives inputs to the machines, and carries out their effects in order.
+//! Does what the driver of a real node does, for all nodes: gives inputs to the machines, and
+//! carries out their effects in order.
 
 use std::time::Duration;
 
@@ -270,7 +271,8 @@ impl World {
         self.apply_effects(slot, fenced)
     }
 
-    /// Gives an input that has an answer to a machine, and carries out its effects. `None` if no process runs there.
+    /// Gives an input that has an answer to a machine, and carries out its effects. `None` if no
+    /// process runs there.
     pub(super) fn answer_to(
         &mut self,
         slot: Slot,
@@ -524,8 +526,8 @@ impl World {
         }
     }
 
-    /// Handles a frame for which there is no connection. If a datagram is not sent now, and the reason says nothing about the
-    /// peer, the machine gets [`MachineInput::Unsent`].
+    /// Handles a frame for which there is no connection. If a datagram is not sent now, and the
+    /// reason says nothing about the peer, the machine gets [`MachineInput::Unsent`].
     fn handle_missing_connection(
         &mut self,
         slot: Slot,
@@ -555,8 +557,9 @@ impl World {
         }
     }
 
-    /// Returns the node for a destination. With a key, it is the node with that key, if it is connected or one of the addresses
-    /// is its own. Without a key, it is the first node at one of the addresses.
+    /// Returns the node for a destination. With a key, it is the node with that key, if it is
+    /// connected or one of the addresses is its own. Without a key, it is the first node at one of
+    /// the addresses.
     fn find_recipient(&self, from: Slot, to: &Destination) -> Option<Slot> {
         let at = |address| {
             self.slots_by_address

@@ -38,7 +38,8 @@ macro_rules! context {
 }
 
 impl World {
-    /// Adds the events that a voter committed to the history, before anything is checked against it.
+    /// Adds the events that a voter committed to the history, before anything is checked against
+    /// it.
     pub(super) fn record_committed_events(
         &mut self,
         slot: Slot,
@@ -238,8 +239,8 @@ impl World {
         )
     }
 
-    /// Counts which kind of node sent an event to a new node. The event that ends its own membership comes from the
-    /// leader and is not counted.
+    /// Counts which kind of node sent an event to a new node. The event that ends its own
+    /// membership comes from the leader and is not counted.
     fn count_catch_up_source(&mut self, slot: Slot, event: &Event) {
         if event
             .ended()

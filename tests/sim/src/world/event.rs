@@ -76,7 +76,8 @@ pub(crate) enum SimEvent {
         to: Slot,
         left: u32,
     },
-    /// The driver of a process passes a local request or a notification of the transport to the machine.
+    /// The driver of a process passes a local request or a notification of the transport to the
+    /// machine.
     DriverInput {
         slot: Slot,
         boot_count: u32,
@@ -101,7 +102,8 @@ pub(crate) enum SimEvent {
 }
 
 impl SimEvent {
-    /// Returns the process that the event is for: its slot and boot count. `None` if it is not for a process.
+    /// Returns the process that the event is for: its slot and boot count. `None` if it is not for
+    /// a process.
     pub(super) fn process(&self) -> Option<(Slot, u32)> {
         match self {
             SimEvent::Timeout {

@@ -53,7 +53,8 @@ impl World {
             .add_word((one.len() as u64) << 32 | (other.len() as u64) << 8 | 6);
     }
 
-    /// Loses `loss_ppm` parts per million of the packets that these nodes send, in addition to the general loss.
+    /// Loses `loss_ppm` parts per million of the packets that these nodes send, in addition to the
+    /// general loss.
     pub fn add_loss(&mut self, from: &[Slot], loss_ppm: u32) {
         self.network
             .add_loss(NodeSet::of(from), NodeSet::All, loss_ppm);
@@ -80,7 +81,8 @@ impl World {
         self.trace.add_word(4);
     }
 
-    /// Stops general loss, duplicates and late packets. Clocks, disks and process delays stay as they are.
+    /// Stops general loss, duplicates and late packets. Clocks, disks and process delays stay as
+    /// they are.
     pub fn stop_link_faults(&mut self) {
         self.profile = self.profile.without_faults();
         self.network.set_profile(self.profile.clone());
@@ -189,7 +191,8 @@ impl World {
         }
     }
 
-    /// Erases the Raft data of a stopped node, but not its identity. Does nothing if a process runs or there is no such data.
+    /// Erases the Raft data of a stopped node, but not its identity. Does nothing if a process runs
+    /// or there is no such data.
     pub fn erase_raft_log(&mut self, slot: Slot) {
         if self.nodes[slot.index()].process.is_none()
             && self.nodes[slot.index()].disk.erase_raft_logs()
@@ -198,8 +201,8 @@ impl World {
         }
     }
 
-    /// Erases the log of one Raft group on a stopped node, as its storage does with a damaged one. Does nothing if a process runs or there is
-    /// no such log.
+    /// Erases the log of one Raft group on a stopped node, as its storage does with a damaged one.
+    /// Does nothing if a process runs or there is no such log.
     pub fn erase_log_of_group(&mut self, slot: Slot, group: GroupId) {
         let node = &mut self.nodes[slot.index()];
         if node.process.is_none() && node.disk.erase_log_of_group(group) {
@@ -226,7 +229,8 @@ impl World {
         node.disk_backup = Some(node.disk.backup().into());
     }
 
-    /// Restores the backup from [`World::back_up_disk`]. Returns false if a process runs or if there is no backup.
+    /// Restores the backup from [`World::back_up_disk`]. Returns false if a process runs or if
+    /// there is no backup.
     pub fn restore_disk_backup(&mut self, slot: Slot) -> bool {
         let node = &mut self.nodes[slot.index()];
         if node.process.is_some() {
@@ -284,8 +288,8 @@ impl World {
         }
     }
 
-    /// Returns the extra time of the next write of a slow disk. Random, because a write that arrives during another one waits
-    /// for the next flush.
+    /// Returns the extra time of the next write of a slow disk. Random, because a write that
+    /// arrives during another one waits for the next flush.
     pub(super) fn extra_disk_delay(&mut self, slot: Slot) -> Duration {
         match self.nodes[slot.index()].slow_disk {
             Some((by, until)) if self.now < until => by + self.disks_rng.duration_below(by),
@@ -300,7 +304,8 @@ impl World {
         self.trace.add_word(u64::from(slot.0) << 8 | 13);
     }
 
-    /// Returns what a node sends instead of a frame. Without a Byzantine fault, this is the frame itself.
+    /// Returns what a node sends instead of a frame. Without a Byzantine fault, this is the frame
+    /// itself.
     pub(super) fn tamper_frames(
         &mut self,
         slot: Slot,
@@ -415,25 +420,27 @@ impl World {
             .map(|node| node.slot)
     }
 
-    /// Returns since when a member has been reachable. The voter in `slot` evicts it because of the failure reports of
-    /// `reporters`.
+    /// Returns since when a member has been reachable. The voter in `slot` evicts it because of the
+    /// failure reports of `reporters`.
     pub(super) fn liveness(&self, slot: Slot, node: NodeId, reporters: &[NodeId]) -> Liveness {
         let Some(member) = self.nodes.iter().find(|member| member.id() == Some(node)) else {
             return Liveness::NotAlive;
         };
-        // With fewer reporters than the rule requires, the eviction is wrong, whatever they could reach.
+        // With fewer reporters than the rule requires, the eviction is wrong, whatever they could
+        // reach.
         let needed = self.required_reporters(slot, member.slot).max(1);
         if reporters.len() < needed {
             return Liveness::AliveSince(member.stable_since);
         }
-        // A reporter may have left since its report, because many leaves follow the end of a partition.
+        // A reporter may have left since its report, because many leaves follow the end of a
+        // partition.
         let slot_of = |reporter: &NodeId| {
             self.slots_by_key
                 .get(&self.checkers.history.key_of(*reporter)?)
                 .copied()
         };
-        // The rule requires that `needed` reporters could not reach the member recently. Among the reporters with the latest
-        // disconnections, the earliest one decides.
+        // The rule requires that `needed` reporters could not reach the member recently. Among the
+        // reporters with the latest disconnections, the earliest one decides.
         let mut disconnections: Vec<Time> = reporters
             .iter()
             .filter_map(|reporter| {

@@ -9,13 +9,15 @@ use super::{SimEvent, World};
 use crate::checkers::Violation;
 use crate::network::{HandshakeResponse, Recipient, Slot};
 
-/// Time until the first flight of a handshake is repeated (RFC 9002 section 6.2.2: three times the initial round trip).
+/// Time until the first flight of a handshake is repeated (RFC 9002 section 6.2.2: three times the
+/// initial round trip).
 const REPEAT_AFTER: Duration = Duration::from_secs(1);
 
 /// Time without an answer after which the machine is notified. The attempt continues.
 const UNANSWERED_AFTER: Duration = Duration::from_millis(1_200);
 
-/// With shared cores, a handshake counts towards the limit for this long. A slower one waits for its peer, not for a core.
+/// With shared cores, a handshake counts towards the limit for this long. A slower one waits for
+/// its peer, not for a core.
 const COUNTED_FOR: Duration = Duration::from_millis(200);
 
 /// A step of a handshake, at the node where it happens.

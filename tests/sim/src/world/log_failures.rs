@@ -1,4 +1,5 @@
-//! Lets the logs of regions fail for a while, and opens them again as the driver of a real node does.
+//! Lets the logs of regions fail for a while, and opens them again as the driver of a real node
+//! does.
 
 use std::time::Duration;
 

@@ -1,7 +1,8 @@
-//! The simulated world: all nodes, their network and disks, a queue of future events, and the checkers.
+//! The simulated world: all nodes, their network and disks, a queue of future events, and the
+//! checkers.
 //!
-//! A world depends only on its options: it reads no clock, and its seed decides all random choices. [`World::step`]
-//! handles the next event.
+//! A world depends only on its options: it reads no clock, and its seed decides all random choices.
+//! [`World::step`] handles the next event.
 //!
 //! | module | job |
 //! |---|---|
@@ -162,7 +163,8 @@ pub struct World {
     shared: SharedStartup,
     profile: FaultProfile,
     queue: TimeQueue<ScheduledEvent>,
-    /// The CPU cores that all processes share. Without them, every input is handled when it arrives.
+    /// The CPU cores that all processes share. Without them, every input is handled when it
+    /// arrives.
     cores: Option<CpuScheduler>,
     network: Network,
     /// The delay of slow links that each process knows, by its slot and its peer.
@@ -177,7 +179,8 @@ pub struct World {
     crash_rng: Rng,
     fault_rng: Rng,
     incidents: IncidentCounts,
-    /// The current generation. Nodes that still follow a former one are not checked against the history.
+    /// The current generation. Nodes that still follow a former one are not checked against the
+    /// history.
     generation: u16,
     /// The latest term in which a leader was elected.
     term: u64,
@@ -282,8 +285,8 @@ impl World {
         slot
     }
 
-    /// Prepares all disks as if the nodes had joined a cluster and then lost power. The first `voters` nodes vote.
-    /// [`World::start`] resumes them.
+    /// Prepares all disks as if the nodes had joined a cluster and then lost power. The first
+    /// `voters` nodes vote. [`World::start`] resumes them.
     pub fn prebuild_cluster(&mut self, voters: u32, has_region: bool) {
         self.shared.has_region = has_region;
         let cluster_state =
@@ -361,7 +364,8 @@ impl World {
         Some(())
     }
 
-    /// A host publishes its host file at every start, like the daemon, whether it is a member yet or not.
+    /// A host publishes its host file at every start, like the daemon, whether it is a member yet
+    /// or not.
     fn publish_file(&mut self, slot: Slot) -> Result<(), Violation> {
         let node = &self.nodes[slot.index()];
         if node.kind != NodeKind::Host || node.process.is_none() || node.sections.is_empty() {
@@ -415,8 +419,8 @@ impl World {
         self.trace.add_word(u64::from(slot.0) << 8 | 2);
     }
 
-    /// Makes a node publish sections, and measures how long they take to become active everywhere. `None` if no process runs,
-    /// or if it is paused.
+    /// Makes a node publish sections, and measures how long they take to become active everywhere.
+    /// `None` if no process runs, or if it is paused.
     ///
     /// # Errors
     /// A violation that a checker found.
@@ -730,7 +734,8 @@ impl World {
         self.full_trace = FullTrace::of(names);
     }
 
-    /// Removes and returns the actions of the nodes given to [`World::trace_nodes`], the oldest first.
+    /// Removes and returns the actions of the nodes given to [`World::trace_nodes`], the oldest
+    /// first.
     pub fn take_full_trace(&mut self) -> Vec<String> {
         self.full_trace.take_lines()
     }

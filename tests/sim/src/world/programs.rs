@@ -28,7 +28,8 @@ impl World {
         );
     }
 
-    /// Lets the faults and checkers of the region apply to the current Raft group of the state machine. Call this regularly.
+    /// Lets the faults and checkers of the region apply to the current Raft group of the state
+    /// machine. Call this regularly.
     pub fn follow_state_machine(&mut self) {
         let Some((group, _)) = self
             .cluster_state()
@@ -106,7 +107,8 @@ impl World {
             .is_none_or(|process| is_ready_to_stop(&process.machine))
     }
 
-    /// Checks S20 for writes that a node submits. Raft stores each vote and each entry before it answers.
+    /// Checks S20 for writes that a node submits. Raft stores each vote and each entry before it
+    /// answers.
     pub(super) fn check_votes(&self, slot: Slot, writes: &[Write]) -> Result<(), Violation> {
         let is_vote = |write: &Write| matches!(write, Write::Raft { group, write: RaftWrite::Append { .. } } if group.is_state_machine());
         if self.node(slot).program.is_none() && writes.iter().any(is_vote) {

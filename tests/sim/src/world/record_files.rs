@@ -1,4 +1,5 @@
-//! Runs the tasks of regions and the jobs that write their files, after seeded delays, and checks that no needed file is deleted.
+//! Runs the tasks of regions and the jobs that write their files, after seeded delays, and checks
+//! that no needed file is deleted.
 
 use std::borrow::Cow;
 use std::time::Duration;
@@ -45,7 +46,8 @@ impl World {
         self.checkers.regions.given_up.push((stream, revisions));
     }
 
-    /// The region of a running node, for a checker. Its reads meet no faults, because a failed one would start the repair.
+    /// The region of a running node, for a checker. Its reads meet no faults, because a failed one
+    /// would start the repair.
     pub fn observed_region(&self, slot: Slot) -> Option<Cow<'_, Region>> {
         let node = &self.nodes[slot.index()];
         let region = node

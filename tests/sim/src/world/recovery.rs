@@ -1,5 +1,5 @@
-//! An operator continues the cluster after it lost the majority of its voters: with one voter that is left, or with a new one from a
-//! backup.
+//! An operator continues the cluster after it lost the majority of its voters: with one voter that
+//! is left, or with a new one from a backup.
 
 use std::sync::Arc;
 
@@ -27,10 +27,11 @@ pub(super) fn recovery_key(seed: u64) -> SimKeys {
 pub type BackupWithFiles = (Backup, Vec<Arc<dyn File>>);
 
 impl World {
-    /// Begins a new generation at a voter, signed with the recovery key. Returns false if the voter refuses, because it hears a
-    /// majority or has no state.
+    /// Begins a new generation at a voter, signed with the recovery key. Returns false if the voter
+    /// refuses, because it hears a majority or has no state.
     ///
-    /// What the former voters committed after the survivor's last event is lost, so the checkers begin anew.
+    /// What the former voters committed after the survivor's last event is lost, so the checkers
+    /// begin anew.
     ///
     /// # Errors
     /// A violation that a checker found.
@@ -67,7 +68,8 @@ impl World {
         view.cluster_state.epoch().generation == self.generation
     }
 
-    /// Creates a backup of the cluster at a voter. `None` if no process runs, or if it has no state.
+    /// Creates a backup of the cluster at a voter. `None` if no process runs, or if it has no
+    /// state.
     pub fn backup(&self, slot: Slot) -> Option<BackupWithFiles> {
         self.nodes[slot.index()]
             .process
@@ -79,7 +81,8 @@ impl World {
             .ok()
     }
 
-    /// Prepares the empty disk of a voter, so that it begins a new generation from a backup. Nodes that lost their disk can join through it.
+    /// Prepares the empty disk of a voter, so that it begins a new generation from a backup. Nodes
+    /// that lost their disk can join through it.
     ///
     /// # Errors
     /// [`Invariant::L1`] if the backup cannot be restored.

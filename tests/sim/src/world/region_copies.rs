@@ -20,7 +20,8 @@ use crate::network::Slot;
 use crate::node::SimNode;
 
 impl World {
-    /// Asks a node to write a record with a unique body. Returns the request and the body, or `None` if no process runs there.
+    /// Asks a node to write a record with a unique body. Returns the request and the body, or
+    /// `None` if no process runs there.
     ///
     /// # Errors
     /// A violation that a checker found.
@@ -85,7 +86,8 @@ impl World {
             .max()
     }
 
-    /// Does what `hivemind region recover` does on a node. `None` if no process runs there, or if it refuses.
+    /// Does what `hivemind region recover` does on a node. `None` if no process runs there, or if
+    /// it refuses.
     ///
     /// # Errors
     /// A violation that a checker found.

@@ -26,7 +26,8 @@ use crate::checkers::{
 use crate::network::Slot;
 use crate::node::SimNode;
 
-/// After this many further commands, every voter has stored that a change of the region's voters is committed.
+/// After this many further commands, every voter has stored that a change of the region's voters is
+/// committed.
 const COMMANDS_UNTIL_STORED: u64 = 4;
 
 /// The voters of the region.
@@ -49,7 +50,8 @@ impl RegionVoters {
 }
 
 impl World {
-    /// Sends a client's request for the region to a node. `None` if no process runs there, or if it is paused.
+    /// Sends a client's request for the region to a node. `None` if no process runs there, or if it
+    /// is paused.
     ///
     /// # Errors
     /// A violation that a checker found.
@@ -181,7 +183,8 @@ impl World {
         &self.checkers.regions.history
     }
 
-    /// A majority has forgotten acknowledged records. The history begins anew with the next voter that runs.
+    /// A majority has forgotten acknowledged records. The history begins anew with the next voter
+    /// that runs.
     pub fn forget_region_records(&mut self) {
         self.checkers.regions = RegionChecker::default();
     }
@@ -348,7 +351,8 @@ impl World {
         self.checkers.regions.reply_received(at, request, reply)
     }
 
-    /// Records what a voter has applied, with the number of voters that have each new record on disk.
+    /// Records what a voter has applied, with the number of voters that have each new record on
+    /// disk.
     ///
     /// # Errors
     /// A violation of S9.
@@ -389,7 +393,8 @@ impl World {
         Ok(())
     }
 
-    /// Returns the voters of the region, and the number of commands that the most recent copy has applied.
+    /// Returns the voters of the region, and the number of commands that the most recent copy has
+    /// applied.
     pub fn region_voters(&self) -> Option<(BTreeSet<NodeId>, Index)> {
         let statuses = self
             .nodes
@@ -401,7 +406,8 @@ impl World {
             .map(|(applied, voters)| (voters, applied))
     }
 
-    /// Returns whether the region has the voters that it should have, and every one of them has stored that.
+    /// Returns whether the region has the voters that it should have, and every one of them has
+    /// stored that.
     pub fn is_region_stable(&self) -> bool {
         let Some(cluster_state) = self.cluster_state() else {
             return false;

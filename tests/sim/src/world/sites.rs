@@ -33,7 +33,8 @@ impl World {
         self.nodes[slot.index()].remote_services = services;
     }
 
-    /// Gives a node the hello of a host behind NAT, once for each process. The input has no effects.
+    /// Gives a node the hello of a host behind NAT, once for each process. The input has no
+    /// effects.
     pub(super) fn greet(&mut self, slot: Slot, from: Slot) {
         let Ok([node, sender]) = self.nodes.get_disjoint_mut([slot.index(), from.index()]) else {
             return;

@@ -1,4 +1,5 @@
-//! Sends frames over slow links, packet by packet, and tells the machines what the transport would measure.
+//! Sends frames over slow links, packet by packet, and tells the machines what the transport would
+//! measure.
 
 use std::time::Duration;
 

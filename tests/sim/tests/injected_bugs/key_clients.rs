@@ -1,5 +1,6 @@
-//! Clients whose history `stateright` checks for linearizability. Unlike the checker of S7, it knows nothing about revisions, and searches for an
-//! order. That takes exponential time, so the clients use a new key after a few operations.
+//! Clients whose history `stateright` checks for linearizability. Unlike the checker of S7, it
+//! knows nothing about revisions, and searches for an order. That takes exponential time, so the
+//! clients use a new key after a few operations.
 
 use hivemind_core::regions::{
     DEFAULT_TABLE, NewRecord, RegionAnswer, RegionCommand, RegionError, RegionQuery, RegionResult,
@@ -39,7 +40,8 @@ pub(crate) struct KeyClients {
     /// Whether reads ask for the latest data. Otherwise the history is not linearizable.
     are_reads_linearizable: bool,
     clients: [Client; CLIENTS],
-    /// The operations on the current key by their numbers, in the order of time. One with an unknown outcome has no end.
+    /// The operations on the current key by their numbers, in the order of time. One with an
+    /// unknown outcome has no end.
     history: Vec<(u64, Step)>,
     /// The number of all operations. It is also the value that the last one writes.
     started: u64,
@@ -59,7 +61,8 @@ impl KeyClients {
         }
     }
 
-    /// Takes replies that have arrived, and sends new requests. Checks the history of a key after its last operation.
+    /// Takes replies that have arrived, and sends new requests. Checks the history of a key after
+    /// its last operation.
     pub(crate) fn act(&mut self, world: &mut World) -> Result<(), Violation> {
         for index in 0..CLIENTS {
             self.take_reply(index, world);

@@ -1,4 +1,5 @@
-//! What a key does if its operations run one after the other. The test of real nodes uses this file too.
+//! What a key does if its operations run one after the other. The test of real nodes uses this file
+//! too.
 
 use stateright::semantics::SequentialSpec;
 

@@ -1,4 +1,5 @@
-//! A voter of the region misses many large writes, and then catches up. No frame may exceed the limit of its channel.
+//! A voter of the region misses many large writes, and then catches up. No frame may exceed the
+//! limit of its channel.
 
 use std::time::Duration;
 

@@ -1,5 +1,5 @@
-//! Each checker finds a bug of its kind. The protocol code runs with one injected bug, through short chaos runs, until
-//! a checker finds it.
+//! Each checker finds a bug of its kind. The protocol code runs with one injected bug, through
+//! short chaos runs, until a checker finds it.
 
 mod key_clients;
 mod key_model;
@@ -25,7 +25,8 @@ use key_clients::KeyClients;
 
 /// A bug must be found within this many seeds.
 const SEEDS: u64 = 200;
-/// The first seed that finds each of the rare bugs. The search starts there to save time. If the protocol changes, it only takes longer.
+/// The first seed that finds each of the rare bugs. The search starts there to save time. If the
+/// protocol changes, it only takes longer.
 const KNOWN_SEEDS: &[(InjectedBug, u64)] = &[
     (InjectedBug::AcceptedOlderConfig, 88),
     (InjectedBug::ApplyReadsClock, 3),
@@ -56,8 +57,8 @@ fn seeds_for(bug: InjectedBug) -> impl Iterator<Item = u64> {
         .inspect(move |seed| println!("{bug:?}: seed {seed}"))
 }
 
-/// Runs seeds until the checker of `invariant` finds the bug. Violations of the invariants in `consequences` may come first in
-/// some runs. Any other violation is a failure.
+/// Runs seeds until the checker of `invariant` finds the bug. Violations of the invariants in
+/// `consequences` may come first in some runs. Any other violation is a failure.
 fn assert_found_by(bug: InjectedBug, invariant: Invariant, consequences: &[Invariant]) {
     for seed in seeds_for(bug) {
         let mut run = ShortChaos::new(
@@ -302,8 +303,8 @@ fn a_lifetime_that_a_clock_jump_ends_is_found() {
     assert_found_in_region(InjectedBug::ClockJumpEndsLifetimes, Invariant::S9);
 }
 
-/// One test per bug, so that they run in parallel: the bug, the invariant that it breaks, and another one that it may
-/// break first.
+/// One test per bug, so that they run in parallel: the bug, the invariant that it breaks, and
+/// another one that it may break first.
 macro_rules! bugs {
     ($($claim:ident: $bug:ident => $invariant:ident $(, after $consequence:ident)*;)+) => {
         $(
@@ -317,7 +318,8 @@ macro_rules! bugs {
 
 bugs! {
     a_view_without_announced_restarts_is_found: ViewMissesRestarts => S1;
-    // A node that applied a different event acknowledges a position that no other node has. The voters may notice it first.
+    // A node that applied a different event acknowledges a position that no other node has. The
+    // voters may notice it first.
     an_apply_that_reads_a_clock_is_found: ApplyReadsClock => S2, after S8, after S18;
     a_skipped_event_is_found: SkippedEvent => S3;
     // Two subscribers that each accept the other's version may never agree.
@@ -335,7 +337,8 @@ bugs! {
     a_repeated_sequence_number_is_found: RepeatedSeq => S9, after L1;
 }
 
-/// Runs seeds of a scenario, for bugs that short chaos runs do not reveal. The bug may break any of these invariants first.
+/// Runs seeds of a scenario, for bugs that short chaos runs do not reveal. The bug may break any of
+/// these invariants first.
 fn assert_found_in(scenario: Scenario, bug: InjectedBug, invariants: &[Invariant]) {
     for seed in seeds_for(bug) {
         let options = SimRunOptions {

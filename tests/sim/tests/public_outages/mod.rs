@@ -1,4 +1,5 @@
-//! Reproductions of outages in other systems, seen as their users saw them: through DNS. All checkers are on.
+//! Reproductions of outages in other systems, seen as their users saw them: through DNS. All
+//! checkers are on.
 //!
 //! The parts that happen between machines are in `hivemind-core/tests/machines/public_outages`.
 
@@ -31,7 +32,8 @@ fn all_nodes() -> impl Iterator<Item = &'static str> {
     VOTERS.into_iter().chain(DNS).chain(HOSTS)
 }
 
-/// A healthy cluster of three voters, two DNS servers and five hosts, on a LAN with 1 % packet loss.
+/// A healthy cluster of three voters, two DNS servers and five hosts, on a LAN with 1 % packet
+/// loss.
 fn cluster(seed: u64) -> SimCluster {
     with_settings(seed, Settings::default())
 }
@@ -78,7 +80,8 @@ fn raft_member_count(cluster: &SimCluster) -> usize {
         .unwrap_or(0)
 }
 
-/// Returns whether all nodes run, are members at the same position, and both DNS servers answer for all hosts.
+/// Returns whether all nodes run, are members at the same position, and both DNS servers answer for
+/// all hosts.
 fn is_healthy(cluster: &SimCluster) -> bool {
     let position = cluster
         .views()
@@ -113,8 +116,8 @@ fn ids(cluster: &SimCluster) -> Vec<NodeId> {
         .collect()
 }
 
-/// Commits a command, with retries. Use it only for commands that may be committed twice. A voter that has just restarted may
-/// not know a leader yet, and a request to a killed leader may be lost.
+/// Commits a command, with retries. Use it only for commands that may be committed twice. A voter
+/// that has just restarted may not know a leader yet, and a request to a killed leader may be lost.
 fn commit(cluster: &mut SimCluster, at: &str, command: Command) {
     for _ in 0..20 {
         match cluster.propose(at, command.clone()).expect("it runs") {

@@ -1,7 +1,8 @@
-//! A malformed record that breaks its subscribers, seen through DNS. This happened at Fly.io in September 2024.
+//! A malformed record that breaks its subscribers, seen through DNS. This happened at Fly.io in
+//! September 2024.
 //!
-//! Here a role reports a section that it cannot accept, with host, version, kind and reason. The last valid section
-//! stays active, and all other changes continue.
+//! Here a role reports a section that it cannot accept, with host, version, kind and reason. The
+//! last valid section stays active, and all other changes continue.
 
 use bytes::Bytes;
 use hivemind_core::ids::Seq;

@@ -1,7 +1,9 @@
-//! Deleted data that comes back, seen through DNS. This happened to users of chitchat and memberlist.
+//! Deleted data that comes back, seen through DNS. This happened to users of chitchat and
+//! memberlist.
 //!
-//! Here a node returns after a long absence with old configs, configs of removed hosts, and members that were evicted.
-//! No other node may show any of that, and the returning node must drop it at once.
+//! Here a node returns after a long absence with old configs, configs of removed hosts, and members
+//! that were evicted. No other node may show any of that, and the returning node must drop it at
+//! once.
 
 use hivemind_core::wire::command::Command;
 use hivemind_core::wire::event::LeaveReason;
@@ -11,7 +13,8 @@ use hivemind_sim::roles;
 
 use super::{answers_for_all_hosts, cluster, commit, is_up_to_date, name, run_and_check, seconds};
 
-/// Changes the cluster while `dns2` and `web5` are away: members leave, join and publish, and old events are removed.
+/// Changes the cluster while `dns2` and `web5` are away: members leave, join and publish, and old
+/// events are removed.
 fn change_cluster(cluster: &mut SimCluster) {
     let evicted = cluster.status("web2").expect("it runs").node;
     commit(
@@ -62,7 +65,8 @@ fn assert_clean_return(mut cluster: SimCluster, bring_back: impl FnOnce(&mut Sim
     let newest = cluster.active_configs("dns1").expect("it answers")[&name("web1")];
     assert_no_removed_hosts(&cluster, "dns1");
     bring_back(&mut cluster);
-    // Roles run `role_update_delay` after a view has changed, which is less than one check interval.
+    // Roles run `role_update_delay` after a view has changed, which is less than one check
+    // interval.
     let mut was_up_to_date = false;
     run_and_check(&mut cluster, seconds(60), |cluster| {
         assert_no_removed_hosts(cluster, "dns1");

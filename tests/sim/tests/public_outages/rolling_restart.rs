@@ -1,11 +1,13 @@
-//! A rolling restart that was mistaken for departures, as at Slack on 22 February 2022 ("Slack's Incident on 2-22-22",
-//! slack.engineering/slacks-incident-on-2-22-22).
+//! A rolling restart that was mistaken for departures, as at Slack on 22 February 2022 ("Slack's
+//! Incident on 2-22-22", slack.engineering/slacks-incident-on-2-22-22).
 //!
-//! There, Consul agents were upgraded a quarter of the fleet at a time. Each restart removed its node from the
-//! catalogue. The cache ring replaced the node with an empty spare, the hit rate fell, and the databases were overloaded.
+//! There, Consul agents were upgraded a quarter of the fleet at a time. Each restart removed its
+//! node from the catalogue. The cache ring replaced the node with an empty spare, the hit rate
+//! fell, and the databases were overloaded.
 //!
-//! Here a node that announces a restart stays a member until it is back (`Command::AnnounceRestart`). A node that is
-//! silent for less than the suspicion time is not even probed by others. The configs of a restarting host stay active.
+//! Here a node that announces a restart stays a member until it is back
+//! (`Command::AnnounceRestart`). A node that is silent for less than the suspicion time is not even
+//! probed by others. The configs of a restarting host stay active.
 
 use std::time::Duration;
 
@@ -17,7 +19,8 @@ use super::{
     run_and_check, seconds,
 };
 
-/// Checks what others see while the node `away` restarts: both DNS servers, if they are up to date, answer for all hosts.
+/// Checks what others see while the node `away` restarts: both DNS servers, if they are up to date,
+/// answer for all hosts.
 fn assert_complete(cluster: &SimCluster, away: &str, members: usize) {
     for dns in DNS
         .iter()

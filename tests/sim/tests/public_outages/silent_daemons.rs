@@ -1,4 +1,5 @@
-//! The daemons of all hosts fail together, while their applications work. Consul then takes all these services out of DNS.
+//! The daemons of all hosts fail together, while their applications work. Consul then takes all
+//! these services out of DNS.
 
 use std::net::SocketAddr;
 use std::sync::Arc;
@@ -14,7 +15,8 @@ use super::{
     seconds, with_settings,
 };
 
-/// Lets both DNS servers find the same at the ports of all hosts. Each host has a service of its own.
+/// Lets both DNS servers find the same at the ports of all hosts. Each host has a service of its
+/// own.
 fn report_ports(cluster: &mut SimCluster, state: PortState) -> Result<(), SimClusterError> {
     let results = |number| HostTrials {
         has_just_stopped: false,
@@ -94,7 +96,8 @@ fn no_answer_is_lost_while_no_daemon_reaches_another_or_afterwards() {
     }
 }
 
-/// Two daemons die, then their machines, and then one returns. Returns the invariant that this breaks.
+/// Two daemons die, then their machines, and then one returns. Returns the invariant that this
+/// breaks.
 fn violation_with(injected_bug: Option<InjectedBug>) -> Option<Invariant> {
     let mut cluster = with_settings(
         33,

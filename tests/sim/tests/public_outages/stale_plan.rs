@@ -1,8 +1,9 @@
-//! A stale plan that is applied over a newer one and then cleaned up, seen through DNS. In October 2025 this left an
-//! Amazon DynamoDB endpoint without any address.
+//! A stale plan that is applied over a newer one and then cleaned up, seen through DNS. In October
+//! 2025 this left an Amazon DynamoDB endpoint without any address.
 //!
-//! Here no subscriber's zone is ever empty, whatever is delayed, repeated or cleaned up. No version goes back (checked
-//! by S4 at every step), and after a delay every subscriber reaches the latest version.
+//! Here no subscriber's zone is ever empty, whatever is delayed, repeated or cleaned up. No version
+//! goes back (checked by S4 at every step), and after a delay every subscriber reaches the latest
+//! version.
 
 use hivemind_core::ids::Seq;
 use hivemind_core::wire::command::Command;
@@ -88,7 +89,8 @@ fn removing_an_old_membership_removes_no_answer_of_the_new_one() {
         .publish("web1", roles::host_sections(1, 9))
         .expect("it is published");
     cluster.run_for(seconds(1)).expect("nothing breaks");
-    // Late messages about the old membership now reach nodes that know the new one, and the other way round.
+    // Late messages about the old membership now reach nodes that know the new one, and the other
+    // way round.
     cluster.heal();
     run_and_check(&mut cluster, seconds(20), |cluster| {
         assert_eq!(version(cluster, "dns1", "web1"), Some(newest));

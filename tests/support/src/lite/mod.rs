@@ -195,7 +195,8 @@ impl Lite {
         .when_ready()
     }
 
-    /// Starts a cluster at a pseudoterminal, and waits until it is ready. Also returns the end of the terminal that the program uses.
+    /// Starts a cluster at a pseudoterminal, and waits until it is ready. Also returns the end of
+    /// the terminal that the program uses.
     pub fn start_at_terminal(arguments: &[&str]) -> (Self, OwnedFd) {
         let flags = OpenptFlags::RDWR | OpenptFlags::NOCTTY;
         let test_end = openpt(flags).expect("a pseudoterminal");
@@ -235,7 +236,8 @@ impl Lite {
         self.stdout.wait(0, "the ready message", |text| {
             text.contains("ready in ").then_some(())
         });
-        // Waits until the rest of the ready message is printed, so that it does not mix with later output.
+        // Waits until the rest of the ready message is printed, so that it does not mix with later
+        // output.
         self.type_and_expect("help", "  quit ");
         self
     }
@@ -319,7 +321,8 @@ impl Lite {
             });
     }
 
-    /// Types a line, waits for a line on standard output that begins with `prefix`, and returns the rest of it.
+    /// Types a line, waits for a line on standard output that begins with `prefix`, and returns the
+    /// rest of it.
     pub fn type_and_read(&mut self, line: &str, prefix: &str) -> String {
         let from = self.stdout.length();
         self.type_line(line);

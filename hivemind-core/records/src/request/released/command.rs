@@ -36,11 +36,13 @@ pub enum RegionCommand {
         records: Vec<NewRecord>,
         /// The credential or node that writes them.
         author: Arc<str>,
-        /// A random number that identifies the batch. If a client does not know whether its batch was written, it sends the batch again
-        /// with the same number. The last 16,384 batches are recognized.
+        /// A random number that identifies the batch. If a client does not know whether its batch
+        /// was written, it sends the batch again with the same number. The last 16,384 batches are
+        /// recognized.
         batch: Option<u128>,
     },
-    /// Gives a record of a table a new lifetime. Its revision stays the same, and watchers do not see it.
+    /// Gives a record of a table a new lifetime. Its revision stays the same, and watchers do not
+    /// see it.
     Renew {
         /// The stream.
         stream: StreamName,
@@ -59,8 +61,8 @@ pub enum RegionCommand {
         consumer: StreamName,
         /// Its settings.
         config: ConsumerConfig,
-        /// Where a new consumer starts, or where an existing one continues. `None`: an existing one keeps its position, and a new one starts
-        /// with the oldest record.
+        /// Where a new consumer starts, or where an existing one continues. `None`: an existing one
+        /// keeps its position, and a new one starts with the oldest record.
         start: Option<ReadStart>,
     },
     /// Deletes a consumer.
@@ -76,17 +78,19 @@ pub enum RegionCommand {
         stream: StreamName,
         /// The consumer.
         consumer: StreamName,
-        /// The name of the reader: `AUTHOR` or `AUTHOR#ID`. Readers that work at the same time need different names.
+        /// The name of the reader: `AUTHOR` or `AUTHOR#ID`. Readers that work at the same time need
+        /// different names.
         reader: Arc<str>,
         /// What became of the records that the reader got before.
         settled: Vec<(Revision, Settlement)>,
         /// The maximum number of new records. 0 to only settle some.
         max: u16,
     },
-    /// Removes what has reached its age or lifetime, and delivers again what was not settled in time. The leader proposes it.
+    /// Removes what has reached its age or lifetime, and delivers again what was not settled in
+    /// time. The leader proposes it.
     Expire,
-    /// A new leader proposes this first, and again after its wall clock has jumped ahead. The time since the last command does not count for
-    /// lifetimes and for the timeouts of consumers.
+    /// A new leader proposes this first, and again after its wall clock has jumped ahead. The time
+    /// since the last command does not count for lifetimes and for the timeouts of consumers.
     BeginTerm,
     /// Changes the runs.
     Runs(RunCommand),
@@ -104,13 +108,14 @@ pub enum RegionResult {
         /// Their number. Deletions of subjects without a record are not counted.
         written: u32,
     },
-    /// The records for the reader. [`RegionQuery::Exact`](crate::RegionQuery::Exact) returns their content, which
-    /// [`LaterCommand::WithRecords`](crate::later::LaterCommand::WithRecords) sends at once.
+    /// The records for the reader. [`RegionQuery::Exact`](crate::RegionQuery::Exact) returns their
+    /// content, which [`LaterCommand::WithRecords`](crate::later::LaterCommand::WithRecords) sends
+    /// at once.
     Fetched {
         /// The records, in the order of their revisions.
         deliveries: Vec<Delivery>,
-        /// The limits of the stream have removed records since the last request that no reader of the consumer got. They may not match its
-        /// filter.
+        /// The limits of the stream have removed records since the last request that no reader of
+        /// the consumer got. They may not match its filter.
         has_gap: bool,
         /// The timeout of the consumer, for [`Delivery::is_too_late`]. In milliseconds.
         timeout_ms: u64,

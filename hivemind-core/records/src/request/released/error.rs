@@ -37,8 +37,9 @@ pub enum RegionError {
         /// The revision of its newest record. 0 if there is none.
         found: Revision,
     },
-    /// The subject or filter does not suit the stream. This enum cannot grow, so the variant also stands for
-    /// [lost records](RegionError::is_about_lost_records) and for some [denials](RegionError::is_denial).
+    /// The subject or filter does not suit the stream. This enum cannot grow, so the variant also
+    /// stands for [lost records](RegionError::is_about_lost_records) and for some
+    /// [denials](RegionError::is_denial).
     InvalidSubject {
         /// The subject or filter.
         text: String,
@@ -91,7 +92,8 @@ const FORBIDDEN: &str = "not permitted";
 const HAS_SPACE: &str =
     "a subject or key must not contain spaces or control characters, but this one has ' '";
 
-/// Tells the disguises from a subject that is invalid. A user chooses `text`, but no part of the reason that goes with these two.
+/// Tells the disguises from a subject that is invalid. A user chooses `text`, but no part of the
+/// reason that goes with these two.
 fn undisguise(text: String, reason: String) -> Refusal {
     match text.as_str() {
         LOST if reason.contains("salvage") => LostRecords::Reported(reason).into(),
@@ -154,7 +156,8 @@ pub fn to_error(refusal: Refusal) -> Result<RegionError, Refusal> {
 }
 
 impl RegionError {
-    /// For a released function that can return no other error. A newer refusal keeps only its message, so this is never sent.
+    /// For a released function that can return no other error. A newer refusal keeps only its
+    /// message, so this is never sent.
     pub(crate) fn closest_to(refusal: Refusal) -> Self {
         to_error(refusal).unwrap_or_else(|newer| RegionError::InvalidSubject {
             text: "the request".into(),
@@ -162,7 +165,8 @@ impl RegionError {
         })
     }
 
-    /// Whether the request has failed because of records that no voter can read. Then the caller is not at fault.
+    /// Whether the request has failed because of records that no voter can read. Then the caller is
+    /// not at fault.
     pub fn is_about_lost_records(&self) -> bool {
         matches!(self.clone().into(), Refusal::LostRecords(_))
     }

@@ -1,8 +1,9 @@
 //! The commands and queries that were added after the first release, and their encoding.
 //!
-//! Released programs match [`RegionCommand`] and [`RegionQuery`] exhaustively, so these cannot get variants. A later
-//! request begins with a byte that is not the number of a variant. All need the feature
-//! [`RECORDS_2`](hivemind_types::wire::feature::RECORDS_2), so a voter of an earlier version never sees one.
+//! Released programs match [`RegionCommand`] and [`RegionQuery`] exhaustively, so these cannot get
+//! variants. A later request begins with a byte that is not the number of a variant. All need the
+//! feature [`RECORDS_2`](hivemind_types::wire::feature::RECORDS_2), so a voter of an earlier
+//! version never sees one.
 
 use std::sync::Arc;
 
@@ -42,7 +43,8 @@ const REPEATED_MARKER: u8 = 203;
 pub enum LaterCommand {
     /// The region uses the rules and the format of the feature from now on. The leader proposes it.
     Upgrade,
-    /// Removes the oldest former versions of keys, because the region needs room. The leader proposes it.
+    /// Removes the oldest former versions of keys, because the region needs room. The leader
+    /// proposes it.
     TrimHistory {
         /// The size of the records to remove, in bytes.
         bytes: u64,
@@ -54,7 +56,8 @@ pub enum LaterCommand {
         /// At most [`MAX_VERSIONS`](crate::MAX_VERSIONS).
         versions: u32,
     },
-    /// Starts the timeout of records again that a reader still works on. Records that it does not have any more are ignored.
+    /// Starts the timeout of records again that a reader still works on. Records that it does not
+    /// have any more are ignored.
     Extend {
         /// The stream of the consumer.
         stream: StreamName,
@@ -65,20 +68,26 @@ pub enum LaterCommand {
         /// The revisions of the records that need more time.
         revisions: Vec<Revision>,
     },
-    /// A [`RegionCommand::Fetch`] whose result also has the records. It delivers only as many as fit in one answer.
+    /// A [`RegionCommand::Fetch`] whose result also has the records. It delivers only as many as
+    /// fit in one answer.
     WithRecords(RegionCommand),
-    /// The region uses the rules and the format of the feature `sessions` from now on. The leader proposes it. The next two need it.
+    /// The region uses the rules and the format of the feature `sessions` from now on. The leader
+    /// proposes it. The next two need it.
     BeginSessions,
     /// Changes the sessions, in the name of an author.
     Session(SessionCommand, Arc<str>),
-    /// Runs a transaction that writes, in the name of an author. Decode its result with [`decode_outcome`].
+    /// Runs a transaction that writes, in the name of an author. Decode its result with
+    /// [`decode_outcome`].
     Transact(Transaction, Arc<str>),
-    /// The region uses the rules and the format of the feature `records-3` from now on. The leader proposes it. The next ones need it.
+    /// The region uses the rules and the format of the feature `records-3` from now on. The leader
+    /// proposes it. The next ones need it.
     BeginPacing,
-    /// Deletes a key, and removes its former values from the history and from the disks. Needs the right `admin`.
+    /// Deletes a key, and removes its former values from the history and from the disks. Needs the
+    /// right `admin`.
     ///
-    /// The result is [`RegionResult::Done`] if no value was left. Otherwise it is [`RegionResult::Written`], with the number of values that it
-    /// has removed. A key can have more than one command removes, so repeat it until it is done.
+    /// The result is [`RegionResult::Done`] if no value was left. Otherwise it is
+    /// [`RegionResult::Written`], with the number of values that it has removed. A key can have
+    /// more than one command removes, so repeat it until it is done.
     Purge {
         /// The table that has the key.
         stream: StreamName,
@@ -87,17 +96,20 @@ pub enum LaterCommand {
         /// The credential or node that deletes it.
         author: Arc<str>,
     },
-    /// Sets the revisions of these streams that no voter can read. It destroys nothing. The leader proposes it.
+    /// Sets the revisions of these streams that no voter can read. It destroys nothing. The leader
+    /// proposes it.
     MarkLost(Vec<(StreamName, RevisionSet)>),
-    /// Takes lost records from a backup, and ignores others. The result is [`RegionResult::Written`] with their number. Needs the right
-    /// `admin`, and the answer of every voter.
+    /// Takes lost records from a backup, and ignores others. The result is
+    /// [`RegionResult::Written`] with their number. Needs the right `admin`, and the answer of
+    /// every voter.
     RestoreLost {
         /// The stream that has lost them.
         stream: StreamName,
         /// From [`RegionState::entries_for_salvage`](crate::RegionState::entries_for_salvage).
         entries: Vec<Entry>,
     },
-    /// Continues without the lost records of a stream. Needs the same as [`LaterCommand::RestoreLost`].
+    /// Continues without the lost records of a stream. Needs the same as
+    /// [`LaterCommand::RestoreLost`].
     GiveUpLost {
         /// The stream that has lost them.
         stream: StreamName,
@@ -106,23 +118,27 @@ pub enum LaterCommand {
     },
     /// Like [`LaterCommand::Session`]. A new session belongs to the credential of the request.
     OwnedSession(SessionCommand, Arc<str>, CredentialTie),
-    /// Closes the records of a log to all but the credentials that name it, or opens them again. Needs the right `admin`.
+    /// Closes the records of a log to all but the credentials that name it, or opens them again.
+    /// Needs the right `admin`.
     ProtectLog {
         /// The log. Only `events` need not exist yet.
         stream: StreamName,
         /// Whether it is protected from now on.
         is_protected: bool,
     },
-    /// Applies a command, unless the region has done so for this step. [`first_result`] tells the two cases apart.
+    /// Applies a command, unless the region has done so for this step. [`first_result`] tells the
+    /// two cases apart.
     Once {
         /// Its place in a request.
         step: RequestStep,
-        /// The answer to the request, if it is known already and has no values. It is saved unless the command is refused.
+        /// The answer to the request, if it is known already and has no values. It is saved unless
+        /// the command is refused.
         answer: Option<Bytes>,
         /// Any other encoded command.
         command: Bytes,
     },
-    /// Saves the answer to a request. The result is [`RegionResult::Written`], with the number 0 if the request has an answer already.
+    /// Saves the answer to a request. The result is [`RegionResult::Written`], with the number 0 if
+    /// the request has an answer already.
     SaveAnswer {
         /// The request that has got it.
         request: RequestKey,
@@ -131,9 +147,11 @@ pub enum LaterCommand {
         /// Whether it can contain the value of a record. Then a purge erases it.
         has_values: bool,
     },
-    /// Appends those events of a host's queue that the region does not have yet. It and the next ones need the feature `sites`.
+    /// Appends those events of a host's queue that the region does not have yet. It and the next
+    /// ones need the feature `sites`.
     ///
-    /// The result is [`RegionResult::Written`], with the number of consecutive events that the region has from the first one on.
+    /// The result is [`RegionResult::Written`], with the number of consecutive events that the
+    /// region has from the first one on.
     WriteQueued(QueuedBatch),
     /// Notes the length of a host's queue.
     ReportQueue {
@@ -142,7 +160,8 @@ pub enum LaterCommand {
         /// Its events for all regions.
         length: QueueLength,
     },
-    /// Replaces the ties of sessions that the cluster has released, and that their site has kept. The leader proposes it.
+    /// Replaces the ties of sessions that the cluster has released, and that their site has kept.
+    /// The leader proposes it.
     RenewTies(Vec<(SessionId, MemberTie)>),
 }
 
@@ -159,19 +178,22 @@ pub(crate) struct ResultWithRecords {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[non_exhaustive]
 pub enum LaterQuery {
-    /// Asks [`RegionQuery::Newest`] about a table as it was. If the history does not reach back that far, the answer has a gap and no records.
+    /// Asks [`RegionQuery::Newest`] about a table as it was. If the history does not reach back
+    /// that far, the answer has a gap and no records.
     At {
         /// The revision of the state.
         revision: Revision,
         /// The question.
         query: RegionQuery,
     },
-    /// The number of former versions of each key that a table keeps. Answered with [`LaterAnswer::Versions`].
+    /// The number of former versions of each key that a table keeps. Answered with
+    /// [`LaterAnswer::Versions`].
     Versions {
         /// The table.
         stream: StreamName,
     },
-    /// The last changes in all tables that the sender may read. Answered with [`LaterAnswer::Changes`].
+    /// The last changes in all tables that the sender may read. Answered with
+    /// [`LaterAnswer::Changes`].
     Changes(ChangeQuery),
     /// The keys and folders that start with a text. Answered with [`LaterAnswer::Folder`].
     Folder {
@@ -195,20 +217,25 @@ pub enum LaterQuery {
     Entries(EntryQuery),
     /// Runs a transaction that only reads. Answered with [`LaterAnswer::Outcome`].
     Transact(Transaction),
-    /// The records that no voter can read. Answered with [`LaterAnswer::Losses`]. Needs the feature `records-3`.
+    /// The records that no voter can read. Answered with [`LaterAnswer::Losses`]. Needs the feature
+    /// `records-3`.
     Losses,
-    /// What [`LaterCommand::SaveAnswer`] has saved. Answered with [`LaterAnswer::SavedAnswer`]. It and the next ones need `records-3`.
+    /// What [`LaterCommand::SaveAnswer`] has saved. Answered with [`LaterAnswer::SavedAnswer`]. It
+    /// and the next ones need `records-3`.
     SavedAnswer(RequestKey),
     /// Whether a log is protected. Answered with [`LaterAnswer::IsProtected`].
     IsProtected(StreamName),
-    /// The newest event of a subject that begins with the name of the asking host. It needs no grant. Answered with [`LaterAnswer::OwnEvent`].
+    /// The newest event of a subject that begins with the name of the asking host. It needs no
+    /// grant. Answered with [`LaterAnswer::OwnEvent`].
     OwnEvent(Subject),
-    /// What hosts have reported about their queues. Answered with [`LaterAnswer::Queues`]. It and the next ones need the feature `sites`.
+    /// What hosts have reported about their queues. Answered with [`LaterAnswer::Queues`]. It and
+    /// the next ones need the feature `sites`.
     Queues,
-    /// The revision that divides the records of a stream by their arrival before or after a time. Answered with
-    /// [`LaterAnswer::Revision`].
+    /// The revision that divides the records of a stream by their arrival before or after a time.
+    /// Answered with [`LaterAnswer::Revision`].
     RevisionBefore(StreamName, Timestamp),
-    /// Up to 1,000 sessions that are tied to the asking host. It needs no grant. Answered with [`LaterAnswer::OwnSessions`].
+    /// Up to 1,000 sessions that are tied to the asking host. It needs no grant. Answered with
+    /// [`LaterAnswer::OwnSessions`].
     OwnSessions,
 }
 
@@ -264,7 +291,8 @@ pub(crate) fn mark_as_repeated(result: &[u8]) -> Vec<u8> {
     [&[REPEATED_MARKER], result].concat()
 }
 
-/// If a [`LaterCommand::Once`] was a repetition, returns the first result. Otherwise `result` is the plain result of its command.
+/// If a [`LaterCommand::Once`] was a repetition, returns the first result. Otherwise `result` is
+/// the plain result of its command.
 pub fn first_result(result: &[u8]) -> Option<&[u8]> {
     result.strip_prefix(&[REPEATED_MARKER])
 }
@@ -281,7 +309,8 @@ pub fn decode_result(bytes: &[u8]) -> Option<(RegionResult, Vec<Arc<Record>>)> {
     }
 }
 
-/// Decodes the result of a transaction, with its table. `None` if it was refused: [`decode_result`] says why.
+/// Decodes the result of a transaction, with its table. `None` if it was refused: [`decode_result`]
+/// says why.
 pub fn decode_outcome(bytes: &[u8]) -> Option<(StreamName, Outcome)> {
     codec::decode::<_, MAX_REPLY_BYTES>(bytes.strip_prefix(&[OUTCOME_MARKER])?).ok()
 }

@@ -27,7 +27,8 @@ fn later(variant: u8, fields: impl Serialize) -> Vec<u8> {
     codec::encode_exact(&(MARKER, variant, fields))
 }
 
-/// Writes the fields directly, because a released enum would need a copy of them. `None` for a step, and for a newer operation.
+/// Writes the fields directly, because a released enum would need a copy of them. `None` for a
+/// step, and for a newer operation.
 pub(crate) fn encode_operation(operation: &Operation) -> Option<Vec<u8>> {
     Some(match operation {
         Operation::ConfigureStream {
@@ -269,7 +270,8 @@ impl From<RegionCommand> for Operation {
     }
 }
 
-/// `None` if the bytes are not a released command. `in_step` decodes the content of a step, which may be newer.
+/// `None` if the bytes are not a released command. `in_step` decodes the content of a step, which
+/// may be newer.
 pub(crate) fn decode_operation(
     bytes: &[u8],
     in_step: fn(&[u8]) -> Option<Operation>,

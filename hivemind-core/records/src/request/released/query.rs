@@ -15,7 +15,8 @@ use crate::request::runs::{RunAnswer, RunQuery};
 /// A question about a region.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum RegionQuery {
-    /// The newest record of each selected subject, in the order of the subjects. Answered with [`RegionAnswer::Records`].
+    /// The newest record of each selected subject, in the order of the subjects. Answered with
+    /// [`RegionAnswer::Records`].
     Newest {
         /// The stream.
         stream: StreamName,
@@ -38,10 +39,12 @@ pub enum RegionQuery {
         from: ReadStart,
         /// The maximum number of records.
         limit: u32,
-        /// Whether to wait for a record if there is none. With [`ReadStart::Newest`], the query also waits for the stream itself.
+        /// Whether to wait for a record if there is none. With [`ReadStart::Newest`], the query
+        /// also waits for the stream itself.
         wait: bool,
     },
-    /// Records by their revisions. The answer leaves out those that do not exist any more, and those that do not fit.
+    /// Records by their revisions. The answer leaves out those that do not exist any more, and
+    /// those that do not fit.
     Exact {
         /// The stream.
         stream: StreamName,
@@ -64,14 +67,16 @@ pub enum RegionQuery {
         /// The stream.
         stream: StreamName,
     },
-    /// The last records that a consumer could not process. Answered with [`RegionAnswer::FailedRecords`].
+    /// The last records that a consumer could not process. Answered with
+    /// [`RegionAnswer::FailedRecords`].
     FailedRecords {
         /// The stream.
         stream: StreamName,
         /// The consumer.
         consumer: StreamName,
     },
-    /// The secret that the readers of a consumer need. Answered with [`RegionAnswer::ReaderSecret`]. Needs the right `write`.
+    /// The secret that the readers of a consumer need. Answered with
+    /// [`RegionAnswer::ReaderSecret`]. Needs the right `write`.
     ReaderSecret {
         /// The stream.
         stream: StreamName,
@@ -103,8 +108,9 @@ pub enum RegionAnswer {
         records: Vec<Arc<Record>>,
         /// The answer contains everything that the query selects up to this revision.
         through: Revision,
-        /// The limits of the stream have removed records that the reader may not have seen, or a recovery has undone some that it has seen. The
-        /// answer continues with the oldest ones that exist. In a table, old deletions may be missing: read the newest records with
+        /// The limits of the stream have removed records that the reader may not have seen, or a
+        /// recovery has undone some that it has seen. The answer continues with the oldest ones
+        /// that exist. In a table, old deletions may be missing: read the newest records with
         /// [`RegionQuery::Newest`], and forget all others.
         has_gap: bool,
         /// Whether there are further records.
@@ -112,12 +118,14 @@ pub enum RegionAnswer {
     },
     /// Whether a consumer has records for a reader.
     Ready {
-        /// If not, ask again. Also set if a fetch would report a gap, or has many records to pass over.
+        /// If not, ask again. Also set if a fetch would report a gap, or has many records to pass
+        /// over.
         has_records: bool,
         /// For the next question.
         scan: ConsumerScan,
-        /// The first of these records, if all earlier ones are settled. A reader may start to process it before it fetches it, if a
-        /// repetition does no harm: another reader may get the same record.
+        /// The first of these records, if all earlier ones are settled. A reader may start to
+        /// process it before it fetches it, if a repetition does no harm: another reader may get
+        /// the same record.
         next: Option<(Revision, Subject)>,
         /// Whether the consumer has ever had a gap.
         had_gap: bool,
@@ -138,7 +146,8 @@ pub enum RegionAnswer {
     Continue {
         /// The query for the remaining records.
         query: Box<RegionQuery>,
-        /// The searched part of a [`RegionQuery::Newest`] had no match at this revision. The final answer is complete only up to it.
+        /// The searched part of a [`RegionQuery::Newest`] had no match at this revision. The final
+        /// answer is complete only up to it.
         through: Option<Revision>,
     },
 }

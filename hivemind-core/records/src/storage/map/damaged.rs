@@ -26,7 +26,8 @@ impl Part {
             })
     }
 
-    /// The wanted entries that can be read, with their bodies. This includes the [doubted](Part::doubted) ones.
+    /// The wanted entries that can be read, with their bodies. This includes the
+    /// [doubted](Part::doubted) ones.
     pub(crate) fn readable<K: Key, V: Value>(
         &self,
         is_wanted: impl Fn(&K) -> bool + Copy,

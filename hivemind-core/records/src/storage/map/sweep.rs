@@ -1,4 +1,5 @@
-//! Finds and removes many entries at once. If the keys come in their order, each block is read once, and no entry is searched twice.
+//! Finds and removes many entries at once. If the keys come in their order, each block is read
+//! once, and no entry is searched twice.
 
 use std::ops::Bound::{Excluded, Included, Unbounded};
 
@@ -112,8 +113,9 @@ impl<'a, K: Key, V: Value> Sweep<'a, K, V> {
         Ok(count)
     }
 
-    /// Passes the entries from `start` to before `end` to a function, in their order, except for the last `kept` ones. It stops after
-    /// the first key that is at least `through`. It decodes no other entries.
+    /// Passes the entries from `start` to before `end` to a function, in their order, except for
+    /// the last `kept` ones. It stops after the first key that is at least `through`. It decodes no
+    /// other entries.
     pub(crate) fn all_but_last(
         &mut self,
         start: &K,
@@ -188,7 +190,8 @@ impl<'a, K: Key, V: Value> Sweep<'a, K, V> {
 }
 
 impl<V: Value> Sweep<'_, Revision, V> {
-    /// Like [`Sweep::locate`], for an entry of about this size. If its neighbors have the next revisions, it reads no leaf.
+    /// Like [`Sweep::locate`], for an entry of about this size. If its neighbors have the next
+    /// revisions, it reads no leaf.
     pub(crate) fn locate_sized(
         &mut self,
         revision: Revision,
@@ -275,7 +278,8 @@ impl<K: Key, V: Value> Map<K, V> {
         Ok(())
     }
 
-    /// Removes the entries in ranges of keys, each from its first key to before its second one. It reads only the blocks at their ends.
+    /// Removes the entries in ranges of keys, each from its first key to before its second one. It
+    /// reads only the blocks at their ends.
     pub(crate) fn remove_ranges(&mut self, ranges: &[(K, K)]) -> Result<(), FileError> {
         for part in &mut self.parts {
             let before = part.clone();

@@ -1,4 +1,5 @@
-//! The snapshot and the commands as version 96024b3 stored them. Types whose encoding is still the same are not repeated here.
+//! The snapshot and the commands as version 96024b3 stored them. Types whose encoding is still the
+//! same are not repeated here.
 
 use std::collections::BTreeSet;
 use std::net::SocketAddr;

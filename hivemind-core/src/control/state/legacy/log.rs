@@ -38,7 +38,8 @@ pub enum ConversionError {
     Entry(u64),
 }
 
-/// Converts a log. Term, vote and the positions of all entries stay the same. `keys` verifies signatures.
+/// Converts a log. Term, vote and the positions of all entries stay the same. `keys` verifies
+/// signatures.
 ///
 /// # Errors
 /// [`ConversionError`].
@@ -117,7 +118,8 @@ pub fn convert_log(
     })
 }
 
-/// Encodes the old state as a newer snapshot, and decodes that, so that all checks of a snapshot apply.
+/// Encodes the old state as a newer snapshot, and decodes that, so that all checks of a snapshot
+/// apply.
 fn convert_state(bytes: &[u8]) -> Result<ReplicatedState, SnapshotError> {
     let Some((&formats::SNAPSHOT_VERSION, body)) = bytes.split_first() else {
         return Err(SnapshotError::Version {

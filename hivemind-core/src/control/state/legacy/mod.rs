@@ -1,14 +1,17 @@
 //! Continues a control plane of version 96024b3. Skip this module unless you work on that upgrade.
 //!
-//! Each voter converts its own disk, before it knows the others. Their snapshots and logs end at different entries, and no voter knows
-//! which of its last entries are committed. So the conversion keeps every Raft index, term and vote, and Raft decides as after any restart:
+//! Each voter converts its own disk, before it knows the others. Their snapshots and logs end at
+//! different entries, and no voter knows which of its last entries are committed. So the conversion
+//! keeps every Raft index, term and vote, and Raft decides as after any restart:
 //!
 //! - The entries that the voter knows to be committed become a snapshot (`log.rs`).
-//! - Each later entry becomes a *converted command*, which is applied by the old rules (`old_rules.rs`).
+//! - Each later entry becomes a *converted command*, which is applied by the old rules
+//!   (`old_rules.rs`).
 //!
-//! Both ways lead to the same state, because it has a *normal form* that omits the way to it: it has no events, and its chain hash
-//! depends only on the position. The first command of the new version ends the normal form. The voters at that time are the *founders*:
-//! they start the region `global`, which the old version did not have.
+//! Both ways lead to the same state, because it has a *normal form* that omits the way to it: it
+//! has no events, and its chain hash depends only on the position. The first command of the new
+//! version ends the normal form. The voters at that time are the *founders*: they start the region
+//! `global`, which the old version did not have.
 
 mod formats;
 mod log;
@@ -31,10 +34,12 @@ use crate::wire::command::Proposal;
 use crate::wire::control_operation::ControlOperation;
 use crate::wire::event::LogEvent;
 
-/// The normal form remembers this many proposals. The rest of the recent outcomes is room for the founders.
+/// The normal form remembers this many proposals. The rest of the recent outcomes is room for the
+/// founders.
 const MAX_PROPOSALS: usize = super::MAX_OUTCOMES - 64;
 
-// The normal form needs no other snapshot format: its facts are recent outcomes, with ids that no member can have.
+// The normal form needs no other snapshot format: its facts are recent outcomes, with ids that no
+// member can have.
 
 /// The counter in the id of a converted command.
 const CONVERTED: u64 = 0;
@@ -81,7 +86,8 @@ impl ReplicatedState {
         is_converted
     }
 
-    /// Keeps the normal form after a change of the voters, which is the same in both versions. Returns the events to publish.
+    /// Keeps the normal form after a change of the voters, which is the same in both versions.
+    /// Returns the events to publish.
     pub(super) fn keep_normal_form(&mut self, events: Vec<LogEvent>) -> Vec<LogEvent> {
         if !self.is_converting() {
             return events;
@@ -90,7 +96,8 @@ impl ReplicatedState {
         Vec::new()
     }
 
-    /// Whether nodes cannot follow this state by the events that were just applied, because no events lead to the normal form.
+    /// Whether nodes cannot follow this state by the events that were just applied, because no
+    /// events lead to the normal form.
     pub(in crate::control) fn skips_events(&self, applied: &[LogEvent]) -> bool {
         self.recent_outcomes.get(&END).is_some()
             && self.tail.at(0).map(|event| event.index) == applied.first().map(|event| event.index)
@@ -170,8 +177,8 @@ impl ControlPlane {
     }
 }
 
-/// Decodes the cluster state at the start of `bytes`, as the old version cached it. Returns its length in bytes, its last event,
-/// and the addresses of the members, voters first.
+/// Decodes the cluster state at the start of `bytes`, as the old version cached it. Returns its
+/// length in bytes, its last event, and the addresses of the members, voters first.
 pub fn cached_addresses(bytes: &[u8]) -> Option<(usize, Index, Vec<SocketAddr>)> {
     let (mut state, length) =
         codec::decode_prefix::<formats::ClusterState, { log::MAX_BYTES }>(bytes).ok()?;

@@ -1,6 +1,8 @@
-//! Converts the commands of version 96024b3, and applies them with exactly the effect that they had there.
+//! Converts the commands of version 96024b3, and applies them with exactly the effect that they had
+//! there.
 //!
-//! Most commands still have that effect. If a later version changes one, the old rule must be added here.
+//! Most commands still have that effect. If a later version changes one, the old rule must be added
+//! here.
 
 use std::collections::BTreeSet;
 
@@ -69,7 +71,8 @@ pub(super) fn convert(old: Proposal<Old>, keys: &dyn Keys) -> Proposal<ControlOp
     }
 }
 
-/// The old signature does not cover the new encoding, so it is verified now. If it is wrong, the result is a command without an effect.
+/// The old signature does not cover the new encoding, so it is verified now. If it is wrong, the
+/// result is a command without an effect.
 fn convert_enrollment(
     old: formats::Enrollment,
     signature: Signature,
@@ -182,7 +185,8 @@ pub(super) fn apply(
     }
 }
 
-/// A request did not have to name the membership that it replaced. It was refused if the node wanted more than it was admitted for.
+/// A request did not have to name the membership that it replaced. It was refused if the node
+/// wanted more than it was admitted for.
 fn join(state: &mut ReplicatedState, join: &SignedJoin, keys: &dyn Keys) -> Decision {
     validate_join(join, keys)?;
     let mut join = join.clone();

@@ -102,7 +102,8 @@ impl Network {
         self.node(V1).nonces
     }
 
-    /// Adds a member through the leader. If the name already belongs to a member, the new membership replaces it.
+    /// Adds a member through the leader. If the name already belongs to a member, the new
+    /// membership replaces it.
     pub(in crate::control::tests) fn join(&mut self, name: &str) -> NodeId {
         let nonce = self.nonce();
         let through = self.leader().unwrap_or(V1);

@@ -18,7 +18,8 @@ use crate::terminal::printer::{Printer, counted};
 /// The maximum number of [`Neighbors`] that are kept for a note.
 const MAX_NEIGHBORS: usize = 10_000;
 
-/// The folders and keys that a prefix selects although it may be meant as one folder: `test` also selects `test2/`.
+/// The folders and keys that a prefix selects although it may be meant as one folder: `test` also
+/// selects `test2/`.
 struct Neighbors {
     prefix: String,
     names: BTreeSet<String>,
@@ -137,7 +138,8 @@ impl Table {
             .await
     }
 
-    /// Names what a user may not expect, and asks on a terminal. Scripts have always run the command without a question.
+    /// Names what a user may not expect, and asks on a terminal. Scripts have always run the
+    /// command without a question.
     async fn announce(
         &self,
         selection: &Route,

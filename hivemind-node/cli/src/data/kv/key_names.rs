@@ -35,8 +35,8 @@ impl Table {
         stored
     }
 
-    /// The key for a request that could create it. A new key with a space or an empty part is more likely a mistake in a script than
-    /// intended. It stays as it is, and the node refuses it.
+    /// The key for a request that could create it. A new key with a space or an empty part is more
+    /// likely a mistake in a script than intended. It stays as it is, and the node refuses it.
     pub(super) async fn key_to_write(&self, key: &str) -> Result<String, CliError> {
         let stored = stored_key(key);
         if stored == key || self.has_keys("filter", &stored).await? {

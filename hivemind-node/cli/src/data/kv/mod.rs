@@ -79,7 +79,8 @@ Example:
         #[arg(long, value_name = "TIME", value_parser = parse_duration)]
         ttl: Option<Duration>,
     },
-    /// Print the value of a key. With --json also its revision, author and time. Exit status 1 if the key does not exist
+    /// Print the value of a key. With --json also its revision, author and time. Exit status 1 if
+    /// the key does not exist
     #[command(
         name = "show",
         visible_alias = "get",
@@ -107,7 +108,8 @@ Example:
         /// Only if the key has this revision
         #[arg(long, value_name = "REVISION")]
         if_revision: Option<u64>,
-        /// Delete all keys that begin with KEY. `test` also selects `test2/`; write `test/` for the folder
+        /// Delete all keys that begin with KEY. `test` also selects `test2/`; write `test/` for the
+        /// folder
         #[arg(long, conflicts_with = "if_revision")]
         prefix: bool,
         /// Delete all keys of the table
@@ -120,7 +122,8 @@ Example:
         #[arg(long)]
         yes: bool,
     },
-    /// Delete a key, and erase all its values from the history and the disks. Also for a key that is deleted already
+    /// Delete a key, and erase all its values from the history and the disks. Also for a key that
+    /// is deleted already
     #[command(after_help = "Example:\n  hivemind kv purge secrets/db/password")]
     Purge {
         /// Key
@@ -149,18 +152,21 @@ Example:
         /// Beginning of the keys. Default: all keys
         #[arg(default_value = "", hide_default_value = true)]
         prefix: String,
-        /// Exit with 0 even if the region in --region has no quorum, and the export may lack recent writes
+        /// Exit with 0 even if the region in --region has no quorum, and the export may lack recent
+        /// writes
         #[arg(long)]
         allow_stale: bool,
     },
-    /// Set the keys in a file of `hivemind kv export` or `consul kv export`. Other keys stay, and equal ones keep their revisions
+    /// Set the keys in a file of `hivemind kv export` or `consul kv export`. Other keys stay, and
+    /// equal ones keep their revisions
     #[command(after_help = "Example:\n  hivemind kv import settings.json")]
     Import {
         /// File, or `-` for standard input
         #[arg(default_value = "-")]
         file: PathBuf,
     },
-    /// Read, check and write several keys at once. If a step fails, nothing is written, and the exit status is 1
+    /// Read, check and write several keys at once. If a step fails, nothing is written, and the
+    /// exit status is 1
     #[command(after_help = transaction::HELP)]
     Transaction {
         /// File with the steps, or `-` for standard input
@@ -175,10 +181,12 @@ Example:
         /// Key or folder
         #[arg(required_unless_present = "all")]
         path: Option<String>,
-        /// Close the whole table, also for later keys. The grant 'read global/kv/*' then opens all but the protected paths
+        /// Close the whole table, also for later keys. The grant 'read global/kv/*' then opens all
+        /// but the protected paths
         #[arg(long, conflicts_with = "path")]
         all: bool,
-        /// With --all: leave only these paths open. Needs a credential with the right admin. Default: the exceptions stay
+        /// With --all: leave only these paths open. Needs a credential with the right admin.
+        /// Default: the exceptions stay
         #[arg(long, value_name = "PATH", conflicts_with_all = ["path", "off"])]
         except: Vec<String>,
         /// With --all: end all exceptions. Needs a credential with the right admin
@@ -190,7 +198,8 @@ Example:
         #[command(flatten)]
         ensure: EnsureArgs,
     },
-    /// Print keys with their values, and then each change, until Ctrl-C. Reconnects if the node restarts
+    /// Print keys with their values, and then each change, until Ctrl-C. Reconnects if the node
+    /// restarts
     #[command(after_help = "Example:\n  hivemind kv watch settings/")]
     Watch {
         /// Beginning of the keys. Default: all keys
@@ -330,7 +339,8 @@ impl Table {
         )
     }
 
-    /// Prints the keys page by page, so that their number needs no memory. All pages have the revision of the first one.
+    /// Prints the keys page by page, so that their number needs no memory. All pages have the
+    /// revision of the first one.
     async fn print_pages(
         &self,
         resource: Route,

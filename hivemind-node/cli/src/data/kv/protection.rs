@@ -34,7 +34,9 @@ pub(super) fn note_left_out(left_out: Option<&LeftOut>, printer: &Printer) {
     let Some(left_out) = left_out else { return };
     if !left_out.protected.is_empty() {
         let paths = listed(&left_out.protected);
-        printer.note(&format!("this leaves out the protected keys in {paths}; pass --credential-file with a grant on them"));
+        printer.note(&format!(
+            "this leaves out the protected keys in {paths}; pass --credential-file with a grant on them"
+        ));
     }
     if left_out.outside_grants {
         printer.note("this leaves out all keys outside the paths on which you have a grant");
@@ -106,7 +108,8 @@ impl Table {
         Ok(paths)
     }
 
-    /// A node of an earlier version would accept the mark of a closed table, and leave the table open.
+    /// A node of an earlier version would accept the mark of a closed table, and leave the table
+    /// open.
     pub(super) async fn check_can_protect(&self, path: &str) -> Result<(), CliError> {
         if path == ALL_KEYS {
             require_feature(&self.client, "closing a whole table").await
@@ -137,7 +140,8 @@ impl Table {
             }
         }
         let key = mark_of(path);
-        // A mark sorts before all others that begin like it. In the dry run of a script, the table may not exist yet.
+        // A mark sorts before all others that begin like it. In the dry run of a script, the table
+        // may not exist yet.
         let marks: Option<KeyPage> = self
             .client
             .find_latest(&routes::keys(&self.name).with("prefix", &key))
@@ -177,8 +181,9 @@ impl Table {
             .collect())
     }
 
-    /// It uses a transaction, which a cluster without the feature refuses. A plain key would protect nothing there.
-    /// Without a path, it closes the whole table. Without `exceptions`, the present ones stay.
+    /// It uses a transaction, which a cluster without the feature refuses. A plain key would
+    /// protect nothing there. Without a path, it closes the whole table. Without `exceptions`, the
+    /// present ones stay.
     pub(super) async fn protect(
         &self,
         path: Option<&str>,

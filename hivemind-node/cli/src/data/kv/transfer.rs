@@ -1,5 +1,5 @@
-//! `hivemind kv export` and `hivemind kv import`. They use the format of `consul kv export`, with lifetimes, and with a mark for each
-//! protected path.
+//! `hivemind kv export` and `hivemind kv import`. They use the format of `consul kv export`, with
+//! lifetimes, and with a mark for each protected path.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io::Read as _;
@@ -58,7 +58,8 @@ impl Entry {
                 .clamp(1, MAX_TTL_S)
         });
         let written = unescape(&record.subject);
-        // An import must find the same key. The key `∅` would become the empty one, which makes the whole file invalid.
+        // An import must find the same key. The key `∅` would become the empty one, which makes the
+        // whole file invalid.
         let key = if stored_key(&written) == record.subject {
             written
         } else {
@@ -228,7 +229,8 @@ impl Table {
         }
     }
 
-    /// Prints what one voter has. That is a failure by default, so that a script does not replace a complete export with it.
+    /// Prints what one voter has. That is a failure by default, so that a script does not replace a
+    /// complete export with it.
     async fn export_replica(
         &self,
         prefix: &str,
@@ -243,8 +245,8 @@ impl Table {
         let resource = local.keys_with_flags().await?;
         local.print_export(resource, prefix, printer).await?;
 
-        // The last host of a ship cannot recover its region without the link, so no better export can follow.
-        // If the client may not read the members, it needs the option there too.
+        // The last host of a ship cannot recover its region without the link, so no better export
+        // can follow. If the client may not read the members, it needs the option there too.
         if allow_stale || matches!(self.is_on_ship().await, Ok(true)) {
             printer.note(&format!("warning: {STALE}"));
             return Ok(());
@@ -265,7 +267,8 @@ impl Table {
             return Ok(false);
         }
         let report: RegionReport = cluster.get(&routes::region(name)).await?;
-        // Voters that are down may be missing from the members. One is enough, because a region never spans a ship's link.
+        // Voters that are down may be missing from the members. One is enough, because a region
+        // never spans a ship's link.
         let voters = report.region.hosts.iter().filter(|host| host.voter);
         Ok(voters
             .filter_map(|host| host.member.name.as_ref())
@@ -360,7 +363,8 @@ impl Table {
         })
     }
 
-    /// Orders the keys so that none is written before its protection. Returns the number of new marks and their keys, which come first.
+    /// Orders the keys so that none is written before its protection. Returns the number of new
+    /// marks and their keys, which come first.
     async fn put_marks_first(
         &self,
         keys: &mut Vec<ImportedKey>,

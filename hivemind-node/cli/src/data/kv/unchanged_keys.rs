@@ -1,4 +1,5 @@
-//! Compares the keys of an import with the table. An import that is repeated must not push former values out of the history.
+//! Compares the keys of an import with the table. An import that is repeated must not push former
+//! values out of the history.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -42,7 +43,8 @@ struct Present {
 }
 
 impl Table {
-    /// Removes the keys that the table has already, and the flags that need no change. If a key occurs twice, the last one counts.
+    /// Removes the keys that the table has already, and the flags that need no change. If a key
+    /// occurs twice, the last one counts.
     pub(super) async fn drop_unchanged(
         &self,
         keys: &mut Vec<ImportedKey>,
@@ -73,7 +75,8 @@ impl Table {
         Ok(renewals)
     }
 
-    /// Looks the keys up, page by page. Keys that this client cannot read count as missing, so they are written.
+    /// Looks the keys up, page by page. Keys that this client cannot read count as missing, so they
+    /// are written.
     async fn compare(&self, keys: &[ImportedKey]) -> Result<BTreeMap<String, Present>, CliError> {
         let without_marks = keys
             .iter()

@@ -76,7 +76,8 @@ impl Table {
         })
     }
 
-    /// The flags of a version of a key. `None` if the cluster cannot tell: it lacks the feature `sessions`, or its voters are older.
+    /// The flags of a version of a key. `None` if the cluster cannot tell: it lacks the feature
+    /// `sessions`, or its voters are older.
     async fn flags_of(&self, key: &str, version: &Record) -> Result<Option<u64>, CliError> {
         let path = routes::entries(&self.name)
             .with("key", stored_key(key))
@@ -88,8 +89,8 @@ impl Table {
         }
     }
 
-    /// The version to which a key returns by default: the last one that differs from the present one. Each write of an equal value has
-    /// added a version.
+    /// The version to which a key returns by default: the last one that differs from the present
+    /// one. Each write of an equal value has added a version.
     async fn last_different<'a>(
         &self,
         key: &str,
@@ -119,7 +120,8 @@ impl Table {
             .or(Some(previous)))
     }
 
-    /// Writes a former value again with its flags and its lifetime, unless the key changes meanwhile.
+    /// Writes a former value again with its flags and its lifetime, unless the key changes
+    /// meanwhile.
     pub(super) async fn rollback(
         &self,
         key: &str,

@@ -1,4 +1,5 @@
-//! `hivemind stream watch`: prints the records of a stream or runs a command for each, alone or as a reader of a consumer.
+//! `hivemind stream watch`: prints the records of a stream or runs a command for each, alone or as
+//! a reader of a consumer.
 
 mod printing;
 mod reader;
@@ -28,7 +29,8 @@ pub struct StreamWatchArgs {
     /// Stream
     #[arg(value_parser = StreamName::new)]
     pub stream: StreamName,
-    /// Where to start: start, new, after a revision, or at a time such as 10min or 2026-12-24T18:00Z. Default: new, and for a new consumer start
+    /// Where to start: start, new, after a revision, or at a time such as 10min or
+    /// 2026-12-24T18:00Z. Default: new, and for a new consumer start
     #[arg(long, value_name = "start|new|REVISION|TIME")]
     pub from: Option<String>,
     /// Only these subjects. `*` stands for one part, and a final `>` for all remaining ones
@@ -37,14 +39,17 @@ pub struct StreamWatchArgs {
     /// Read with this consumer: each record goes to one of its readers. Creates it if it is missing
     #[arg(long, value_name = "NAME", value_parser = StreamName::new)]
     pub consumer: Option<StreamName>,
-    /// Acknowledge each record when it is printed, and read from the pipe. Otherwise acknowledge it over the HTTP API, or it is delivered again
+    /// Acknowledge each record when it is printed, and read from the pipe. Otherwise acknowledge it
+    /// over the HTTP API, or it is delivered again
     #[arg(long, requires = "consumer")]
     pub ack: bool,
-    /// Run this shell command for each record, with the content on standard input, and acknowledge the record if it succeeds. It gets
-    /// $HIVEMIND_STREAM, $HIVEMIND_SUBJECT, $HIVEMIND_REVISION and $HIVEMIND_ATTEMPT
+    /// Run this shell command for each record, with the content on standard input, and acknowledge
+    /// the record if it succeeds. It gets $HIVEMIND_STREAM, $HIVEMIND_SUBJECT, $HIVEMIND_REVISION
+    /// and $HIVEMIND_ATTEMPT
     #[arg(long, value_name = "COMMAND", requires = "consumer", value_parser = clap::builder::NonEmptyStringValueParser::new())]
     pub exec: Option<String>,
-    /// Run up to this many commands at once. Records with the same subject still run one after the other
+    /// Run up to this many commands at once. Records with the same subject still run one after the
+    /// other
     #[arg(long, value_name = "N", default_value_t = 1, requires = "exec", value_parser = clap::value_parser!(u16).range(1..=256))]
     pub parallel: u16,
     /// Stop after this number of records

@@ -1,4 +1,5 @@
-//! Prints the records of a consumer. With `--ack`, a record is acknowledged when the reader of the output has taken it.
+//! Prints the records of a consumer. With `--ack`, a record is acknowledged when the reader of the
+//! output has taken it.
 
 use std::cell::Cell;
 use std::time::Duration;
@@ -15,7 +16,8 @@ use crate::terminal::printer::Printer;
 
 /// The maximum number of records in one request.
 const MAX_FETCH: u16 = 100;
-/// The records of one request should be printed within this time. Other readers cannot have them meanwhile.
+/// The records of one request should be printed within this time. Other readers cannot have them
+/// meanwhile.
 const BATCH_TIME: Duration = Duration::from_millis(250);
 /// The shortest and the longest time between two looks at the pipe.
 const PIPE_PAUSE: (Duration, Duration) = (Duration::from_millis(1), Duration::from_millis(50));

@@ -43,7 +43,8 @@ pub(super) struct Reader<'a> {
     /// Results that the node does not know yet.
     settled: RefCell<Vec<(u64, Settlement)>>,
     has_settled: Notify,
-    /// The request that takes records. It outlives a cancelled fetch, because its records must go back.
+    /// The request that takes records. It outlives a cancelled fetch, because its records must go
+    /// back.
     taking: RefCell<Option<Taking>>,
 }
 
@@ -74,11 +75,12 @@ impl<'a> Reader<'a> {
         })
     }
 
-    /// Waits for up to `max` records. If this is cancelled, [`Reader::return_late_records`] returns the records on their way.
+    /// Waits for up to `max` records. If this is cancelled, [`Reader::return_late_records`] returns
+    /// the records on their way.
     pub(super) async fn fetch(&self, max: u16) -> Result<Vec<DeliveredRecord>, CliError> {
         loop {
-            // Results travel in their own requests. If taking overtook them, the subject would still be blocked, and the consumer would
-            // track all its later records as pending.
+            // Results travel in their own requests. If taking overtook them, the subject would
+            // still be blocked, and the consumer would track all its later records as pending.
             self.wait().await?;
             let records =
                 until_answered(self.printer, RETRY_DELAYS, async || self.take(max).await).await?;
@@ -145,7 +147,8 @@ impl<'a> Reader<'a> {
         self.taking.borrow().is_some()
     }
 
-    /// Returns the records of a cancelled fetch. Without an answer, they come again after the timeout. Cancel safe.
+    /// Returns the records of a cancelled fetch. Without an answer, they come again after the
+    /// timeout. Cancel safe.
     pub(super) async fn return_late_records(&self) {
         if self.is_taking() {
             for delivered in self.take(0).await.unwrap_or_default() {
@@ -170,7 +173,8 @@ impl<'a> Reader<'a> {
         self.has_settled.notify_one();
     }
 
-    /// Sends results to the node, and keeps the other records from timing out. Returns only if the node refuses results.
+    /// Sends results to the node, and keeps the other records from timing out. Returns only if the
+    /// node refuses results.
     pub(super) async fn report(&self) -> CliError {
         let policy = RetryPolicy::UNTIL_ANSWERED.with_delays(RETRY_DELAYS);
         let interval = self.ack_timeout / 3;
@@ -189,7 +193,9 @@ impl<'a> Reader<'a> {
                     && let Err(CliError::Refused(reason) | CliError::Denied(reason)) =
                         self.extend().await
                 {
-                    self.printer.note(&format!("records that take longer than the consumer's timeout are delivered again: {reason}"));
+                    self.printer.note(&format!(
+                        "records that take longer than the consumer's timeout are delivered again: {reason}"
+                    ));
                     can_extend = false;
                 }
             }
@@ -238,7 +244,8 @@ impl<'a> Reader<'a> {
         Ok(())
     }
 
-    /// Sends the last results, and returns the other records, so that they need not wait for their timeout.
+    /// Sends the last results, and returns the other records, so that they need not wait for their
+    /// timeout.
     pub(super) async fn finish(self) -> Result<(), CliError> {
         self.held
             .take()

@@ -1,4 +1,5 @@
-//! The option `--exec`: runs a command for each record of a consumer, and acknowledges it after success.
+//! The option `--exec`: runs a command for each record of a consumer, and acknowledges it after
+//! success.
 
 use std::collections::{BTreeSet, VecDeque};
 use std::io;
@@ -41,7 +42,8 @@ struct Worker<'a> {
     end: Option<Result<(), CliError>>,
 }
 
-/// Runs until a signal, or the number of records in `--count`. Then waits for the commands that run.
+/// Runs until a signal, or the number of records in `--count`. Then waits for the commands that
+/// run.
 pub(super) async fn run(
     reader: &Reader<'_>,
     (args, command): (&StreamWatchArgs, &str),

@@ -16,7 +16,8 @@ use super::policy::{Access, Rules};
 use crate::error::CliError;
 
 const ANONYMOUS_ACCESSOR: &str = "00000000-0000-0000-0000-000000000002";
-/// How long the import waits until each token has an accessor id, and the time between its requests.
+/// How long the import waits until each token has an accessor id, and the time between its
+/// requests.
 const ACCESSOR_TIMEOUT: Duration = Duration::from_secs(30);
 const ACCESSOR_POLL: Duration = Duration::from_millis(250);
 
@@ -27,7 +28,8 @@ pub(crate) struct Acl {
     pub(crate) anonymous: Rules,
     /// All other tokens.
     pub(crate) tokens: Vec<Token>,
-    /// The accessor of the token that this agent uses in place of the anonymous one. Its files may not have it.
+    /// The accessor of the token that this agent uses in place of the anonymous one. Its files may
+    /// not have it.
     default_accessor: Option<String>,
 }
 
@@ -148,7 +150,8 @@ impl Acl {
         }
     }
 
-    /// What any client can learn: whether the agent has a default token. The anonymous token has no policies here.
+    /// What any client can learn: whether the agent has a default token. The anonymous token has no
+    /// policies here.
     pub(crate) async fn read_public(consul: &Consul, default: Access) -> Result<Self, CliError> {
         let default_accessor = read_default_accessor(consul)
             .await?
@@ -184,7 +187,8 @@ impl Acl {
             .find(|token| Some(&token.accessor) == self.default_accessor.as_ref())
     }
 
-    /// Fails unless the token of the connection sees everything. Consul shortens its lists for other tokens without an error.
+    /// Fails unless the token of the connection sees everything. Consul shortens its lists for
+    /// other tokens without an error.
     pub(crate) async fn check_token(
         consul: &Consul,
         datacenter: &str,
@@ -249,7 +253,8 @@ async fn read_default_accessor(consul: &Consul) -> Result<Option<String>, CliErr
     Ok(Some(consul.parse::<Holder>(path, &answer)?.id))
 }
 
-/// Consul has them since version 1.17. A token with a missing template cannot move, so none loses a rule in silence.
+/// Consul has them since version 1.17. A token with a missing template cannot move, so none loses a
+/// rule in silence.
 async fn read_templates(consul: &Consul) -> Result<BTreeMap<String, Template>, CliError> {
     let path = "acl/templated-policies";
     if consul.send(path).await?.status.as_u16() == 404 {
@@ -265,7 +270,8 @@ async fn list<T: DeserializeOwned>(consul: &Consul, path: &str) -> Result<Vec<T>
         .unwrap_or_default())
 }
 
-/// Reads each object of a list at `FOLDER/ID`, because lists lack rules and secrets. The result has them by their ids.
+/// Reads each object of a list at `FOLDER/ID`, because lists lack rules and secrets. The result has
+/// them by their ids.
 async fn read_each<T: DeserializeOwned>(
     consul: &Consul,
     list_path: &str,
@@ -280,7 +286,8 @@ async fn read_each<T: DeserializeOwned>(
             Ok(object) => {
                 objects.insert(id, object);
             }
-            // Vault and Nomad delete tokens all the time. Consul gives the same error if it refuses the token of the import.
+            // Vault and Nomad delete tokens all the time. Consul gives the same error if it refuses
+            // the token of the import.
             Err(error) => {
                 if list_ids(consul, list_path).await?.contains(&id) {
                     return Err(error);
@@ -291,7 +298,8 @@ async fn read_each<T: DeserializeOwned>(
     Ok(objects)
 }
 
-/// The ids in a list of policies or tokens. A new legacy token has none until Consul's leader assigns it, about a second later.
+/// The ids in a list of policies or tokens. A new legacy token has none until Consul's leader
+/// assigns it, about a second later.
 async fn list_ids(consul: &Consul, path: &str) -> Result<Vec<String>, CliError> {
     let deadline = Instant::now() + ACCESSOR_TIMEOUT;
     loop {

@@ -162,7 +162,8 @@ impl Node {
 }
 
 impl Instance {
-    /// Nomad compares its services with those of the agent all the time, and registers the missing ones.
+    /// Nomad compares its services with those of the agent all the time, and registers the missing
+    /// ones.
     pub(crate) fn is_of_nomad(&self) -> bool {
         self.id.starts_with("_nomad-")
     }

@@ -1,4 +1,5 @@
-//! Sends requests to the HTTP API of Consul. The import only reads; only the way back from the switch writes.
+//! Sends requests to the HTTP API of Consul. The import only reads; only the way back from the
+//! switch writes.
 
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -37,10 +38,12 @@ pub(crate) const TOKEN_ADVICE: &str = "pass a token with the policy global-manag
 /// Options for the connection to Consul.
 #[derive(Clone, Debug, Args)]
 pub(crate) struct ConnectionArgs {
-    /// HTTP API of this host's agent: HOST:PORT, https://HOST:PORT or unix://PATH. Default: 127.0.0.1:8500 [env: CONSUL_HTTP_ADDR]
+    /// HTTP API of this host's agent: HOST:PORT, https://HOST:PORT or unix://PATH. Default:
+    /// 127.0.0.1:8500 [env: CONSUL_HTTP_ADDR]
     #[arg(long, value_name = "ADDRESS")]
     consul_address: Option<String>,
-    /// File with a management token [env: CONSUL_HTTP_TOKEN_FILE, or the token itself in CONSUL_HTTP_TOKEN]
+    /// File with a management token [env: CONSUL_HTTP_TOKEN_FILE, or the token itself in
+    /// CONSUL_HTTP_TOKEN]
     #[arg(long, value_name = "FILE")]
     consul_token_file: Option<PathBuf>,
     /// CA certificate of Consul, for https. Default: those of the system [env: CONSUL_CACERT]
@@ -79,7 +82,8 @@ pub(crate) struct Answer {
 }
 
 impl Answer {
-    /// Whether a rate limit has refused the request. The limit of all servers together gives status 503.
+    /// Whether a rate limit has refused the request. The limit of all servers together gives
+    /// status 503.
     fn is_limited(&self) -> bool {
         let names_limit = || String::from_utf8_lossy(&self.body).contains("rate limit");
         self.status == StatusCode::TOO_MANY_REQUESTS
@@ -117,7 +121,9 @@ impl Consul {
             format!("{}://{written}", if wants_tls { "https" } else { "http" })
         };
         let invalid = || {
-            CliError::Usage("the address of Consul is invalid; write it like 127.0.0.1:8500 or https://HOST:8501".to_owned())
+            CliError::Usage(
+                "the address of Consul is invalid; write it like 127.0.0.1:8500 or https://HOST:8501".to_owned(),
+            )
         };
         let url = Url::parse(text.trim_end_matches('/')).ok_or_else(invalid)?;
         let Ok(Some(port)) = url.port() else {

@@ -1,4 +1,5 @@
-//! An object in a file of Consul. Its reader takes the fields that it knows, so the rest can be reported.
+//! An object in a file of Consul. Its reader takes the fields that it knows, so the rest can be
+//! reported.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -7,7 +8,8 @@ use hivemind_core::duration_text;
 use serde::de::DeserializeOwned;
 use serde_json::{Map, Value};
 
-/// The fields that no reader has taken yet. A name is found in any case, with or without underscores. Each error is a sentence about one field.
+/// The fields that no reader has taken yet. A name is found in any case, with or without
+/// underscores. Each error is a sentence about one field.
 #[derive(Clone, Default)]
 pub(crate) struct Fields(Map<String, Value>);
 

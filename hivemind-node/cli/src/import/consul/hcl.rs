@@ -1,14 +1,16 @@
 //! Parses the files and policies of Consul, which are in version 1 of HCL.
 //!
-//! The library knows only version 2. That has no quoted keys in blocks, no blocks in lists, and only one key on a line, and it evaluates
-//! `${…}`. So the text is first rewritten as nested lists of version 2: `{ key "a" { … } }` becomes `[object, ["key", "a"], [object, …]]`.
-//! An object of the library would lose repeated keys, and compare each new key with all others.
+//! The library knows only version 2. That has no quoted keys in blocks, no blocks in lists, and
+//! only one key on a line, and it evaluates `${…}`. So the text is first rewritten as nested lists
+//! of version 2: `{ key "a" { … } }` becomes `[object, ["key", "a"], [object, …]]`. An object of
+//! the library would lose repeated keys, and compare each new key with all others.
 
 use hcl_edit::expr::{Expression, UnaryOperator};
 use hcl_edit::template::Element;
 use serde_json::{Map, Value};
 
-/// The most labels that a block may have. Each is a level of the result, which is read recursively. Consul's blocks have one or two.
+/// The most labels that a block may have. Each is a level of the result, which is read recursively.
+/// Consul's blocks have one or two.
 const MAX_LABELS: usize = 16;
 
 /// Begins the list that stands for an object. No value of the source becomes a variable.
@@ -17,7 +19,8 @@ const OBJECT_START: &str = "[object,";
 /// Parses HCL, or the JSON that HCL accepts. A repeated key has the list of its values.
 ///
 /// # Errors
-/// The line, and what is wrong there. The text of the line is left out, because it may have a secret.
+/// The line, and what is wrong there. The text of the line is left out, because it may have a
+/// secret.
 pub(super) fn parse(text: &str) -> Result<Map<String, Value>, String> {
     let text = text.replace("\r\n", "\n");
     let rewritten = Rewriter::rewrite(&text)?;
@@ -197,7 +200,8 @@ fn heredoc_length(text: &str) -> Option<usize> {
     None
 }
 
-/// The length of the string at the start of a text, and that string in version 2. Within `${…}`, version 1 has neither escapes nor an end.
+/// The length of the string at the start of a text, and that string in version 2. Within `${…}`,
+/// version 1 has neither escapes nor an end.
 fn scan_string(text: &str) -> Option<(usize, String)> {
     let mut rewritten = String::from('"');
     let mut depth = 0_usize;

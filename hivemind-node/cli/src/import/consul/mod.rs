@@ -1,4 +1,5 @@
-//! Reads a running Consul and the files of its agent. Nothing here knows what hivemind makes of them.
+//! Reads a running Consul and the files of its agent. Nothing here knows what hivemind makes of
+//! them.
 
 pub(super) mod acl;
 pub(super) mod agent_files;

@@ -171,7 +171,8 @@ impl Listener {
 }
 
 impl Agent {
-    /// The settings of an agent that refuses to tell them, and thus has ACLs. The options of its command line are missing.
+    /// The settings of an agent that refuses to tell them, and thus has ACLs. The options of its
+    /// command line are missing.
     fn from_files(files: &AgentFiles, datacenter: String) -> Result<Self, CliError> {
         let mut agent = Agent {
             datacenter,
@@ -338,7 +339,8 @@ impl Site {
         !self.other_datacenters.is_empty()
     }
 
-    /// Whether the agent may have an instance. Its list has only the services that the token can read.
+    /// Whether the agent may have an instance. Its list has only the services that the token can
+    /// read.
     pub(crate) fn may_have(&self, id: &str) -> bool {
         let may_be_hidden = match self.extent {
             Extent::Datacenter => false,
@@ -358,11 +360,14 @@ impl Site {
 
 fn agent_in(description: Description, consul: &Consul) -> Result<Agent, CliError> {
     // After the move, hivemind itself answers at the address of the agent.
-    description.debug_config.filter(|agent| !agent.datacenter.is_empty()).ok_or_else(|| {
-        CliError::Refused(format!(
-            "there is no {consul}: another program answers there, maybe hivemind; pass --consul-address; nothing was changed"
-        ))
-    })
+    description
+        .debug_config
+        .filter(|agent| !agent.datacenter.is_empty())
+        .ok_or_else(|| {
+            CliError::Refused(format!(
+                "there is no {consul}: another program answers there, maybe hivemind; pass --consul-address; nothing was changed"
+            ))
+        })
 }
 
 /// `None` if Consul refuses the token, or says that it hides a part.

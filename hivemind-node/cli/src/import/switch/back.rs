@@ -1,6 +1,7 @@
 //! `hivemind consul back`.
 //!
-//! The agents can start only when the ports are free. So the command first returns to standby, and then copies the changed keys.
+//! The agents can start only when the ports are free. So the command first returns to standby, and
+//! then copies the changed keys.
 
 use data_encoding::BASE64;
 use hivemind_api::internal::{ConsulHost, KeysAtSwitch, PortOwner};
@@ -34,7 +35,8 @@ struct Change {
 #[derive(Default)]
 struct Changes {
     lacking: Vec<Change>,
-    /// The keys in protected paths that only hivemind has, if Consul would show them to every client.
+    /// The keys in protected paths that only hivemind has, if Consul would show them to every
+    /// client.
     secrets: Vec<String>,
 }
 
@@ -58,7 +60,8 @@ pub(super) async fn run(mut sites: Sites<'_>, copies_keys: bool) -> Result<(), C
         .wait_for_hosts(has_left)
         .await
         .map_err(|error| error.after(UNFINISHED))?;
-    // A program may have taken a lock before its host has closed the port. No agent runs yet, so the decision is free to undo.
+    // A program may have taken a lock before its host has closed the port. No agent runs yet, so
+    // the decision is free to undo.
     if !sites.is_forced()
         && let Err(refusal) = sites.pass(&key_obstacles(&sites, &in_use, copies_keys).await)
     {
@@ -127,7 +130,9 @@ async fn key_obstacles(sites: &Sites<'_>, spaces: &[KeySpace], copies_keys: bool
                 .await
                 .is_ok_and(|changes| changes.lacking.is_empty())
         {
-            obstacles.push(format!("keys of the datacenter {datacenter} have changed since the switch: {names}; add --copy-keys"));
+            obstacles.push(format!(
+                "keys of the datacenter {datacenter} have changed since the switch: {names}; add --copy-keys"
+            ));
         }
     }
     obstacles
@@ -142,7 +147,8 @@ fn path_of(name: &str) -> String {
 
 async fn changes(space: &KeySpace, at_switch: KeysAtSwitch) -> Result<Changes, CliError> {
     let state = space.compare().await?;
-    // Without its primary datacenter, Consul may serve keys but no policies. That must not block the way back.
+    // Without its primary datacenter, Consul may serve keys but no policies. That must not block
+    // the way back.
     if let Err(refusal @ CliError::Refused(_)) = space.check_token().await {
         return Err(refusal);
     }
@@ -227,7 +233,9 @@ async fn copy_all(sites: &mut Sites<'_>) -> Result<u64, CliError> {
             sleep(ROUND).await;
         };
         if let Some(names) = some_names(&changes.secrets) {
-            sites.printer.note(&format!("warning: these protected keys are not copied, because Consul would show them to all: {names}"));
+            sites.printer.note(&format!(
+                "warning: these protected keys are not copied, because Consul would show them to all: {names}"
+            ));
         }
         for change in changes.lacking {
             let is_newer_in_consul = at_switch
@@ -257,7 +265,8 @@ async fn copy_all(sites: &mut Sites<'_>) -> Result<u64, CliError> {
 
 /// Returns false if the key has changed in Consul since it was read.
 async fn write(space: &KeySpace, change: &Change) -> Result<bool, CliError> {
-    // Consul redirects such a path to another key. A transaction takes any name, but only smaller values.
+    // Consul redirects such a path to another key. A transaction takes any name, but only smaller
+    // values.
     let without_final_slash = change.name.strip_suffix('/').unwrap_or(&change.name);
     if without_final_slash
         .split('/')

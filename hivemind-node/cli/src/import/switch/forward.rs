@@ -1,8 +1,9 @@
 //! `hivemind consul switch`.
 //!
-//! Consul tells its locks and keys only while agents run, and the ports are free only when none runs. So the command spans both: it
-//! compares the keys, and then watches their index until the last agent has stopped. The hosts watch that index too, because the agent of
-//! the command may be the first one to stop.
+//! Consul tells its locks and keys only while agents run, and the ports are free only when none
+//! runs. So the command spans both: it compares the keys, and then watches their index until the
+//! last agent has stopped. The hosts watch that index too, because the agent of the command may be
+//! the first one to stop.
 
 use std::collections::BTreeSet;
 
@@ -22,7 +23,8 @@ use crate::error::CliError;
 use crate::import::consul::connection::Consul;
 use crate::import::ledger::Step;
 
-/// The number of rounds in a row without any agent. An agent that only restarts is usually back by then.
+/// The number of rounds in a row without any agent. An agent that only restarts is usually back by
+/// then.
 const QUIET_ROUNDS: u32 = 3;
 /// The status of a running member of Consul.
 const ALIVE: u8 = 1;
@@ -96,7 +98,8 @@ pub(super) async fn run(mut sites: Sites<'_>) -> Result<(), CliError> {
     sites.print("switched; start the programs again")
 }
 
-/// The agents of the datacenters that switch, as far as the agent of the command runs and knows them.
+/// The agents of the datacenters that switch, as far as the agent of the command runs and knows
+/// them.
 async fn running_agents(sites: &Sites<'_>) -> Vec<Value> {
     let mut agents: Vec<Value> = sites.consul.get("agent/members").await.unwrap_or_default();
     let switches = |agent: &Value| {
@@ -109,7 +112,8 @@ async fn running_agents(sites: &Sites<'_>) -> Vec<Value> {
     agents
 }
 
-/// The hosts on which an agent may run. A host does not see an agent at another address than its own, such as a Unix socket.
+/// The hosts on which an agent may run. A host does not see an agent at another address than its
+/// own, such as a Unix socket.
 async fn hosts_with_agents(sites: &Sites<'_>) -> Option<String> {
     let with_taken_ports = sites.awaited(|host| host.ports != PortOwner::Agent);
     if with_taken_ports.is_some() || sites.is_forced() {
@@ -147,7 +151,10 @@ async fn agents_without_host(sites: &Sites<'_>) -> Result<Option<String>, CliErr
         if !has_host {
             if agent["Tags"]["role"] == "consul" {
                 // The checks need the servers, so they are not an obstacle.
-                sites.printer.note(&format!("warning: no host watches Consul's server {name}; stop it before {}, because a key that is written there later is not noticed", sites.consul));
+                sites.printer.note(&format!(
+                    "warning: no host watches Consul's server {name}; stop it before {}, because a key that is written there later is not noticed",
+                    sites.consul
+                ));
             } else {
                 strangers.push(name);
             }
@@ -256,7 +263,9 @@ impl WatchedKeys {
             .collect();
         let datacenter = &self.space.datacenter;
         if let Some(names) = some_names(&state.left_out) {
-            sites.printer.note(&format!("warning: these keys of the datacenter {datacenter} cannot move, and the plan says why: {names}"));
+            sites.printer.note(&format!(
+                "warning: these keys of the datacenter {datacenter} cannot move, and the plan says why: {names}"
+            ));
         }
         let held = some_names(&state.held).map(|names| {
             format!(
@@ -303,7 +312,9 @@ impl WatchedKeys {
         }
         self.obstacles(sites).await.unwrap_or_else(|_| {
             let datacenter = &self.space.datacenter;
-            vec![format!("a key or a lock of the datacenter {datacenter} has changed while the agents stopped; start them again")]
+            vec![format!(
+                "a key or a lock of the datacenter {datacenter} has changed while the agents stopped; start them again"
+            )]
         })
     }
 }

@@ -1,7 +1,8 @@
 //! `hivemind consul`: gives the ports of Consul's agents to hivemind, and back.
 //!
-//! A site is on standby, or has switched. One conditional write changes that, and each host follows it by itself. So a command that is
-//! interrupted has changed nothing, or has decided for all hosts; its repetition only waits for them.
+//! A site is on standby, or has switched. One conditional write changes that, and each host follows
+//! it by itself. So a command that is interrupted has changed nothing, or has decided for all
+//! hosts; its repetition only waits for them.
 
 mod back;
 mod forward;
@@ -25,19 +26,22 @@ pub enum ConsulSubcommand {
     Status,
     /// End the standby: the hosts take the ports when all agents have stopped
     ///
-    /// Run it while the agents run. It refuses if Consul has held locks or keys that are not copied, or if a host cannot be asked. Then it
-    /// waits until you have stopped the agents, and watches the keys meanwhile.
+    /// Run it while the agents run. It refuses if Consul has held locks or keys that are not
+    /// copied, or if a host cannot be asked. Then it waits until you have stopped the agents, and
+    /// watches the keys meanwhile.
     #[command(after_help = "Example:\n  hivemind consul switch --site oslo")]
     Switch(SwitchArgs),
     /// Return to standby: the hosts free the ports for the agents
     ///
-    /// It refuses if locks are held here, if keys have changed that Consul lacks, or if a host cannot be asked.
+    /// It refuses if locks are held here, if keys have changed that Consul lacks, or if a host
+    /// cannot be asked.
     #[command(after_help = "Example:\n  hivemind consul back --copy-keys")]
     Back {
         /// The options that both directions have.
         #[command(flatten)]
         args: SwitchArgs,
-        /// Wait until you have started the agents, and write the keys to Consul that have changed since the switch
+        /// Wait until you have started the agents, and write the keys to Consul that have changed
+        /// since the switch
         #[arg(long)]
         copy_keys: bool,
     },

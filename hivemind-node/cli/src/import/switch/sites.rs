@@ -1,4 +1,5 @@
-//! The sites that a command switches: their hosts, the decision about them, and the guards of both directions.
+//! The sites that a command switches: their hosts, the decision about them, and the guards of both
+//! directions.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -21,7 +22,8 @@ use crate::import::consul::connection::{ConnectionArgs, Consul};
 use crate::terminal::printer::Printer;
 use hivemind_core::duration_text::parse as parse_duration;
 
-/// The time between two questions to a host. It accepts only one new connection per second from another one.
+/// The time between two questions to a host. It accepts only one new connection per second from
+/// another one.
 pub(super) const ROUND: Duration = Duration::from_millis(1_500);
 const HOSTS: &str = "/api/v1/consul-hosts";
 /// The number of hosts that are asked at once.
@@ -35,7 +37,8 @@ pub struct SwitchArgs {
     /// Only the hosts of this site. Can be repeated. Default: the whole cluster
     #[arg(long, value_name = "NAME")]
     site: Vec<SiteName>,
-    /// Go on despite held locks, keys that are not copied, and hosts that cannot be asked. A lock can then have two holders
+    /// Go on despite held locks, keys that are not copied, and hosts that cannot be asked. A lock
+    /// can then have two holders
     #[arg(long)]
     force: bool,
     /// How long to wait for the agents, and for the hosts
@@ -258,7 +261,10 @@ impl<'a> Sites<'a> {
                     host.problem.as_deref().unwrap_or_default()
                 ));
             } else if !host.standby && (!switches || host.ports == PortOwner::Agent) {
-                obstacles.push(format!("{} takes each free port; set roles.consul_api.standby = true there, and restart it", host.name));
+                obstacles.push(format!(
+                    "{} takes each free port; set roles.consul_api.standby = true there, and restart it",
+                    host.name
+                ));
             }
         }
         let datacenters: BTreeSet<&String> =
@@ -272,7 +278,9 @@ impl<'a> Sites<'a> {
             .iter()
             .filter(|host| shares_keys(host) && self.is_switched(host) != switches);
         if let Some(names) = some_names(left.map(|host| &host.name)) {
-            obstacles.push(format!("hosts of other sites share the keys and locks of this datacenter: {names}; include their sites"));
+            obstacles.push(format!(
+                "hosts of other sites share the keys and locks of this datacenter: {names}; include their sites"
+            ));
         }
         let named: BTreeSet<_> = self
             .hosts
@@ -285,7 +293,9 @@ impl<'a> Sites<'a> {
             .any(|(_, one)| named.first().is_some_and(|(_, first)| one != first));
         if switches && has_several && (named.len() > self.names.len() || !self.are_declared) {
             let advice = "each site must name only one, and the feature v0-1-3 must be on";
-            obstacles.push(format!("the services of several datacenters would merge; {advice}; see `hivemind consul status`"));
+            obstacles.push(format!(
+                "the services of several datacenters would merge; {advice}; see `hivemind consul status`"
+            ));
         }
         if switches {
             obstacles.extend(
@@ -377,7 +387,8 @@ impl<'a> Sites<'a> {
         Ok(())
     }
 
-    /// The hosts for which the command still waits, with their problems. A forced command does not wait for a host without an answer.
+    /// The hosts for which the command still waits, with their problems. A forced command does not
+    /// wait for a host without an answer.
     pub(super) fn awaited(&self, is_done: impl Fn(&ConsulHost) -> bool) -> Option<String> {
         let hosts = self.hosts.iter().filter(|host| {
             if host.ports == PortOwner::Unknown {
@@ -394,7 +405,8 @@ impl<'a> Sites<'a> {
         }))
     }
 
-    /// The hosts of other sites use the keys of these sites by `?dc=`. A question makes them follow the decision at once.
+    /// The hosts of other sites use the keys of these sites by `?dc=`. A question makes them follow
+    /// the decision at once.
     pub(super) async fn tell_other_sites(&self) {
         let serving = self
             .other_hosts
@@ -409,7 +421,9 @@ impl<'a> Sites<'a> {
                 .filter(|host| host.ports == PortOwner::Unknown)
                 .map(|host| &host.name),
         ) {
-            self.printer.note(&format!("warning: these hosts of other sites have not answered, and can follow 30 s later: {names}"));
+            self.printer.note(&format!(
+                "warning: these hosts of other sites have not answered, and can follow 30 s later: {names}"
+            ));
         }
     }
 

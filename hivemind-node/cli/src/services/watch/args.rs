@@ -14,11 +14,13 @@ pub struct WatchArgs {
     /// What to watch: services, members, kv/PREFIX, app/NAME or srv/NAME. A template needs none
     #[arg(value_name = "LIST", required_unless_present = "template")]
     pub list: Option<Source>,
-    /// Jinja template for the output. It can use key(NAME), keys(PREFIX), service(NAME), app(NAME), srv(NAME), env(NAME), services, members,
-    /// host, and LIST. Repeat it with --output for several files
+    /// Jinja template for the output. It can use key(NAME), keys(PREFIX), service(NAME), app(NAME),
+    /// srv(NAME), env(NAME), services, members, host, and LIST. Repeat it with --output for several
+    /// files
     #[arg(long = "template", id = "template", value_name = "FILE")]
     pub templates: Vec<PathBuf>,
-    /// File to write, one for each template. It keeps its mode, owner, ACL and links. Default: standard output
+    /// File to write, one for each template. It keeps its mode, owner, ACL and links. Default:
+    /// standard output
     #[arg(
         long = "output",
         id = "output",
@@ -26,17 +28,20 @@ pub struct WatchArgs {
         requires = "template"
     )]
     pub outputs: Vec<PathBuf>,
-    /// Mode of the files, such as 600: once for all, or once for each. Default: that of the file, or 644 for a new one
+    /// Mode of the files, such as 600: once for all, or once for each. Default: that of the file,
+    /// or 644 for a new one
     #[arg(long = "mode", id = "mode", value_name = "MODE", requires = "output", value_parser = parse_mode)]
     pub modes: Vec<u32>,
-    /// Shell command that tests the new file, $HIVEMIND_FILE, before it is installed. Several are $HIVEMIND_FILE_1, $HIVEMIND_FILE_2 and so on
+    /// Shell command that tests the new file, $HIVEMIND_FILE, before it is installed. Several are
+    /// $HIVEMIND_FILE_1, $HIVEMIND_FILE_2 and so on
     #[arg(long, value_name = "COMMAND", requires = "output")]
     pub check: Option<String>,
-    /// Shell command to run once after files have changed. If it fails, the last good files return. Without a template, it gets the list as
-    /// JSON on standard input
+    /// Shell command to run once after files have changed. If it fails, the last good files return.
+    /// Without a template, it gets the list as JSON on standard input
     #[arg(long, value_name = "COMMAND")]
     pub exec: Option<String>,
-    /// Also list the services that clients should not use, for example because they fail or are drained
+    /// Also list the services that clients should not use, for example because they fail or are
+    /// drained
     #[arg(long)]
     pub all: bool,
     /// Stop after the first output. The exit status tells whether it succeeded

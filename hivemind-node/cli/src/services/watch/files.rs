@@ -19,7 +19,8 @@ use crate::value_parsers::is_standard_output;
 
 /// The time between two looks whether the files still exist.
 const LOST_CHECK_INTERVAL: Duration = Duration::from_secs(2);
-/// How long the next update can wait for the list of protected paths. Without a majority of the voters, it does not come.
+/// How long the next update can wait for the list of protected paths. Without a majority of the
+/// voters, it does not come.
 const PROTECTION_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// The outputs of all templates.

@@ -26,7 +26,8 @@ const RECONNECT_DELAYS: Backoff = Backoff::new(Duration::from_millis(100), Durat
 const POLL: Duration = Duration::from_secs(15);
 /// The time between two requests for the own host.
 const OWN_HOST_INTERVAL: Duration = Duration::from_secs(2);
-/// A secret may be revoked a little before its file is replaced. After this time, the refusal ends the command.
+/// A secret may be revoked a little before its file is replaced. After this time, the refusal ends
+/// the command.
 const NEW_SECRET_TIMEOUT: Duration = Duration::from_mins(1);
 /// The time between two looks at that file.
 const NEW_SECRET_INTERVAL: Duration = Duration::from_millis(250);
@@ -107,8 +108,9 @@ struct Follower {
 }
 
 impl Follower {
-    /// Updates the list until the node refuses the request. Reconnects whenever the connection is lost, and keeps the last list meanwhile.
-    /// With `--once`, returns an error instead if the node does not answer.
+    /// Updates the list until the node refuses the request. Reconnects whenever the connection is
+    /// lost, and keeps the last list meanwhile. With `--once`, returns an error instead if the node
+    /// does not answer.
     async fn run(self) -> CliError {
         let (args, printer) = (&self.shared.args, Printer::new(false));
         // Templates and commands need the passwords. The printed list may end up in a log.
@@ -164,7 +166,8 @@ impl Follower {
         }
     }
 
-    /// Requests each new state until the node does not answer. If the object does not exist, the last state stays.
+    /// Requests each new state until the node does not answer. If the object does not exist, the
+    /// last state stays.
     async fn poll(
         &self,
         path: &str,
@@ -196,7 +199,8 @@ impl Follower {
         });
     }
 
-    /// Applies the events of one stream until the connection is lost. Its first list replaces the current one as soon as it is complete.
+    /// Applies the events of one stream until the connection is lost. Its first list replaces the
+    /// current one as soon as it is complete.
     async fn receive(
         &self,
         path: &str,

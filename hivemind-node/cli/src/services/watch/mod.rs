@@ -39,7 +39,8 @@ const FIRST_LIST_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// Runs until SIGTERM. With `--once`, until the first output has succeeded or failed.
 pub(crate) async fn watch(server: &ServerArgs, args: &WatchArgs) -> Result<(), CliError> {
-    // JSON escapes control characters itself. In templates, texts of other hosts must not add lines.
+    // JSON escapes control characters itself. In templates, texts of other hosts must not add
+    // lines.
     let printer = Printer::new(args.templates.is_empty());
     let client = ApiClient::new(server, &printer)?;
     let output = Output::new(args, client.clone())?;
@@ -134,7 +135,8 @@ impl Watcher<'_> {
                 stop = signals.next() => return stop.result(),
                 () = self.printer.closed(), if prints => return Ok(()),
                 error = self.followers.failed() => {
-                    // A service manager starts this again and again, and no process lives long enough for the usual report.
+                    // A service manager starts this again and again, and no process lives long
+                    // enough for the usual report.
                     self.stuck.set(OutputState::Failing);
                     self.stuck.send().await;
                     return Err(error);
@@ -164,7 +166,8 @@ impl Watcher<'_> {
     }
 }
 
-/// Waits for the end of `work`, and also returns the last signal. A first SIGTERM lets a command finish; other signals are passed on to it.
+/// Waits for the end of `work`, and also returns the last signal. A first SIGTERM lets a command
+/// finish; other signals are passed on to it.
 async fn finish<T>(work: impl Future<Output = T>, signals: &mut StopSignals) -> (T, Option<Stop>) {
     let (mut work, mut last) = (std::pin::pin!(work), None);
     loop {
@@ -182,7 +185,8 @@ async fn finish<T>(work: impl Future<Output = T>, signals: &mut StopSignals) -> 
     }
 }
 
-/// Waits for a change, and then until the lists are quiet, but not longer than the longest delay. If the output waits, a change counts at once.
+/// Waits for a change, and then until the lists are quiet, but not longer than the longest delay.
+/// If the output waits, a change counts at once.
 async fn wait_for_change(lists: &mut watch::Receiver<Lists>, is_urgent: bool, args: &WatchArgs) {
     // The followers have the sender.
     let _ = lists.changed().await;

@@ -47,13 +47,22 @@ impl Output {
             args.outputs.len() <= 1 && args.outputs.iter().all(|path| is_standard_output(path));
         let needs_file = args.exec.is_some() || args.check.is_some() || !args.modes.is_empty();
         match (args.templates.as_slice(), &args.exec) {
-            ([], Some(exec)) => Ok(Output::Command { command: command(exec), last: None }),
+            ([], Some(exec)) => Ok(Output::Command {
+                command: command(exec),
+                last: None,
+            }),
             ([], None) => Ok(Output::Changes(Items::new())),
-            ([_], _) if prints && needs_file => {
-                Err(CliError::Usage("after a --template, --exec, --check and --mode need --output FILE: they are for that file".to_owned()))
-            }
-            ([template], _) if prints => Ok(Output::Text { template: template.clone() }),
-            _ => Ok(Output::Files(Box::new(Files::new(args, Table::new(client, None), command)?))),
+            ([_], _) if prints && needs_file => Err(CliError::Usage(
+                "after a --template, --exec, --check and --mode need --output FILE: they are for that file".to_owned(),
+            )),
+            ([template], _) if prints => Ok(Output::Text {
+                template: template.clone(),
+            }),
+            _ => Ok(Output::Files(Box::new(Files::new(
+                args,
+                Table::new(client, None),
+                command,
+            )?))),
         }
     }
 
@@ -69,7 +78,8 @@ impl Output {
         files.lost().await;
     }
 
-    /// Writes, passes on or prints `list` and what a template needs. Does nothing if that has not changed. Adds the sources to `used`.
+    /// Writes, passes on or prints `list` and what a template needs. Does nothing if that has not
+    /// changed. Adds the sources to `used`.
     pub(super) async fn apply(
         &mut self,
         list: Option<&Source>,

@@ -1,6 +1,8 @@
-//! Renders a template, which says itself what it needs: `key("db/port")`, `service("web")`, `members`.
+//! Renders a template, which says itself what it needs: `key("db/port")`, `service("web")`,
+//! `members`.
 //!
-//! A rendering stops at the first source that has not arrived. The watcher then follows that source too, and renders again.
+//! A rendering stops at the first source that has not arrived. The watcher then follows that source
+//! too, and renders again.
 
 use std::collections::BTreeSet;
 use std::env::VarError;
@@ -114,7 +116,8 @@ fn keys(reader: &Reader, prefix: &str, _: Option<&Value>) -> Result<Value, Strin
     let mut values = Map::new();
     for record in reader.items(Source::Keys(prefix.to_owned()), "")? {
         let key = record["subject"].as_str().unwrap_or_default();
-        // Consul stores a folder as an empty key. Neither that nor the mark of a protection is a setting.
+        // Consul stores a folder as an empty key. Neither that nor the mark of a protection is a
+        // setting.
         let is_folder = key.ends_with('/') && record["text"] == "";
         let is_mark = key.starts_with(PROTECTED) && prefix.is_empty();
         if !is_folder && !is_mark {
@@ -199,7 +202,8 @@ fn env(_: &Reader, name: &str, default: Option<&Value>) -> Result<Value, String>
     }
 }
 
-/// Renders a template, and adds the sources that it has asked for to `used`. The data of `list` become its variables.
+/// Renders a template, and adds the sources that it has asked for to `used`. The data of `list`
+/// become its variables.
 pub(super) fn render(
     path: &Path,
     list: Option<&Source>,
@@ -221,8 +225,14 @@ pub(super) fn render(
         let reader = Arc::clone(&reader);
         template.add_function(name, move |arguments| match arguments {
             [Value::String(first)] => function(&reader, first, None),
-            [Value::String(first), second] if matches!(name, "key" | "service" | "near" | "env") => function(&reader, first, Some(second)),
-            _ => Err(format!("write {name}(\"NAME\"); only key(), service(), near() and env() have a second argument")),
+            [Value::String(first), second]
+                if matches!(name, "key" | "service" | "near" | "env") =>
+            {
+                function(&reader, first, Some(second))
+            }
+            _ => Err(format!(
+                "write {name}(\"NAME\"); only key(), service(), near() and env() have a second argument"
+            )),
         });
     }
     let mut render = || {

@@ -51,7 +51,8 @@ impl Item {
     }
 }
 
-/// An instance or a member. The API leaves out empty labels, but in a template a missing field is an error.
+/// An instance or a member. The API leaves out empty labels, but in a template a missing field is
+/// an error.
 #[derive(Serialize)]
 struct Labeled<'a, T> {
     #[serde(flatten)]
@@ -59,7 +60,8 @@ struct Labeled<'a, T> {
     labels: BTreeMap<String, String>,
 }
 
-/// The items of a source, by a key that identifies and sorts them. An object is one item, or none if it does not exist.
+/// The items of a source, by a key that identifies and sorts them. An object is one item, or none
+/// if it does not exist.
 pub(super) type Items = BTreeMap<String, Item>;
 
 /// What an event says about an item.
@@ -97,7 +99,8 @@ impl Source {
                 "/srv/{service}?passwords={}",
                 if shows_passwords { "shown" } else { "hidden" }
             ),
-            // With a filter, a key that the reader may not see is refused, and does not seem to be missing.
+            // With a filter, a key that the reader may not see is refused, and does not seem to be
+            // missing.
             Source::Key(key) => format!("/api/v1/kv?filter={}", percent_encoded(&stored_key(key))),
             Source::Keys(prefix) => format!(
                 "/api/v1/kv?prefix={}",
@@ -216,7 +219,8 @@ impl Source {
         .0
     }
 
-    /// Reports a name that is probably a mistake, after its first list was empty. An empty list is a valid result only for a prefix.
+    /// Reports a name that is probably a mistake, after its first list was empty. An empty list is
+    /// a valid result only for a prefix.
     pub(super) fn check_empty(&self, printer: &Printer) -> Result<(), CliError> {
         let (Source::Key(written) | Source::Keys(written)) = self else {
             return Ok(());
@@ -234,12 +238,16 @@ impl Source {
     /// The message for a source that has not arrived in time.
     pub(super) fn missing(&self) -> String {
         match self {
-            Source::Application(name) => format!(
-                "the application {name} does not exist yet; create it with `hivemind app set`"
-            ),
-            Source::Key(key) => format!(
-                "the key {key} does not exist; set it, or give key() a default as its second argument"
-            ),
+            Source::Application(name) => {
+                format!(
+                    "the application {name} does not exist yet; create it with `hivemind app set`"
+                )
+            }
+            Source::Key(key) => {
+                format!(
+                    "the key {key} does not exist; set it, or give key() a default as its second argument"
+                )
+            }
             Source::OwnHost => "the node is not a member yet; see `hivemind status`".to_owned(),
             _ => format!(
                 "the node does not know all {}s yet; see `hivemind status`",

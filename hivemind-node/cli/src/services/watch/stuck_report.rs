@@ -58,7 +58,8 @@ impl StuckReport {
         self.state.send_replace(state);
     }
 
-    /// Waits for an update. After half of a command's time limit, it counts as failing, so a command that hangs is reported within a minute.
+    /// Waits for an update. After half of a command's time limit, it counts as failing, so a
+    /// command that hangs is reported within a minute.
     pub(super) async fn during<T>(&self, update: impl Future<Output = T>, limit: Duration) -> T {
         let mut update = std::pin::pin!(update);
         if let Ok(result) = timeout(limit / 2, &mut update).await {
@@ -97,7 +98,8 @@ impl StuckReport {
         }
     }
 
-    /// Sends one report. Returns the reason if the node refuses it. The followers already say if it does not answer.
+    /// Sends one report. Returns the reason if the node refuses it. The followers already say if it
+    /// does not answer.
     pub(super) async fn send(&self) -> Option<String> {
         let mut body = self.body.clone()?;
         body.waits = *self.state.borrow() == OutputState::Waiting;

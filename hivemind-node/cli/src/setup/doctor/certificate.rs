@@ -22,7 +22,10 @@ pub(super) fn check(
     let keys = match Ed25519Keys::from_pkcs8(key.as_pkcs8()) {
         Ok(keys) => Arc::new(keys),
         Err(error) => {
-            checks.push(fail("key", format!("{error}; restore the data folder, or move its content aside and run `hivemind join TOKEN`")));
+            checks.push(fail(
+                "key",
+                format!("{error}; restore the data folder, or move its content aside and run `hivemind join TOKEN`"),
+            ));
             return None;
         }
     };

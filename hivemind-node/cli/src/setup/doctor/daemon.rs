@@ -1,4 +1,5 @@
-//! Checks the daemon: its Unix socket, its status, the members that it reaches, and its systemd unit.
+//! Checks the daemon: its Unix socket, its status, the members that it reaches, and its systemd
+//! unit.
 
 use std::os::unix::fs::{FileTypeExt as _, MetadataExt as _};
 use std::path::Path;

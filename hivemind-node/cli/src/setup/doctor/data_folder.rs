@@ -19,7 +19,8 @@ use super::{CheckResult, fail, ok, warn};
 const LOW_SPACE: u64 = 1 << 30;
 /// The minimum free space in bytes for a node to run.
 const MIN_SPACE: u64 = 64 << 20;
-/// The maximum sync latency without a warning. The cluster waits for a voter's disk with each commit.
+/// The maximum sync latency without a warning. The cluster waits for a voter's disk with each
+/// commit.
 const SLOW_SYNC: Duration = Duration::from_millis(50);
 /// The number of latency measurements. The median counts.
 const MEASUREMENTS: usize = 5;
@@ -157,7 +158,8 @@ fn check_space(folder: &Path) -> CheckResult {
     }
 }
 
-/// The check result for a measured latency. An error fails the check, except if only this user cannot write.
+/// The check result for a measured latency. An error fails the check, except if only this user
+/// cannot write.
 fn sync_result(latency: io::Result<Duration>) -> CheckResult {
     match latency {
         Ok(latency) if latency > SLOW_SYNC => warn(

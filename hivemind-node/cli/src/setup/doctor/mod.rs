@@ -62,15 +62,15 @@ struct DoctorReport {
     checks: Vec<CheckResult>,
 }
 
-/// Runs all checks. Writes only a temporary file, to measure the disk. Contacts only this host's daemon, its resolver and the seeds.
+/// Runs all checks. Writes only a temporary file, to measure the disk. Contacts only this host's
+/// daemon, its resolver and the seeds.
 pub(crate) async fn doctor(server: &ServerArgs, printer: &Printer) -> Result<(), CliError> {
     if server.endpoint.is_some() {
         let message = "`hivemind doctor` checks the machine on which it runs; run it there, without --endpoint";
         return Err(CliError::Usage(message.to_owned()));
     }
     if server.uses_lite() {
-        printer
-            .note("this checks whether a daemon can run here, whose ports your hivemind-lite may use. For lite, run `hivemind problems`");
+        printer.note("this checks whether a daemon can run here, whose ports your hivemind-lite may use. For lite, run `hivemind problems`");
     }
     let progress = printer.progress("checking this host".to_owned());
     let checks = run_checks(server).await;
@@ -139,13 +139,15 @@ async fn run_checks(server: &ServerArgs) -> Vec<CheckResult> {
             }
             checks.extend(network::check_seeds(&settings, identity.as_ref()).await);
         }
-        // The daemon connects to the seeds itself, but a name that does not resolve can keep it from joining, now or later.
+        // The daemon connects to the seeds itself, but a name that does not resolve can keep it
+        // from joining, now or later.
         Some(_) => checks.extend(network::check_seeds(&settings, None).await),
     }
     checks
 }
 
-/// Has each role of the settings check whether it can work. `daemon` is the daemon's status, if it is running.
+/// Has each role of the settings check whether it can work. `daemon` is the daemon's status, if it
+/// is running.
 fn check_roles(settings: &NodeSettings, daemon: Option<&Status>) -> Vec<CheckResult> {
     let mut checks = Vec::new();
     for mut role in settings.create_roles() {

@@ -20,7 +20,8 @@ use tokio::task::JoinSet;
 
 use super::{CheckResult, CheckStatus, fail, ok, warn};
 
-/// Checks that the node's ports are free, or used by the daemon. `daemon` is its status, if it is running.
+/// Checks that the node's ports are free, or used by the daemon. `daemon` is its status, if it is
+/// running.
 pub(super) fn check_ports(settings: &NodeSettings, daemon: Option<&Status>) -> Vec<CheckResult> {
     let is_running = daemon.is_some();
     let mut checks = vec![
@@ -123,7 +124,8 @@ fn port_result(
 /// At most this many known members are asked if the seeds do not answer.
 const MAX_ASKED_MEMBERS: usize = 5;
 
-/// The members that this node knew last, except those on other ships. Their addresses may belong to any machine here.
+/// The members that this node knew last, except those on other ships. Their addresses may belong to
+/// any machine here.
 fn known_members(settings: &NodeSettings) -> Vec<MemberInfo> {
     let mut members = read_last_members(&settings.data_dir);
     let site = members
@@ -170,8 +172,8 @@ pub(super) async fn check_mtu(settings: &NodeSettings) -> Option<CheckResult> {
     ))
 }
 
-/// Resolves the names of the seeds. With an identity, also connects to the seeds and checks the membership. Pass it only if the daemon is
-/// not running: the daemon connects to the seeds itself.
+/// Resolves the names of the seeds. With an identity, also connects to the seeds and checks the
+/// membership. Pass it only if the daemon is not running: the daemon connects to the seeds itself.
 pub(super) async fn check_seeds(
     settings: &NodeSettings,
     identity: Option<&NodeIdentity>,
@@ -181,7 +183,10 @@ pub(super) async fn check_seeds(
         let addresses = match seed.resolve().await {
             Ok(addresses) => addresses,
             Err(error) => {
-                checks.push(warn("seed", format!("cannot resolve {seed}: {error}; check the spelling and the DNS resolver of this host")));
+                checks.push(warn(
+                    "seed",
+                    format!("cannot resolve {seed}: {error}; check the spelling and the DNS resolver of this host"),
+                ));
                 continue;
             }
         };
@@ -197,9 +202,10 @@ pub(super) async fn check_seeds(
                     reachable.push(address);
                     ok("seed", format!("{shown} answers"))
                 }
-                Err(error) => {
-                    warn("seed", format!("{shown} {error}: check that the node is running, and that firewalls allow this UDP port"))
-                }
+                Err(error) => warn(
+                    "seed",
+                    format!("{shown} {error}: check that the node is running, and that firewalls allow this UDP port"),
+                ),
             });
         }
     }
@@ -226,7 +232,8 @@ pub(super) async fn check_seeds(
     checks
 }
 
-/// Looks for a process on another machine that runs with this node's key. While it runs, the daemon of this machine does not start.
+/// Looks for a process on another machine that runs with this node's key. While it runs, the daemon
+/// of this machine does not start.
 pub(super) async fn check_other_instance(
     settings: &NodeSettings,
     identity: &NodeIdentity,
@@ -291,7 +298,8 @@ async fn ask_known_members(
     result
 }
 
-/// Checks that the cluster still accepts this node's key, by requesting a certificate. The certificate is discarded.
+/// Checks that the cluster still accepts this node's key, by requesting a certificate. The
+/// certificate is discarded.
 async fn check_membership(
     settings: &NodeSettings,
     identity: &NodeIdentity,

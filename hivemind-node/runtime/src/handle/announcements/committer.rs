@@ -1,4 +1,5 @@
-//! The task that writes announcements to the registry when the link has returned. The voters check the rights of their callers.
+//! The task that writes announcements to the registry when the link has returned. The voters check
+//! the rights of their callers.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -18,7 +19,8 @@ use super::own_entries::{Outcome, OwnEntry};
 use super::uptime_ms;
 use crate::handle::NodeHandle;
 
-/// Each commit takes two round trips. One after the other, the last entries would miss each short contact.
+/// Each commit takes two round trips. One after the other, the last entries would miss each short
+/// contact.
 const CONCURRENT_COMMITS: usize = 64;
 const PAUSE: Duration = Duration::from_millis(250);
 const RETRIES: Backoff = Backoff::new(PAUSE, Duration::from_secs(30));

@@ -1,4 +1,5 @@
-//! Decides whether the site of this host is cut off. The voters' mark cannot: it arrives only when the link returns.
+//! Decides whether the site of this host is cut off. The voters' mark cannot: it arrives only when
+//! the link returns.
 
 use std::time::Duration;
 
@@ -7,7 +8,8 @@ use tokio::time::{Instant, sleep};
 
 use crate::handle::NodeHandle;
 
-/// A request without an answer makes the node probe the voters at this interval. An election is shorter.
+/// A request without an answer makes the node probe the voters at this interval. An election is
+/// shorter.
 const DOUBT_INTERVAL: Duration = Duration::from_millis(1_500);
 const CHECK_INTERVAL: Duration = Duration::from_millis(100);
 
@@ -25,7 +27,8 @@ pub(super) fn can_be_cut_off(node: &NodeHandle) -> bool {
 }
 
 pub(super) fn is_cut_off(node: &NodeHandle) -> bool {
-    // A ship can take longer to become degraded than an entry lives, so the silence of the voters counts too.
+    // A ship can take longer to become degraded than an entry lives, so the silence of the voters
+    // counts too.
     let lacks_quorum = node.table_copies.silence.is_silent(RegionName::GLOBAL)
         || node.view().is_some_and(|view| view.condition.degraded);
     lacks_quorum && can_be_cut_off(node)

@@ -126,7 +126,8 @@ impl Keeper {
             .query(|machine| machine.own_section(&section::kind()))
             .await
             .map_err(|error| error.to_string())?;
-        // The readers get the config of such a host only while it has the section, so they would miss its removal.
+        // The readers get the config of such a host only while it has the section, so they would
+        // miss its removal.
         if body.is_empty()
             && published.is_some()
             && !node

@@ -1,8 +1,10 @@
 //! Lets programs register instances on their own host while its site is cut off.
 //!
-//! Such an *announcement* is data of the host: it goes into a [section] of its config, which needs no quorum, and which only this host can
-//! sign. When the link returns, the [committer] writes it to the registry. The host also remembers what the quorum has taken through it,
-//! because no copy of the registry sees a renewal. So only this host can tell its site that such an entry has expired.
+//! Such an *announcement* is data of the host: it goes into a [section] of its config, which needs
+//! no quorum, and which only this host can sign. When the link returns, the [committer] writes it
+//! to the registry. The host also remembers what the quorum has taken through it, because no copy
+//! of the registry sees a renewal. So only this host can tell its site that such an entry has
+//! expired.
 
 mod committer;
 mod cut_off;
@@ -49,7 +51,8 @@ pub(crate) struct SharedAnnouncements {
     saved: watch::Sender<Saved>,
     /// Wakes the readers that wait for a change.
     published: watch::Sender<()>,
-    /// Requests share it, and a commit has it alone. Otherwise an announcement could overwrite a later request.
+    /// Requests share it, and a commit has it alone. Otherwise an announcement could overwrite a
+    /// later request.
     turns: RwLock<()>,
 }
 
@@ -120,7 +123,8 @@ impl<'a> Announcements<'a> {
         self.are_possible() && is_cut_off(self.node) && self.node.table_copies.registry().is_none()
     }
 
-    /// Writes or deletes an instance: by `with_quorum`, or else as an announcement. Returns its revision or [tag](Self::is_tag).
+    /// Writes or deletes an instance: by `with_quorum`, or else as an announcement. Returns its
+    /// revision or [tag](Self::is_tag).
     ///
     /// # Errors
     /// The error of `with_quorum`, or why the host refuses the announcement.
@@ -236,7 +240,8 @@ impl<'a> Announcements<'a> {
         });
     }
 
-    /// Refuses what the voters would refuse, as far as this node knows. Without a public form, the record is a deletion.
+    /// Refuses what the voters would refuse, as far as this node knows. Without a public form, the
+    /// record is a deletion.
     async fn announce(
         self,
         client: &RegionClient,
@@ -261,8 +266,7 @@ impl<'a> Announcements<'a> {
                 ..self.new_entry(client, record, public, None)
             };
             shared.change(|own| own.put(key, entry)).map_err(|NoRoom| {
-                let detail =
-                    "the site is cut off, and this host has no room for the announcement; make it smaller, or delete other instances";
+                let detail = "the site is cut off, and this host has no room for the announcement; make it smaller, or delete other instances";
                 rejection(ApiErrorKind::Conflict, detail.to_owned())
             })?;
         } else {
@@ -304,8 +308,8 @@ impl<'a> Announcements<'a> {
         Ok(check_registry_key(&access, right, key.as_str()).map_err(Refusal::Denied)?)
     }
 
-    /// Adds what this host knows better to the sorted records of a list, which is complete up to `through`. Returns whether it knows any
-    /// such entry, even if it has ended.
+    /// Adds what this host knows better to the sorted records of a list, which is complete up to
+    /// `through`. Returns whether it knows any such entry, even if it has ended.
     pub fn amend(
         self,
         client: &RegionClient,

@@ -1,4 +1,5 @@
-//! The entries with a lifetime that programs have registered on this host. These rules have no clock, disk or network.
+//! The entries with a lifetime that programs have registered on this host. These rules have no
+//! clock, disk or network.
 //!
 //! | state | begins when | the site hears of it |
 //! |---|---|---|
@@ -7,8 +8,9 @@
 //! | refused | the quorum has refused the announcement | no |
 //! | ended | it expires, or is deleted | if it has waited before, or once the site is cut off |
 //!
-//! A commit does not withdraw the notice, because the link can fail again before a reader has the record. It adds the revision, and each
-//! reader changes over when its copy gets there. So DNS has no gap.
+//! A commit does not withdraw the notice, because the link can fail again before a reader has the
+//! record. It adds the revision, and each reader changes over when its copy gets there. So DNS has
+//! no gap.
 
 use std::collections::BTreeMap;
 
@@ -20,14 +22,17 @@ use serde::{Deserialize, Serialize};
 use super::section::{self, Notice, Notices};
 use crate::handle::event_queue::entry::Caller;
 
-/// An entry that has ended stays until the link has worked for this time. By then, the readers have its deletion.
+/// An entry that has ended stays until the link has worked for this time. By then, the readers have
+/// its deletion.
 const LINGER_MS: u64 = 60_000;
 /// The file has the end of a committed entry this much later, so that few renewals write it.
 const SAVED_AHEAD_MS: u64 = 60_000;
-/// The maximum size of all entries, and of the notices. The latter leaves room in the section for entries that expire.
+/// The maximum size of all entries, and of the notices. The latter leaves room in the section for
+/// entries that expire.
 const MAX_BYTES: usize = 1 << 20;
 const MAX_NOTICE_BYTES: usize = 64 << 10;
-/// Beyond this number of entries that have ended, an entry is forgotten unless the voters may have it. A voyage can take months.
+/// Beyond this number of entries that have ended, an entry is forgotten unless the voters may have
+/// it. A voyage can take months.
 const MAX_ENDED: usize = 32;
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -81,7 +86,8 @@ pub(super) struct OwnEntries {
 }
 
 impl OwnEntries {
-    /// Continues with [saved](OwnEntries::to_save) entries. `elapsed_ms` has passed since the start of the node that saved them.
+    /// Continues with [saved](OwnEntries::to_save) entries. `elapsed_ms` has passed since the start
+    /// of the node that saved them.
     pub(super) fn from_saved(
         mut entries: BTreeMap<Subject, OwnEntry>,
         elapsed_ms: u64,
@@ -240,7 +246,8 @@ impl OwnEntries {
         Some(entry.clone())
     }
 
-    /// Notes the result for what [`OwnEntries::begin_commit`] has returned. An entry that has changed meanwhile goes on waiting.
+    /// Notes the result for what [`OwnEntries::begin_commit`] has returned. An entry that has
+    /// changed meanwhile goes on waiting.
     pub(super) fn finish_commit(&mut self, key: &Subject, sent: &OwnEntry, outcome: Outcome) {
         let Some(entry) = self.entries.get_mut(key) else {
             return;

@@ -22,23 +22,27 @@ use serde_json::{Map, Value, json};
 /// The content of the section, by the keys of the registry. It is JSON.
 pub(crate) type Notices = BTreeMap<Subject, Notice>;
 
-/// The last change of one entry. It counts for a reader whose copy of the registry does not have this change.
+/// The last change of one entry. It counts for a reader whose copy of the registry does not have
+/// this change.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Notice {
     /// The [public form](public_form) of the entry. `None`: it has ended.
     pub(crate) entry: Option<String>,
     pub(crate) author: String,
-    /// The records from this revision on are at least as new. `None`: the change is not committed yet.
+    /// The records from this revision on are at least as new. `None`: the change is not committed
+    /// yet.
     pub(crate) revision: Option<Revision>,
 }
 
 impl Notice {
-    /// Whether it is newer than a record with this revision, or than a copy that is complete up to it.
+    /// Whether it is newer than a record with this revision, or than a copy that is complete up to
+    /// it.
     pub(crate) fn is_newer_than(&self, known: Revision) -> bool {
         self.revision.is_none_or(|revision| revision > known)
     }
 
-    /// Whether a record of its key is outdated. A host can say that only of what was registered through it.
+    /// Whether a record of its key is outdated. A host can say that only of what was registered
+    /// through it.
     pub(crate) fn hides(&self, record: &Record, host: &NodeName) -> bool {
         self.is_newer_than(record.revision)
             && Entry::of(record).and_then(|entry| entry.member()).as_ref() == Some(host)
@@ -51,8 +55,8 @@ pub(super) fn publishes_services(host: NodeId, view: &View) -> bool {
         .is_some_and(|host| host.publishes(&ServiceSection::kind()))
 }
 
-/// Whether the notice of a host counts. A reader cannot check the rights of its caller, so the host must be able to add this instance by
-/// itself: with a host file, or with its own grants.
+/// Whether the notice of a host counts. A reader cannot check the rights of its caller, so the host
+/// must be able to add this instance by itself: with a host file, or with its own grants.
 pub(crate) fn may_announce(host: NodeId, key: &Subject, view: &View) -> bool {
     if publishes_services(host, view) {
         return true;
@@ -78,8 +82,9 @@ pub(super) fn encode(notices: &Notices) -> Bytes {
     }
 }
 
-/// What DNS servers and proxies need of an entry. A config can be read without a grant, so this lacks passwords, paths and further fields.
-/// `None` unless the entry is registered on the host of this view, and all its endpoints are there.
+/// What DNS servers and proxies need of an entry. A config can be read without a grant, so this
+/// lacks passwords, paths and further fields. `None` unless the entry is registered on the host of
+/// this view, and all its endpoints are there.
 pub(super) fn public_form(key: &Subject, entry: &Entry, view: &View) -> Option<String> {
     if entry.member()? != view.member(view.node)?.name || !may_announce(view.node, key, view) {
         return None;

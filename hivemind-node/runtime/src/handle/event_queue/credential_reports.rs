@@ -1,4 +1,5 @@
-//! Tells the region `global` whose secrets the queue stores. After a theft of this host, the operator must replace them.
+//! Tells the region `global` whose secrets the queue stores. After a theft of this host, the
+//! operator must replace them.
 
 use std::collections::BTreeSet;
 use std::time::Duration;

@@ -18,7 +18,8 @@ const MAX_SECRET_BYTES: usize = 64 << 10;
 /// An event that waits.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub(super) struct Entry {
-    /// The region recognizes a repetition by it. It stays the same if the event is set aside and retried.
+    /// The region recognizes a repetition by it. It stays the same if the event is set aside and
+    /// retried.
     pub(super) id: u128,
     pub(super) stream: StreamName,
     pub(super) caller: Caller,
@@ -27,7 +28,8 @@ pub(super) struct Entry {
     pub(super) event: QueuedEvent,
 }
 
-/// How many events of a request are queued. A crash can interrupt the request, and its repetition then adds the others.
+/// How many events of a request are queued. A crash can interrupt the request, and its repetition
+/// then adds the others.
 #[derive(Clone, Copy, Debug, Serialize, Deserialize)]
 pub(super) struct RequestProgress {
     pub(super) digest: u128,
@@ -83,9 +85,11 @@ pub(crate) struct Caller {
     pub(crate) credential: Option<SealedCredential>,
 }
 
-/// A secret that is encrypted with the key of the node. Its hash would prove nothing to the voters, because each member knows that.
+/// A secret that is encrypted with the key of the node. Its hash would prove nothing to the voters,
+/// because each member knows that.
 ///
-/// The key is in the same data folder. So this protects only a copy of the queue, and a thief of the host gets the secret.
+/// The key is in the same data folder. So this protects only a copy of the queue, and a thief of
+/// the host gets the secret.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct SealedCredential {
     pub(super) id: CredentialId,
@@ -95,7 +99,8 @@ pub(crate) struct SealedCredential {
 
 impl SealedCredential {
     pub(super) fn seal(id: CredentialId, secret: &PresentedSecret, keys: &Ed25519Keys) -> Self {
-        // Only equal secrets have equal nonces. So the events of one caller compare equal, and share a batch.
+        // Only equal secrets have equal nonces. So the events of one caller compare equal, and
+        // share a batch.
         let nonce = *secret.hash().0.first_chunk().expect("a hash has 32 bytes");
         let mut sealed = codec::encode(secret);
         cipher(keys)

@@ -17,7 +17,8 @@ use super::credential_reports::report_credentials;
 use super::region_queue::{Lengths, total};
 use crate::handle::NodeHandle;
 
-/// The time from a change to its report. With a link, most events are delivered by then, and need none.
+/// The time from a change to its report. With a link, most events are delivered by then, and need
+/// none.
 const DELAY: Duration = Duration::from_secs(3);
 const MAX_RETRY_DELAY: Duration = Duration::from_mins(5);
 
@@ -40,7 +41,8 @@ impl Reports {
     }
 }
 
-/// Whether the region counts events for this host although it has no queue. They are those of a former host with its name.
+/// Whether the region counts events for this host although it has no queue. They are those of a
+/// former host with its name.
 async fn has_inherited_report(node: &NodeHandle, host: &NodeName) -> bool {
     if node.wait_for_view(|_| true).await.is_none() {
         return false;

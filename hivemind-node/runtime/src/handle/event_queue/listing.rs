@@ -39,7 +39,8 @@ impl Selection {
     }
 }
 
-/// One pass over the events. It lasts from page to page, because a client names a page only by the number of events before it.
+/// One pass over the events. It lasts from page to page, because a client names a page only by the
+/// number of events before it.
 pub(super) struct Listing {
     selection: Selection,
     /// The number of all events when the pass began.
@@ -74,7 +75,8 @@ impl Listing {
         }
     }
 
-    /// Whether this pass has a page still ahead. A first page always begins a new pass, which checks the files.
+    /// Whether this pass has a page still ahead. A first page always begins a new pass, which
+    /// checks the files.
     pub(super) fn leads_to(&self, selection: &Selection, count: u64, skipped: u64) -> bool {
         self.selection == *selection && self.count == count && skipped > 0 && skipped >= self.passed
     }

@@ -1,4 +1,5 @@
-//! The events that programs have queued on this host. Each region has an [outbox](crate::outbox) for them, and a [sender].
+//! The events that programs have queued on this host. Each region has an [outbox](crate::outbox)
+//! for them, and a [sender].
 
 mod credential_reports;
 pub(super) mod entry;
@@ -46,7 +47,8 @@ use crate::outbox::{FOLDER, QUEUE_FOLDER};
 
 /// The default of the maximum size of the events for one region, in bytes.
 pub(crate) const DEFAULT_MAX_BYTES: u64 = 256 << 20;
-/// A host that leaves waits this long for the delivery of its events, and then for the report of the rest.
+/// A host that leaves waits this long for the delivery of its events, and then for the report of
+/// the rest.
 const DELIVERY_TIMEOUT: Duration = Duration::from_secs(3);
 const REPORT_TIMEOUT: Duration = Duration::from_secs(1);
 
@@ -112,7 +114,8 @@ impl<'a> EventQueue<'a> {
         EventQueue { node }
     }
 
-    /// Keeps the events in this data folder, and sends the stored ones. A predecessor is a former host with the same name.
+    /// Keeps the events in this data folder, and sends the stored ones. A predecessor is a former
+    /// host with the same name.
     pub(crate) fn start(self, data_folder: &Path, max_bytes: u64, may_have_predecessor: bool) {
         let queues = &self.node.queues;
         let storage = queues.storage.get_or_init(|| Storage {
@@ -330,7 +333,8 @@ impl<'a> EventQueue<'a> {
         })
     }
 
-    /// The events for all regions. Just after the start, it lacks those whose files are still being checked.
+    /// The events for all regions. Just after the start, it lacks those whose files are still being
+    /// checked.
     pub fn length(self) -> QueueLength {
         total(&self.node.queues.lengths.borrow())
     }
@@ -359,7 +363,8 @@ impl<'a> EventQueue<'a> {
             .expect("the node has a sender of the channel");
     }
 
-    /// Waits some seconds for the delivery of the events, because the host is about to leave. Returns how many remain.
+    /// Waits some seconds for the delivery of the events, because the host is about to leave.
+    /// Returns how many remain.
     pub async fn flush(self) -> u64 {
         if self.all_queues().is_empty() {
             return 0;
@@ -375,7 +380,8 @@ impl<'a> EventQueue<'a> {
         length.waiting + length.set_aside
     }
 
-    /// A page of the selected events that are set aside, without the first `skipped` ones. The page after the last one is empty.
+    /// A page of the selected events that are set aside, without the first `skipped` ones. The page
+    /// after the last one is empty.
     ///
     /// # Errors
     /// [`ClientError::QueueUnusable`].
@@ -398,7 +404,8 @@ impl<'a> EventQueue<'a> {
         Ok(Vec::new())
     }
 
-    /// Retries or drops the selected events, and returns their number. A damaged one can only be dropped.
+    /// Retries or drops the selected events, and returns their number. A damaged one can only be
+    /// dropped.
     ///
     /// # Errors
     /// [`ClientError::QueueUnusable`].

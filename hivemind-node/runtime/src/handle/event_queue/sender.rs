@@ -1,10 +1,11 @@
 //! Writes the queued events of one region to their streams.
 //!
-//! Each round sends the oldest events, with one command for each run of the same caller and stream. The commands travel together, and each
-//! requires the event before it. So a round takes one round trip, and keeps the order.
+//! Each round sends the oldest events, with one command for each run of the same caller and stream.
+//! The commands travel together, and each requires the event before it. So a round takes one round
+//! trip, and keeps the order.
 //!
-//! A round is as large as one [`Piece`], and a larger event takes several. The region tells how much it has, so neither a cut of the link
-//! nor a restart wastes more than the pieces under way.
+//! A round is as large as one [`Piece`], and a larger event takes several. The region tells how
+//! much it has, so neither a cut of the link nor a restart wastes more than the pieces under way.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -38,7 +39,8 @@ use crate::handle::pipeline::{Pipeline, max_piece};
 const RETRY_DELAYS: Backoff = Backoff::new(Duration::from_millis(250), Duration::from_secs(4));
 /// The approximate size of an event in a command, without its subject and body.
 const EVENT_OVERHEAD: usize = 16;
-/// The number of events in the first round, and in the one after a failure. It grows with each success.
+/// The number of events in the first round, and in the one after a failure. It grows with each
+/// success.
 const FIRST_ROUND: usize = 16;
 const MAX_ROUND: usize = 1_000;
 const MAX_COMMANDS: usize = 128;
@@ -55,7 +57,8 @@ pub(super) struct Sender {
     round: usize,
     /// The maximum size of the next round.
     size: PieceSize,
-    /// The id of the event that travels in pieces, and the number of its bytes that the region has confirmed.
+    /// The id of the event that travels in pieces, and the number of its bytes that the region has
+    /// confirmed.
     confirmed: Option<(u128, u64)>,
     /// Notified when a round has had an effect, or has a problem of its own.
     progress: Arc<Notify>,
@@ -179,7 +182,8 @@ impl Sender {
                 .is_some_and(|view| view.cluster_state.has_feature(V0_1_3))
     }
 
-    /// Sends pieces of an event, until a reply has an unexpected length. Returns 1 if the region has the whole event, and else 0.
+    /// Sends pieces of an event, until a reply has an unexpected length. Returns 1 if the region
+    /// has the whole event, and else 0.
     async fn write_pieces(&mut self, entry: &Entry) -> Result<usize, ClientError> {
         let start = self
             .confirmed
@@ -222,7 +226,8 @@ impl Sender {
         Ok(usize::from(self.confirmed == Some((entry.id, total))))
     }
 
-    /// Returns how many of the events the region has, from the first one on. An error concerns the first command.
+    /// Returns how many of the events the region has, from the first one on. An error concerns the
+    /// first command.
     async fn write(&mut self, entries: &[Entry]) -> Result<usize, ClientError> {
         let mut calls = Vec::new();
         let mut bytes = 0;
@@ -299,7 +304,8 @@ impl Sender {
 
     /// Sets the events of a command aside, or prepares a round that finds the ones at fault.
     async fn handle_refusal(&mut self, run: Vec<Entry>, error: Refusal) -> Result<(), ClientError> {
-        // An earlier attempt may have succeeded without an answer, before the caller lost its rights.
+        // An earlier attempt may have succeeded without an answer, before the caller lost its
+        // rights.
         let question = encode(self.empty_batch(&run[0]));
         let count = arrived(
             propose(

@@ -53,7 +53,8 @@ impl Shares {
         })
     }
 
-    /// Whether a caller may add `bytes` to a full queue. The largest caller may not, and half of the reserve is only for small ones.
+    /// Whether a caller may add `bytes` to a full queue. The largest caller may not, and half of
+    /// the reserve is only for small ones.
     pub(super) fn has_reserve_for(&self, caller: &Caller, bytes: u64, limit: u64) -> bool {
         let own = self.0.get(&Owner::of(caller)).copied().unwrap_or(0) + bytes;
         let is_largest = self.0.values().all(|share| *share <= own);

@@ -1,4 +1,5 @@
-//! Reports a queue that does not advance although its host has contact. The voters learn that with the host's other problems.
+//! Reports a queue that does not advance although its host has contact. The voters learn that with
+//! the host's other problems.
 
 use std::time::Duration;
 
@@ -10,7 +11,8 @@ use tokio::time::sleep;
 use super::region_queue::RegionQueue;
 use crate::handle::NodeHandle;
 
-/// A queue has stalled after this many seconds of contact without progress. A ship can take 32 s to notice that a contact has ended.
+/// A queue has stalled after this many seconds of contact without progress. A ship can take 32 s to
+/// notice that a contact has ended.
 const PATIENCE_SECONDS: u32 = 40;
 
 /// Shows the problem while it lasts. It never returns.

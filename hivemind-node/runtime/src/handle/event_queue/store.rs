@@ -1,7 +1,8 @@
 //! The waiting and the set-aside events for one region, on the disk.
 //!
-//! An event is added to its next place before it is removed from the last one. If a crash or an error leaves it in both, the
-//! store removes the duplicate before it sends anything. The region remembers too few ids to recognize it much later.
+//! An event is added to its next place before it is removed from the last one. If a crash or an
+//! error leaves it in both, the store removes the duplicate before it sends anything. The region
+//! remembers too few ids to recognize it much later.
 
 use std::collections::BTreeSet;
 use std::io;
@@ -74,7 +75,8 @@ pub(super) struct Store {
 
 impl Store {
     pub(super) fn open(folder: &Path, budget: &DiskBudget) -> io::Result<Self> {
-        // The ids do not continue those on the disk, because a folder that was restored from a backup would use some twice.
+        // The ids do not continue those on the disk, because a folder that was restored from a
+        // backup would use some twice.
         let mut random = [0; 16];
         SystemRandom::new()
             .fill(&mut random[1..])
@@ -107,7 +109,8 @@ impl Store {
         QueueLength::new(self.waiting.count(), self.set_aside.count())
     }
 
-    /// Adds the events that no earlier attempt of the request has added. `max_bytes` is the limit without the reserve.
+    /// Adds the events that no earlier attempt of the request has added. `max_bytes` is the limit
+    /// without the reserve.
     pub(super) fn add(
         &mut self,
         new: NewEvents,
@@ -219,7 +222,8 @@ impl Store {
         Ok(shares)
     }
 
-    /// Up to `limit` of the oldest waiting events. If these begin with damaged ones, it sets them aside, and returns none.
+    /// Up to `limit` of the oldest waiting events. If these begin with damaged ones, it sets them
+    /// aside, and returns none.
     pub(super) fn oldest(&mut self, limit: usize) -> io::Result<Vec<Entry>> {
         self.remove_duplicates()?;
         let entries = self.waiting.oldest(limit)?;
@@ -248,7 +252,8 @@ impl Store {
 
     /// Like [`Store::confirm`], for events that the region has refused.
     pub(super) fn refuse(&mut self, entries: &[Entry], reason: &str) -> io::Result<()> {
-        // The events only move, and those behind them wait for that. But a reason for each one takes further room.
+        // The events only move, and those behind them wait for that. But a reason for each one
+        // takes further room.
         let reason_bytes = (reason.len() * entries.len()) as u64;
         let has_room = self
             .budget
@@ -368,7 +373,8 @@ impl Store {
         })
     }
 
-    /// Leaves out the duplicates. Each step frees its room, so that repeated failures do not fill the disk.
+    /// Leaves out the duplicates. Each step frees its room, so that repeated failures do not fill
+    /// the disk.
     fn move_set_aside(&mut self, decide: impl Fn(SetAside) -> Fate) -> io::Result<u64> {
         let mut ids = if self.may_have_duplicates {
             self.waiting_ids()?

@@ -1,4 +1,5 @@
-//! A sequence of changes in a database of sled. The first write creates it, and it is deleted if it is damaged.
+//! A sequence of changes in a database of sled. The first write creates it, and it is deleted if it
+//! is damaged.
 //!
 //! | sled | so this module |
 //! |---|---|
@@ -7,8 +8,8 @@
 //! | leaves removed values in its file, which never shrinks | can [replace](Database::rewrite) the database with a new one |
 //! | can skip a damaged part of its log without an error | ends each write with a checksum of all entries |
 //!
-//! This is format 2. In format 1, each key has an entry of its own. Both have the same checksum, so version 0.1.1 opens format 2, and
-//! removes its entries as unknown ones.
+//! This is format 2. In format 1, each key has an entry of its own. Both have the same checksum, so
+//! version 0.1.1 opens format 2, and removes its entries as unknown ones.
 
 use std::fs::{self, DirBuilder, File};
 use std::io;
@@ -30,7 +31,8 @@ const CACHE_BYTES: u64 = 256 << 10;
 /// The maximum size of a value in sled. Up to about 8,000 of them stay in its memory.
 const PIECE_BYTES: usize = 1 << 10;
 const PIECES_PER_FLUSH: u64 = 512;
-/// Its value is the number of pieces of all complete writes. No key of format 1 starts with its first byte.
+/// Its value is the number of pieces of all complete writes. No key of format 1 starts with its
+/// first byte.
 const COUNT_KEY: &[u8] = &[0xfe, FORMAT];
 const CHECKSUM_KEY: &[u8] = &[0xff];
 /// Only in format 1. It is not part of the checksum.
@@ -62,12 +64,14 @@ pub(super) enum DatabaseError {
 #[derive(Debug)]
 pub(super) struct Database {
     folder: PathBuf,
-    /// Only for a database that this process has created. After some kinds of damage, sled opens one, and then forgets each write.
+    /// Only for a database that this process has created. After some kinds of damage, sled opens
+    /// one, and then forgets each write.
     writer: Option<Writer>,
 }
 
 impl Database {
-    /// Completes or removes a rewrite that a crash has interrupted. Until the first write, sled takes no memory and no thread.
+    /// Completes or removes a rewrite that a crash has interrupted. Until the first write, sled
+    /// takes no memory and no thread.
     pub(super) fn new(folder: PathBuf) -> Self {
         if !folder.exists() {
             // Usually there is none.
@@ -85,7 +89,8 @@ impl Database {
         &self.folder
     }
 
-    /// Passes the changes of all complete writes to `apply`, in their order. After an error, the caller must discard them.
+    /// Passes the changes of all complete writes to `apply`, in their order. After an error, the
+    /// caller must discard them.
     pub(super) fn read(&self, apply: impl FnMut(Change)) -> Result<(), DatabaseError> {
         if !self.folder.exists() {
             return Ok(());
@@ -110,7 +115,8 @@ impl Database {
     /// Adds all changes, or none. Returns their size in bytes. A power failure can lose them.
     ///
     /// # Errors
-    /// [`DatabaseError::NeedsRewrite`] before the first rewrite, after any error, and if the file exceeds `max_file_bytes`.
+    /// [`DatabaseError::NeedsRewrite`] before the first rewrite, after any error, and if the file
+    /// exceeds `max_file_bytes`.
     pub(super) fn append(
         &mut self,
         changes: impl Iterator<Item = Change>,
@@ -124,7 +130,8 @@ impl Database {
         })
     }
 
-    /// Replaces the database with one that has only these changes. Returns their size in bytes. A crash keeps one of the two.
+    /// Replaces the database with one that has only these changes. Returns their size in bytes. A
+    /// crash keeps one of the two.
     pub(super) fn rewrite(
         &mut self,
         changes: impl Iterator<Item = Change>,
@@ -135,7 +142,8 @@ impl Database {
             let mut writer = Writer::create(&new)?;
             let bytes = writer.write(changes, u64::MAX)?;
             if self.folder.exists() {
-                // Otherwise, a power failure could lose copies that have been on the disk for a long time.
+                // Otherwise, a power failure could lose copies that have been on the disk for a
+                // long time.
                 writer.file.sync_data()?;
                 fs::rename(&self.folder, self.folder.with_extension(OLD))?;
             }
@@ -329,7 +337,8 @@ fn guarded<T>(call: impl FnOnce() -> Result<T, DatabaseError>) -> Result<T, Data
     catch_panic(call).unwrap_or_else(|message| Err(DatabaseError::Panic(message)))
 }
 
-/// Removes a folder, or a file in its place. If it stays, the next rewrite fails, and that is reported.
+/// Removes a folder, or a file in its place. If it stays, the next rewrite fails, and that is
+/// reported.
 fn remove(path: &Path) {
     let _ = fs::remove_dir_all(path).or_else(|_| fs::remove_file(path));
 }

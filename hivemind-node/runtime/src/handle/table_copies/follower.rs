@@ -33,12 +33,13 @@ const RETRY_DELAY: Duration = Duration::from_secs(1);
 const RETRIES: Backoff = Backoff::new(Duration::from_millis(50), RETRY_DELAY);
 /// The time between attempts while the voters refuse a copy that the node needs.
 const REFUSED_DELAY: Duration = Duration::from_secs(5);
-/// A table that could not be copied, for example because it is too large, is tried again with the first read after this time.
+/// A table that could not be copied, for example because it is too large, is tried again with the
+/// first read after this time.
 const RETRY_AFTER: Duration = Duration::from_secs(60);
 
 impl TableCopies {
-    /// Keeps the copies in this data folder, if there is one, and continues its copies. Call it before any program reads a table, and after
-    /// [`TableCopies::keep_instances`].
+    /// Keeps the copies in this data folder, if there is one, and continues its copies. Call it
+    /// before any program reads a table, and after [`TableCopies::keep_instances`].
     pub(crate) async fn load(
         &self,
         folder: Option<PathBuf>,
@@ -157,7 +158,8 @@ enum End {
     NotNeeded,
     /// The table does not exist.
     Missing,
-    /// This node must not read the table, or has all its records already, or the table is larger than all copies may be.
+    /// This node must not read the table, or has all its records already, or the table is larger
+    /// than all copies may be.
     Impossible,
 }
 
@@ -203,7 +205,8 @@ impl Follower {
         }
     }
 
-    /// Waits until the table exists. A table that this node may not read also seems to be missing at first.
+    /// Waits until the table exists. A table that this node may not read also seems to be missing
+    /// at first.
     async fn wait_for_table(&self) {
         while self.is_kept() {
             let exists = self.client.wait_for_stream(&self.id.table).await;
@@ -295,7 +298,8 @@ impl Follower {
                 Ok((records, position, subscription)) => {
                     self.receive(records, position, subscription)
                 }
-                // The copy stays until the salvage. Without it, the roles would take the table for empty.
+                // The copy stays until the salvage. Without it, the roles would take the table for
+                // empty.
                 Err(error) if is_temporary(&error) || error.is_about_lost_records() => {
                     let contact = self
                         .copies
@@ -338,7 +342,8 @@ impl Follower {
             .set_problems_of(&format!("copy of {table}"), ProblemKind::Role, problem);
     }
 
-    /// Whether the voters would send only some keys. Such a copy would give wrong answers to readers with more rights.
+    /// Whether the voters would send only some keys. Such a copy would give wrong answers to
+    /// readers with more rights.
     fn reads_only_paths(&self, view: &View) -> bool {
         let (region, table) = (&*self.id.region, self.id.table.as_str());
         let has_paths = |grants: &Grants| grants.paths(Right::Read, region, table).next().is_some();
@@ -358,7 +363,8 @@ impl Follower {
             .is_some_and(|entry| entry.subscriber.is_some())
     }
 
-    /// Continues after the copy if it has these keys from this Raft group. Otherwise, lists all keys first. The copy serves meanwhile.
+    /// Continues after the copy if it has these keys from this Raft group. Otherwise, lists all
+    /// keys first. The copy serves meanwhile.
     fn start_watcher(&mut self, wanted: &Subscription) -> TableWatcher {
         self.next_copy = None;
         let mut entries = self.copies.entries();

@@ -1,8 +1,10 @@
-//! Copies of tables on nodes that are not voters of their region. If no voter answers, the node answers local reads with them.
+//! Copies of tables on nodes that are not voters of their region. If no voter answers, the node
+//! answers local reads with them.
 //!
-//! The first read of a table starts a [follower], which lists all keys and then receives each change. The copies are also on disk, so that
-//! they survive a restart. Their number and size are limited: the table that was not read for the longest time goes first. Copies that
-//! the node itself needs do not count: only the size of their region limits them.
+//! The first read of a table starts a [follower], which lists all keys and then receives each
+//! change. The copies are also on disk, so that they survive a restart. Their number and size are
+//! limited: the table that was not read for the longest time goes first. Copies that the node
+//! itself needs do not count: only the size of their region limits them.
 
 mod database;
 mod database_thread;
@@ -40,13 +42,16 @@ use super::NodeHandle;
 
 /// The maximum number of tables that programs read.
 const MAX_TABLES: usize = 32;
-/// The maximum size of their copies together, in bytes. The lists of keys that are not complete yet have the same limit.
+/// The maximum size of their copies together, in bytes. The lists of keys that are not complete yet
+/// have the same limit.
 const MAX_BYTES: u64 = 64 << 20;
-/// A copy that got no answer from a voter for this time is stale. Voters answer every two seconds if nothing changes.
+/// A copy that got no answer from a voter for this time is stale. Voters answer every two seconds
+/// if nothing changes.
 const STALE_AFTER: Duration = Duration::from_secs(8);
 /// A query waits this long for a change of a copy, as it would on a voter.
 const MAX_WAIT: Duration = Duration::from_secs(2);
-/// A read without an answer for this time makes the node check whether the voters are [silent](silence).
+/// A read without an answer for this time makes the node check whether the voters are
+/// [silent](silence).
 const DOUBT_AFTER: Duration = Duration::from_millis(100);
 
 /// Identifies a table.
@@ -100,7 +105,8 @@ struct Entry {
     copy: Option<TableCopy>,
     /// The Raft group from which the copy is. A region that was created again has another one.
     group: Option<GroupId>,
-    /// The keys that the copy has. After a change of the setting, they differ from it until all keys are listed again.
+    /// The keys that the copy has. After a change of the setting, they differ from it until all
+    /// keys are listed again.
     prefixes: CopyPrefixes,
     /// What programs have read, if the table is the registry.
     read_parts: RegistryParts,
@@ -115,7 +121,8 @@ struct Entry {
     updated: Timestamp,
     last_read: u64,
     follower: FollowerState,
-    /// Gets each new state of a table that the node itself needs. Such a copy stays as long as the node runs, also on voters.
+    /// Gets each new state of a table that the node itself needs. Such a copy stays as long as the
+    /// node runs, also on voters.
     subscriber: Option<watch::Sender<KeptTable>>,
     /// Wakes the queries that wait for a change of the copy.
     changed: watch::Sender<()>,
@@ -161,7 +168,8 @@ impl Default for FollowerState {
 /// An answer from a copy.
 pub(crate) struct CopiedAnswer {
     pub(crate) answer: Result<Reply, Refusal>,
-    /// The answer is as old as this. `None`: the copy is up to date, apart from changes that are on their way.
+    /// The answer is as old as this. `None`: the copy is up to date, apart from changes that are on
+    /// their way.
     pub(crate) stale_since: Option<Timestamp>,
 }
 
@@ -178,7 +186,8 @@ pub struct CopyStatus {
     pub keys: usize,
     /// The size of the records in bytes.
     pub bytes: u64,
-    /// The last time at which a voter answered, if that was too long ago. `None`: the copy is up to date.
+    /// The last time at which a voter answered, if that was too long ago. `None`: the copy is up to
+    /// date.
     pub stale_since: Option<Timestamp>,
 }
 
@@ -236,7 +245,8 @@ impl TableCopies {
         }
     }
 
-    /// Copies the instances in the registry as long as the node runs, beginning with [`TableCopies::load`]. Returns each new state.
+    /// Copies the instances in the registry as long as the node runs, beginning with
+    /// [`TableCopies::load`]. Returns each new state.
     pub(crate) fn keep_instances(&self) -> watch::Receiver<KeptTable> {
         let id = TableId::registry();
         let mut entries = self.entries();
@@ -313,7 +323,8 @@ impl TableCopies {
             .is_some_and(|entry| entry.copy.is_some())
     }
 
-    /// The error for a query that no voter answers, if the copy of its table leaves out some of its keys.
+    /// The error for a query that no voter answers, if the copy of its table leaves out some of its
+    /// keys.
     pub(crate) fn refusal(&self, region: &Arc<str>, query: &Query) -> Option<ClientError> {
         let (Query::Newest { stream, .. } | Query::Records { stream, .. }) = query else {
             return None;
@@ -340,7 +351,8 @@ impl TableCopies {
         })
     }
 
-    /// Ends when no voter of the region answers. A read waits for it beside its answer. Without a copy of a table, it never ends.
+    /// Ends when no voter of the region answers. A read waits for it beside its answer. Without a
+    /// copy of a table, it never ends.
     pub(crate) async fn until_silent(&self, node: &NodeHandle, region: &Arc<str>) {
         if !self.silence.is_silent(region) {
             sleep(DOUBT_AFTER).await;
@@ -369,8 +381,8 @@ impl TableCopies {
         }
     }
 
-    /// Answers a query from a copy. `is_last_resort`: no voter has answered it. Otherwise the result is `None` if it is not known yet whether the
-    /// copy is up to date.
+    /// Answers a query from a copy. `is_last_resort`: no voter has answered it. Otherwise the
+    /// result is `None` if it is not known yet whether the copy is up to date.
     pub(crate) fn answer(
         &self,
         query: &Query,
@@ -411,8 +423,9 @@ impl TableCopies {
         })
     }
 
-    /// Answers a query that waits for records from a copy that is up to date. So the voters send each change only once, however many programs of this
-    /// host watch it. `None`: a voter must answer.
+    /// Answers a query that waits for records from a copy that is up to date. So the voters send
+    /// each change only once, however many programs of this host watch it. `None`: a voter must
+    /// answer.
     pub(crate) async fn wait_for_records(
         &self,
         query: &Query,
@@ -519,8 +532,8 @@ impl Entries {
             .sum()
     }
 
-    /// Removes copies until the limits are met, but not the one of `current`. Tables without a copy have a limit of their own, so that reads of
-    /// missing tables do not displace copies.
+    /// Removes copies until the limits are met, but not the one of `current`. Tables without a copy
+    /// have a limit of their own, so that reads of missing tables do not displace copies.
     fn evict(&mut self, current: &TableId) {
         loop {
             let limited = || self.tables.values().filter(|entry| entry.is_limited());
@@ -553,7 +566,8 @@ impl Entries {
     }
 }
 
-/// The filter with which the voters send these keys. Those of version 0.1.2 also send the locks, and the follower leaves them out.
+/// The filter with which the voters send these keys. Those of version 0.1.2 also send the locks,
+/// and the follower leaves them out.
 fn filter_for_voters(keys: &CopyPrefixes, view: &View) -> SubjectFilter {
     let filter = keys.filter().expect("the length was checked");
     match InstanceFilter::of(&filter) {

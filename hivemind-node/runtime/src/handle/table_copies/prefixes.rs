@@ -11,7 +11,8 @@ use thiserror::Error;
 
 use super::registry_parts::RegistryParts;
 
-/// The folders of keys that a host copies of each table. The default has none, and stands for all keys.
+/// The folders of keys that a host copies of each table. The default has none, and stands for all
+/// keys.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct CopyPrefixes(Arc<[String]>);
 
@@ -66,7 +67,8 @@ impl CopyPrefixes {
         self.0.is_empty()
     }
 
-    /// Selects the keys of a copy, which always has the marks of protected paths. `None` if it would be too long.
+    /// Selects the keys of a copy, which always has the marks of protected paths. `None` if it
+    /// would be too long.
     pub(super) fn filter(&self) -> Option<SubjectFilter> {
         if self.is_all() {
             return Some(SubjectFilter::all());

@@ -1,4 +1,5 @@
-//! The task that writes the copies to the disk. It saves their newest states, so no queue grows and no follower waits for a slow disk.
+//! The task that writes the copies to the disk. It saves their newest states, so no queue grows and
+//! no follower waits for a slow disk.
 
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
@@ -10,7 +11,8 @@ use super::stored_copies::{CopyStates, StoredCopies};
 use super::{TableCopies, database_thread};
 use crate::handle::NodeHandle;
 
-/// Each save is followed by a pause that keeps this rate. Of a key that changes faster, the disk gets only some values.
+/// Each save is followed by a pause that keeps this rate. Of a key that changes faster, the disk
+/// gets only some values.
 const MAX_BYTES_PER_SECOND: u64 = 4 << 20;
 
 pub(super) struct Saver {

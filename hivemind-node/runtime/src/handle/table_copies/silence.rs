@@ -1,7 +1,8 @@
 //! Finds out whether any voter of a region answers, long before a request to them fails.
 //!
-//! A slow read proves nothing: it may be large, or wait for an election. So the node sends a *probe*, a tiny query that each voter answers
-//! by itself. It probes only after a doubt, and until the first answer.
+//! A slow read proves nothing: it may be large, or wait for an election. So the node sends a
+//! *probe*, a tiny query that each voter answers by itself. It probes only after a doubt, and until
+//! the first answer.
 
 use std::collections::BTreeMap;
 use std::pin::pin;
@@ -130,7 +131,8 @@ impl Probing {
         }
     }
 
-    /// The longest one to a voter of the region or of the cluster. A host of a ship may be connected only to one of the latter.
+    /// The longest one to a voter of the region or of the cluster. A host of a ship may be
+    /// connected only to one of the latter.
     fn round_trip(&self, node: &NodeHandle) -> Duration {
         let Some(view) = node.view() else {
             return Duration::ZERO;

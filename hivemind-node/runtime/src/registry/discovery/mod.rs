@@ -1,10 +1,11 @@
-//! Shows the hosts in the registry to the roles of this node. DNS servers, proxies and programs find them in the view, like the services that
-//! hosts publish themselves.
+//! Shows the hosts in the registry to the roles of this node. DNS servers, proxies and programs
+//! find them in the view, like the services that hosts publish themselves.
 //!
-//! An endpoint on `localhost` belongs to the member through which it was registered, and so does one with the address or name of a member.
-//! Any other address is a host outside the cluster. A private address that is registered on a ship means a machine of that ship.
-//! An entry can also name a node outside the cluster, as Consul's catalog does. All entries with that name are one host.
-//! An entry that the roles do not get completely is a problem.
+//! An endpoint on `localhost` belongs to the member through which it was registered, and so does
+//! one with the address or name of a member. Any other address is a host outside the cluster. A
+//! private address that is registered on a ship means a machine of that ship. An entry can also
+//! name a node outside the cluster, as Consul's catalog does. All entries with that name are one
+//! host. An entry that the roles do not get completely is a problem.
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::net::IpAddr;
@@ -34,9 +35,11 @@ use super::name_owners::NameOwners;
 use crate::handle::NodeHandle;
 use crate::handle::table_copies::KeptTable;
 
-/// The maximum number of registered endpoints on one host. After each change, the roles read all of them again.
+/// The maximum number of registered endpoints on one host. After each change, the roles read all of
+/// them again.
 const MAX_ENDPOINTS_PER_HOST: usize = 4_096;
-/// The maximum number of entries that are problems of their own. One more problem counts the others.
+/// The maximum number of entries that are problems of their own. One more problem counts the
+/// others.
 const MAX_LISTED: usize = 500;
 
 /// The task that keeps [`View::registered`] up to date.
@@ -172,7 +175,8 @@ impl ScopedAddress {
 /// An entry, and where its instances run now.
 struct PlacedEntry {
     entry: EntryInstances,
-    /// The host of each instance, or that of its outside node. `None`: it is not a member, or the outside node has the name of one.
+    /// The host of each instance, or that of its outside node. `None`: it is not a member, or the
+    /// outside node has the name of one.
     hosts: Vec<Option<NodeId>>,
 }
 
@@ -201,7 +205,8 @@ impl PlacedEntry {
             && self.hosts.iter().all(is_down)
     }
 
-    /// Why the roles do not get all endpoints. It is not a fault if they disappear with the member that has registered them.
+    /// Why the roles do not get all endpoints. It is not a fault if they disappear with the member
+    /// that has registered them.
     fn fault(&self) -> Option<String> {
         let unknown_name = || {
             self.entry
@@ -255,7 +260,8 @@ struct RegisteredServices {
     /// The problem of each outside node whose entries have different addresses.
     disputes: BTreeMap<NodeId, String>,
     has_new_problems: bool,
-    /// Whether an entry may belong to a host that the node does not know. A ship that uses only some services learns late of new hosts.
+    /// Whether an entry may belong to a host that the node does not know. A ship that uses only
+    /// some services learns late of new hosts.
     may_lack_hosts: bool,
     /// The state of the cluster for which the hosts were found. `None` before the first update.
     cluster_state: Option<ClusterState>,
@@ -264,7 +270,8 @@ struct RegisteredServices {
 }
 
 impl RegisteredServices {
-    /// Handles changes of entries and members. Returns the hosts for which something else is registered now.
+    /// Handles changes of entries and members. Returns the hosts for which something else is
+    /// registered now.
     fn update(
         &mut self,
         copy: &TableCopy,
@@ -457,7 +464,8 @@ impl RegisteredServices {
         hosts.collect()
     }
 
-    /// The datacenter of the outside machines in an entry. Unless it names a node, the member that has registered it decides.
+    /// The datacenter of the outside machines in an entry. Unless it names a node, the member that
+    /// has registered it decides.
     fn datacenter_of(&self, entry: &EntryInstances, view: &View) -> Option<String> {
         match &entry.outside_node {
             Some(node) => Some(node.datacenter.to_lowercase()).filter(|name| !name.is_empty()),
@@ -511,8 +519,9 @@ impl RegisteredServices {
         Some(Some(registered.encode().into()))
     }
 
-    /// The sorted entries that exceed the limit of a host. Smaller services have priority, so that one cannot crowd out the others.
-    /// Among equal ones, a new entry does not displace an older one.
+    /// The sorted entries that exceed the limit of a host. Smaller services have priority, so that
+    /// one cannot crowd out the others. Among equal ones, a new entry does not displace an older
+    /// one.
     fn entries_without_room(&self, host: NodeId, keys: &BTreeSet<Subject>) -> Vec<Subject> {
         let mut entries: Vec<_> = keys
             .iter()
@@ -540,15 +549,13 @@ impl RegisteredServices {
     /// Describes the entries that the roles do not get completely.
     fn problems(&self) -> Vec<String> {
         let faults = self.faults.iter().map(|(key, fault)| {
-            format!(
-                "the entry /{key} is missing in DNS and proxies: {fault}. Correct the entry, or give it the field \"{IGNORE_DNS_PROBLEMS}\": true"
-            )
+            format!("the entry /{key} is missing in DNS and proxies: {fault}. Correct the entry, or give it the field \"{IGNORE_DNS_PROBLEMS}\": true")
         });
-        let without_room = self.without_room.values().flatten().map(|key| {
-            format!(
-                "the entry /{key} is missing in DNS and proxies: a host can have {MAX_ENDPOINTS_PER_HOST} registered endpoints; delete some"
-            )
-        });
+        let without_room = self
+            .without_room
+            .values()
+            .flatten()
+            .map(|key| format!("the entry /{key} is missing in DNS and proxies: a host can have {MAX_ENDPOINTS_PER_HOST} registered endpoints; delete some"));
         let count = self.faults.len() + self.without_room.values().map(Vec::len).sum::<usize>();
         let others = (count > MAX_LISTED)
             .then(|| format!("{count} entries of the registry are missing in DNS and proxies; {MAX_LISTED} are listed"));
@@ -577,14 +584,16 @@ fn dispute_among(entries: &[&PlacedEntry]) -> Option<String> {
     ))
 }
 
-/// What these entries have for a host, without a revision and a datacenter. `former` is the last result.
+/// What these entries have for a host, without a revision and a datacenter. `former` is the last
+/// result.
 fn registry_host(
     host: NodeId,
     entries: &[&PlacedEntry],
     former: Option<&RegistryHost>,
     view: &View,
 ) -> RegistryHost {
-    // The grant for one entry must not move the name of its node. So the node keeps its address while any entry has it.
+    // The grant for one entry must not move the name of its node. So the node keeps its address
+    // while any entry has it.
     let agreed = former
         .filter(|former| !former.is_disputed)
         .and_then(|former| former.outside_node.as_ref());
@@ -620,7 +629,8 @@ fn registry_host(
             {
                 keep_own_node(&mut service, copy, node);
             }
-            // The entry of another service can have the same id. Neither instance may hide the other.
+            // The entry of another service can have the same id. Neither instance may hide the
+            // other.
             if let Some(id) = &mut service.id {
                 while !ids.insert(id.clone()) {
                     id.push('+');

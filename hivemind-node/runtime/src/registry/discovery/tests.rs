@@ -42,7 +42,8 @@ impl Cluster {
         }
     }
 
-    /// Writes an entry, or deletes it if the text is empty. Returns the number of hosts that changed.
+    /// Writes an entry, or deletes it if the text is empty. Returns the number of hosts that
+    /// changed.
     fn write(&mut self, key: &str, body: &str) -> usize {
         self.write_as("ci", key, body)
     }
@@ -417,7 +418,10 @@ fn an_endpoint_stays_with_a_host_that_is_down_until_a_member_has_its_address() {
 fn a_bound_entry_is_shown_while_its_host_is_down_and_does_not_return_with_it() {
     let mut cluster = Cluster::new();
     add(&mut cluster.view.cluster_state, member(2));
-    cluster.write("srv/dm/x", r#"{"name":"x","endpoints":{"http":"localhost:80"},"bound_to_member":true,"@member":"web2"}"#);
+    cluster.write(
+        "srv/dm/x",
+        r#"{"name":"x","endpoints":{"http":"localhost:80"},"bound_to_member":true,"@member":"web2"}"#,
+    );
     let reason = LeaveReason::Failed {
         reporters: Vec::new(),
     };
@@ -456,7 +460,10 @@ fn a_bound_entry_does_not_return_with_a_dormant_host() {
         &mut cluster.view.cluster_state,
         in_site(member(2), "oslo", false),
     );
-    cluster.write("srv/dm/x", r#"{"name":"x","endpoints":{"http":"localhost:80"},"bound_to_member":true,"@member":"web2"}"#);
+    cluster.write(
+        "srv/dm/x",
+        r#"{"name":"x","endpoints":{"http":"localhost:80"},"bound_to_member":true,"@member":"web2"}"#,
+    );
     let index = cluster.view.cluster_state.position().index.next();
     let dormant = EventDetail::Dormant {
         reporters: Vec::new(),

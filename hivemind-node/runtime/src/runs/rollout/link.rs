@@ -42,7 +42,8 @@ impl DaemonLink {
         }
     }
 
-    /// The daemon carries out the actions in order, also if this future is dropped. The error is for people.
+    /// The daemon carries out the actions in order, also if this future is dropped. The error is
+    /// for people.
     pub(super) async fn ask(&mut self, action: Action) -> Result<ServiceState, String> {
         self.last.number += 1;
         self.last.action = action;

@@ -1,7 +1,8 @@
 //! The part of a rollout on one host. The run decides when it is the turn of the host.
 //!
-//! The executor leads the turn, because it has verified the signature and keeps the result. The daemon has the services, and answers the
-//! requests of the executor. It remembers nothing but the drain, so a turn in the root service survives its restart.
+//! The executor leads the turn, because it has verified the signature and keeps the result. The
+//! daemon has the services, and answers the requests of the executor. It remembers nothing but the
+//! drain, so a turn in the root service survives its restart.
 //!
 //! | module | runs in | job |
 //! |---|---|---|

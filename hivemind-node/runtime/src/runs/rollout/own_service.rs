@@ -26,7 +26,8 @@ const MAX_SURVEYS: usize = 32;
 /// The state of an open connection in the kernel's tables.
 const ESTABLISHED: &str = "01";
 
-/// Returns when the requests end. Changes keep their order; only surveys, which wait for other members, run beside them.
+/// Returns when the requests end. Changes keep their order; only surveys, which wait for other
+/// members, run beside them.
 pub(in crate::runs) async fn answer_rollouts(
     node: &NodeHandle,
     mut requests: mpsc::Receiver<RolloutRequest>,

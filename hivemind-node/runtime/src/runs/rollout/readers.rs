@@ -1,4 +1,5 @@
-//! Asks the *readers* of services what they serve: DNS servers, proxies and observers. A plain host does not know the other instances.
+//! Asks the *readers* of services what they serve: DNS servers, proxies and observers. A plain host
+//! does not know the other instances.
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -115,7 +116,8 @@ struct Question {
     instances: Vec<InstanceState>,
 }
 
-/// Reachable readers come first, and among them those of the own site. Then proxies do, because only each of them knows what its nginx uses.
+/// Reachable readers come first, and among them those of the own site. Then proxies do, because
+/// only each of them knows what its nginx uses.
 fn choose_readers(view: &View) -> Vec<&MemberInfo> {
     let reads_services = |member: &&MemberInfo| {
         member

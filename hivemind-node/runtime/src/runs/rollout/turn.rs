@@ -77,7 +77,8 @@ impl<'a> Turn<'a> {
         }
     }
 
-    /// Call this if the command has succeeded. Returns when the next host may drain. After an error, call [`Turn::abandon`].
+    /// Call this if the command has succeeded. Returns when the next host may drain. After an
+    /// error, call [`Turn::abandon`].
     pub(in crate::runs) async fn put_back(
         &mut self,
         stop: impl Future<Output = ()>,
@@ -143,7 +144,8 @@ impl<'a> Turn<'a> {
         .await;
         self.wait_for_readers(needs_substitute).await?;
         let last = self.wait_for_clients(needs_substitute).await?;
-        // A proxy knows of the drain a moment before it tries to load it, so the first survey can miss that this fails.
+        // A proxy knows of the drain a moment before it tries to load it, so the first survey can
+        // miss that this fails.
         if self.obstacle(&last).is_some() {
             self.wait_for_readers(needs_substitute).await?;
             self.wait_for_clients(needs_substitute).await?;
@@ -281,7 +283,8 @@ impl<'a> Turn<'a> {
             let mut state = self
                 .poll(Action::Read, deadline, |state| fault_of(state).is_none())
                 .await?;
-            // A release can crash after its first answer, and a command can return before the old process has ended.
+            // A release can crash after its first answer, and a command can return before the old
+            // process has ended.
             if fault_of(&state).is_none() && !min_healthy.is_zero() {
                 sleep(min_healthy).await;
                 self.daemon.ask(Action::Recheck).await?;

@@ -1,4 +1,5 @@
-//! The metrics of the whole cluster, which each voter has. What it cannot find out is marked in `hivemind_unknown`.
+//! The metrics of the whole cluster, which each voter has. What it cannot find out is marked in
+//! `hivemind_unknown`.
 
 use std::collections::BTreeMap;
 
@@ -125,7 +126,8 @@ fn write_unknown(text: &mut MetricsText, cluster: &ClusterFigures, regions: &Reg
     );
 }
 
-/// Without a quorum, no host is marked as failed. So the members that this voter cannot reach count too.
+/// Without a quorum, no host is marked as failed. So the members that this voter cannot reach count
+/// too.
 fn down_hosts(cluster: &ClusterFigures) -> Limited<DownHost> {
     let view = &cluster.view;
     let is_ephemeral = |key| {
@@ -304,7 +306,8 @@ fn label_of(group: &VoterGroup) -> &str {
 }
 
 fn write_groups(text: &mut MetricsText, view: &View, figures: &GroupFigures) {
-    // A new group has no quorum to lose. A group that waits after a recovery has data, so that is an outage.
+    // A new group has no quorum to lose. A group that waits after a recovery has data, so that is
+    // an outage.
     let new = view
         .cluster_state
         .regions()

@@ -1,4 +1,5 @@
-//! The metrics of the node, and on a voter those of the cluster. `docs/reference/metrics.md` states the limit of each list.
+//! The metrics of the node, and on a voter those of the cluster. `docs/reference/metrics.md` states
+//! the limit of each list.
 
 mod cluster;
 mod comparisons;
@@ -174,7 +175,10 @@ fn latencies(text: &mut MetricsText, app: &AppState) {
         "hivemind_http_request_duration_seconds",
         "Time until the response to a read or write begins. Requests that ask to wait are left out.",
         "kind",
-        &[("read", &app.counters.reads), ("write", &app.counters.writes)],
+        &[
+            ("read", &app.counters.reads),
+            ("write", &app.counters.writes),
+        ],
     );
     let measured = app.handle.measurements();
     for (name, help, logs) in [
@@ -308,7 +312,11 @@ async fn expiries(text: &mut MetricsText, app: &AppState) {
         return;
     };
     let metric = "hivemind_expiry_timestamp_seconds";
-    text.head(metric, "gauge", "When a credential, token or certificate expires. Only voters have those of the whole cluster.");
+    text.head(
+        metric,
+        "gauge",
+        "When a credential, token or certificate expires. Only voters have those of the whole cluster.",
+    );
     for kind in Kind::ALL {
         for end in end_dates::list(app, &view, kind).await.unwrap_or_default() {
             let labels = labels(&[("kind", kind.name()), ("id", &end.id), ("name", &end.name)]);

@@ -47,6 +47,8 @@ pub(super) async fn write(text: &mut MetricsText, node: &NodeHandle, own: &NodeN
     text.gauges(
         "hivemind_queue_events",
         "Queued events of this host that wait or are set aside. A voter also has the last reports of up to 1,000 other hosts.",
-        lengths.chain([(own, EventQueue::of(node).length())]).flat_map(samples),
+        lengths
+            .chain([(own, EventQueue::of(node).length())])
+            .flat_map(samples),
     );
 }

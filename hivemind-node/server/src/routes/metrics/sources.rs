@@ -74,7 +74,8 @@ pub(super) fn seems_to_run(view: &View, node: NodeId) -> bool {
         )
 }
 
-/// The voters of each region and state machine that has started, by its name. The regions on ships have their metrics aboard.
+/// The voters of each region and state machine that has started, by its name. The regions on ships
+/// have their metrics aboard.
 pub(super) fn region_voters(view: &View) -> BTreeMap<&str, Vec<NodeId>> {
     let created = view.cluster_state.regions().values().filter(|region| {
         region.has_started && view.cluster_state.reaches_region(view.node, region)

@@ -1,4 +1,5 @@
-//! Metrics from the operating system: the process, with the names that the client libraries of Prometheus use, and disks.
+//! Metrics from the operating system: the process, with the names that the client libraries of
+//! Prometheus use, and disks.
 
 use std::fs;
 
@@ -33,7 +34,8 @@ pub(super) fn write_disks(text: &mut MetricsText, disks: &[(&str, DiskSpace)]) {
     );
 }
 
-/// The kernel answers these reads from memory. Without /proc, only the limit of open files is known.
+/// The kernel answers these reads from memory. Without /proc, only the limit of open files is
+/// known.
 pub(super) fn write_process(text: &mut MetricsText) {
     let read = |path| fs::read_to_string(path).unwrap_or_default();
     let stat = read("/proc/self/stat");

@@ -55,7 +55,8 @@ pub(super) async fn transact(
         if !continues && region.client.retry().is_none() {
             break;
         }
-        // The last attempt keeps the locks, because the region counts the attempts of each kind of operation.
+        // The last attempt keeps the locks, because the region counts the attempts of each kind of
+        // operation.
         let mut attempt = fenced.clone();
         if !continues {
             attempt.keys = last_attempt(transaction, key);
@@ -80,7 +81,8 @@ pub(super) async fn transact(
     Ok(outcome)
 }
 
-/// The outcome of a first attempt that would find its key held. A read tells that, so a client that waits in vain writes nothing.
+/// The outcome of a first attempt that would find its key held. A read tells that, so a client that
+/// waits in vain writes nothing.
 async fn foreseen_refusal(
     region: &RegionAccess<'_>,
     keys: &KeyClient<'_>,
@@ -135,7 +137,8 @@ async fn run(
         .await
 }
 
-/// The key for which a transaction can wait, and its session: its first failure is that it cannot acquire it yet.
+/// The key for which a transaction can wait, and its session: its first failure is that it cannot
+/// acquire it yet.
 fn taken_key<'a>(transaction: &'a Transaction, outcome: &Outcome) -> Option<(&'a str, SessionId)> {
     let (place, failure) = outcome.failures.first()?;
     let (key, step) = transaction.steps.get(usize::from(*place))?;
@@ -147,8 +150,9 @@ fn taken_key<'a>(transaction: &'a Transaction, outcome: &Outcome) -> Option<(&'a
     }
 }
 
-/// A transaction that always fails. It takes the place of the next attempt, so that no other request with the same `Idempotency-Key` can
-/// succeed after this one has said that nothing was changed.
+/// A transaction that always fails. It takes the place of the next attempt, so that no other
+/// request with the same `Idempotency-Key` can succeed after this one has said that nothing was
+/// changed.
 fn last_attempt(transaction: &Transaction, key: &str) -> Transaction {
     let never = Step::Set(
         Value::default(),

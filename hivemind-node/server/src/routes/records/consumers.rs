@@ -106,7 +106,8 @@ fn consumer_name(request: &RequestContext) -> Result<StreamName, ApiError> {
     StreamName::new(request.path_parameter(1)).map_err(bad_path)
 }
 
-/// The stream and the consumer in the path, if clients may change it. A web-hook would lose changes otherwise.
+/// The stream and the consumer in the path, if clients may change it. A web-hook would lose changes
+/// otherwise.
 fn changeable_consumer(request: &RequestContext) -> Result<(StreamName, StreamName), ApiError> {
     let (stream, name) = (stream_name(request)?, consumer_name(request)?);
     if stream.as_str() == TABLE && WebHook::owns_consumer(&name) {
@@ -381,7 +382,8 @@ async fn fetch(request: &RequestContext) -> Result<Response, ApiError> {
             );
         }
     }
-    // A client that only waits cannot tell a turn in the last moment from the end of its wait. So its next request gets that turn again.
+    // A client that only waits cannot tell a turn in the last moment from the end of its wait. So
+    // its next request gets that turn again.
     let mut turns = if max == 0 && !id.is_empty() {
         ReaderTurns::with_id(&reader, region.waiter_id(&id))
     } else {
@@ -389,7 +391,8 @@ async fn fetch(request: &RequestContext) -> Result<Response, ApiError> {
     };
     let (delivered, gap) = loop {
         if must_fetch {
-            // Its own future: a timeout while records are on their way would delay them until the consumer's timeout.
+            // Its own future: a timeout while records are on their way would delay them until the
+            // consumer's timeout.
             let delivered = region
                 .in_time(reader.fetch(max), ClientError::OutcomeUnknown)
                 .await?;
@@ -408,7 +411,8 @@ async fn fetch(request: &RequestContext) -> Result<Response, ApiError> {
             .transpose()
             .map_err(api_error)?
         {
-            // The client only waits, and may be gone. Its next fetch gets the records, and the news of a gap.
+            // The client only waits, and may be gone. Its next fetch gets the records, and the news
+            // of a gap.
             Some(true) if max == 0 => break (Vec::new(), false),
             Some(has_records) => must_fetch = has_records,
             None => break (Vec::new(), false),

@@ -21,7 +21,8 @@ pub(crate) const ROUTES: &[Route] = &[Operation::write_records::<ConfirmedDate>(
 .handled_by(|request| Box::pin(confirm(request)))];
 
 async fn confirm(request: &RequestContext) -> Result<Response, ApiError> {
-    // The region would also accept a credential for its grants, and any one while the grants are off.
+    // The region would also accept a credential for its grants, and any one while the grants are
+    // off.
     if let Some(credential) = &request.credential {
         credential.check_cluster_right(&request.app.handle, Right::Admin)?;
     }

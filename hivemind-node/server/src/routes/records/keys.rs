@@ -45,41 +45,67 @@ pub(super) const KEY: Parameter = Parameter::in_path(
 );
 
 pub(crate) const ROUTES: &[Route] = &[
-    Operation::read_records::<Permitted<KeyPage>>("/api/v1/kv", "listKeys", "The keys of a table, sorted, with their values")
-        .stream(
-            "All keys as events `record`, then `synced`, then changes as events `record` and `removed`. \
-             `Last-Event-ID` resumes the stream; if changes are missing, it begins with `gap` and all keys.",
-        )
-        .handled(&WithQuery(|request, query| Box::pin(keys(request, query)))),
+    Operation::read_records::<Permitted<KeyPage>>(
+        "/api/v1/kv",
+        "listKeys",
+        "The keys of a table, sorted, with their values",
+    )
+    .stream("All keys as events `record`, then `synced`, then changes as events `record` and `removed`. \
+             `Last-Event-ID` resumes the stream; if changes are missing, it begins with `gap` and all keys.")
+    .handled(&WithQuery(|request, query| Box::pin(keys(request, query)))),
     Operation::read_records::<Permitted<model::KeyNames>>(
         "/api/v1/folder",
         "listFolder",
         "The keys and folders that start with a text, without values",
     )
-    .handled(&WithQuery(|request, query| Box::pin(folder(request, query)))),
+    .handled(&WithQuery(|request, query| {
+        Box::pin(folder(request, query))
+    })),
     Operation::write_records::<Permitted<DeletedKeys>>(
         Method::Delete,
         "/api/v1/kv",
         "deleteKeys",
         "Delete up to 1,000 keys at once. `prefix` or `filter` is required",
     )
-    .handled(&WithQuery(|request, query| Box::pin(delete_keys(request, query)))),
-    Operation::read_records::<model::Record>("/api/v1/kv/{*key}", "getKey", "The value of a key. The header `ETag` has its revision")
-        .path_parameters(&[KEY])
-        .parameters(&[REGION, AFTER_REVISION, WAIT, RECORD_CONSISTENCY, KNOWN_REVISION, ACCEPT_RECORD])
-        .response(ResponseBody::Content)
-        .handled(&WithQuery(|request, query| Box::pin(key(request, query)))),
+    .handled(&WithQuery(|request, query| {
+        Box::pin(delete_keys(request, query))
+    })),
+    Operation::read_records::<model::Record>(
+        "/api/v1/kv/{*key}",
+        "getKey",
+        "The value of a key. The header `ETag` has its revision",
+    )
+    .path_parameters(&[KEY])
+    .parameters(&[
+        REGION,
+        AFTER_REVISION,
+        WAIT,
+        RECORD_CONSISTENCY,
+        KNOWN_REVISION,
+        ACCEPT_RECORD,
+    ])
+    .response(ResponseBody::Content)
+    .handled(&WithQuery(|request, query| Box::pin(key(request, query)))),
     Operation::write_records::<Written>(Method::Put, "/api/v1/kv/{*key}", "putKey", "Set a key")
         .path_parameters(&[KEY])
         .parameters(&[REGION, IF_MATCH, IF_NONE_MATCH])
         .body(RequestBody::Content)
         .answers_from_results()
-        .handled(&WithQuery(|request, query| Box::pin(put_key(request, query)))),
-    Operation::write_records::<Written>(Method::Delete, "/api/v1/kv/{*key}", "deleteKey", "Delete a key")
-        .path_parameters(&[KEY])
-        .parameters(&[REGION, IF_MATCH])
-        .answers_from_results()
-        .handled(&WithQuery(|request, query| Box::pin(delete_key(request, query)))),
+        .handled(&WithQuery(|request, query| {
+            Box::pin(put_key(request, query))
+        })),
+    Operation::write_records::<Written>(
+        Method::Delete,
+        "/api/v1/kv/{*key}",
+        "deleteKey",
+        "Delete a key",
+    )
+    .path_parameters(&[KEY])
+    .parameters(&[REGION, IF_MATCH])
+    .answers_from_results()
+    .handled(&WithQuery(|request, query| {
+        Box::pin(delete_key(request, query))
+    })),
     Operation::write_records::<Written>(
         Method::Post,
         "/api/v1/renew/{*key}",
@@ -89,7 +115,9 @@ pub(crate) const ROUTES: &[Route] = &[
     .path_parameters(&[KEY])
     .parameters(&[REGION, IF_MATCH])
     .answers_from_results()
-    .handled(&WithQuery(|request, query| Box::pin(renew_key(request, query)))),
+    .handled(&WithQuery(|request, query| {
+        Box::pin(renew_key(request, query))
+    })),
 ];
 
 async fn keys(request: &RequestContext, query: &KeysQuery) -> Result<Response, ApiError> {
@@ -109,7 +137,8 @@ async fn keys(request: &RequestContext, query: &KeysQuery) -> Result<Response, A
             Some(revision) => keys_at(&region, read, revision).await,
             None => region.records(&read).await,
         }?;
-        // The page counts while the other query is on its way, and is converted only if there is room.
+        // The page counts while the other query is on its way, and is converted only if there is
+        // room.
         request.reserve(bytes_of(&page))?;
         Ok::<_, ApiError>(page)
     };
@@ -420,9 +449,11 @@ async fn put_key(request: &RequestContext, query: &PutKeyQuery) -> Result<Respon
     .await
 }
 
-/// Rejects an anonymous renewal of a key that only admins may change, because a TTL would delete it.
+/// Rejects an anonymous renewal of a key that only admins may change, because a TTL would delete
+/// it.
 ///
-/// The leader checks all other changes of these keys. It cannot check this one, which does not name its author.
+/// The leader checks all other changes of these keys. It cannot check this one, which does not name
+/// its author.
 fn check_renewal(
     request: &RequestContext,
     table: &StreamName,

@@ -77,7 +77,8 @@ impl<'a> RegionAccess<'a> {
         }
     }
 
-    /// The secret of the credential, or the user. It is the same if a client on another machine repeats the request at another node.
+    /// The secret of the credential, or the user. It is the same if a client on another machine
+    /// repeats the request at another node.
     fn sender(&self) -> &str {
         match &self.request.credential {
             Some(credential) => &credential.secret,
@@ -87,7 +88,8 @@ impl<'a> RegionAccess<'a> {
         }
     }
 
-    /// If no voter answers, the client gets what this host knows, unless it has asked for the latest data.
+    /// If no voter answers, the client gets what this host knows, unless it has asked for the
+    /// latest data.
     pub(super) fn or_copies(self) -> Self {
         RegionAccess {
             reads_copies: self.request.options.record_consistency != Some(Consistency::Latest),
@@ -113,7 +115,8 @@ impl<'a> RegionAccess<'a> {
         self.in_time(read, ClientError::Unavailable).await
     }
 
-    /// Ends a read with a quorum early if this host is offline, and the client then takes older data.
+    /// Ends a read with a quorum early if this host is offline, and the client then takes older
+    /// data.
     fn unless_offline<'r, T: Send + 'r>(
         &'r self,
         consistency: Consistency,
@@ -260,7 +263,8 @@ impl<'a> RegionAccess<'a> {
         .await
     }
 
-    /// Refuses a client that may not write to a stream. The region checks that before it looks for a consumer.
+    /// Refuses a client that may not write to a stream. The region checks that before it looks for
+    /// a consumer.
     pub(super) async fn require_write(&self, stream: StreamName) -> Result<(), ApiError> {
         match self
             .read(requests::ConsumerSecret {
@@ -277,7 +281,8 @@ impl<'a> RegionAccess<'a> {
     pub(super) async fn records(&self, query: &Query) -> Result<Records, ApiError> {
         let read = |consistency| self.page(query, consistency);
         let mut first = read(self.consistency()).await;
-        // The client has seen more than this copy has. It gets older data only without a quorum, and the response says so.
+        // The client has seen more than this copy has. It gets older data only without a quorum,
+        // and the response says so.
         let is_older = |records: &Records| {
             records.through < self.request.options.after_revision && records.stale_since.is_none()
         };
@@ -326,7 +331,8 @@ impl<'a> RegionAccess<'a> {
         records
     }
 
-    /// The newest record of a key. If the client waits, this is the first one that it does not have yet, or `None` if it was deleted meanwhile.
+    /// The newest record of a key. If the client waits, this is the first one that it does not have
+    /// yet, or `None` if it was deleted meanwhile.
     pub(super) async fn key(
         &self,
         stream: &StreamName,
@@ -363,8 +369,9 @@ impl<'a> RegionAccess<'a> {
         }
     }
 
-    /// The first records that a client reads. If it has a position that the region has never reached, for example because it is from another
-    /// cluster, the answer starts with the oldest record after a gap.
+    /// The first records that a client reads. If it has a position that the region has never
+    /// reached, for example because it is from another cluster, the answer starts with the oldest
+    /// record after a gap.
     async fn read_first(
         &self,
         selection: &Selection,
@@ -397,7 +404,8 @@ impl<'a> RegionAccess<'a> {
         self.read(requests::Streams {}).await
     }
 
-    /// Writes records: all of them or none. Returns the revision of the last one, or `None` if there was nothing to delete.
+    /// Writes records: all of them or none. Returns the revision of the last one, or `None` if
+    /// there was nothing to delete.
     pub(super) async fn write(
         &self,
         stream: &StreamName,
@@ -414,7 +422,8 @@ impl<'a> RegionAccess<'a> {
         self.write_guarded(stream, records, None).await
     }
 
-    /// Writes records. `guard` is a revision that this server expects, not the client. It can differ if the client repeats its request.
+    /// Writes records. `guard` is a revision that this server expects, not the client. It can
+    /// differ if the client repeats its request.
     pub(super) async fn write_guarded(
         &self,
         stream: &StreamName,
@@ -428,10 +437,12 @@ impl<'a> RegionAccess<'a> {
         self.write_as(stream, records, batch).await
     }
 
-    /// The id by which a region recognizes a repeated write of these records, also without `records-3`. `None` without an `Idempotency-Key`.
+    /// The id by which a region recognizes a repeated write of these records, also without
+    /// `records-3`. `None` without an `Idempotency-Key`.
     pub(super) fn batch_of(&self, stream: &StreamName, records: &[NewRecord]) -> Option<u128> {
         let key = idempotency_key(&self.request.headers).ok()??;
-        // The region takes no such id from this client. The receipt of its request, which belongs to its sender, prevents a second write.
+        // The region takes no such id from this client. The receipt of its request, which belongs
+        // to its sender, prevents a second write.
         if self.client.retry().is_some() && self.only_appends_to(stream) {
             return None;
         }
@@ -452,7 +463,8 @@ impl<'a> RegionAccess<'a> {
             .is_some_and(|grants| grants.only_append_to(self.client.region(), log.as_str()))
     }
 
-    /// The revision of a batch that is written already, or else `refusal`. A check that precedes a write must not refuse its repetition.
+    /// The revision of a batch that is written already, or else `refusal`. A check that precedes a
+    /// write must not refuse its repetition.
     pub(super) async fn written_or(
         &self,
         stream: &StreamName,

@@ -205,7 +205,8 @@ impl Follower {
         }
     }
 
-    /// Sends the query of the cursor. A client that is behind gets full pages, which take turns. Any other waits for a change.
+    /// Sends the query of the cursor. A client that is behind gets full pages, which take turns.
+    /// Any other waits for a change.
     async fn read(&mut self, is_behind: bool) -> Result<Result<Records, ClientError>, Closed> {
         let query = Query::from(self.cursor.query(BATCH_SIZE as u32, !is_behind));
         let consistency = self.cursor.consistency();
@@ -220,7 +221,8 @@ impl Follower {
             .await
     }
 
-    /// `None` ends the response, for example because the stream was deleted. The client learns the reason when it connects again.
+    /// `None` ends the response, for example because the stream was deleted. The client learns the
+    /// reason when it connects again.
     async fn read_changes(
         &mut self,
         position: Revision,
@@ -315,7 +317,8 @@ impl Follower {
             .await
     }
 
-    /// Sends the keys of a table as they were at the revision `position`. What has changed since follows with the changes after it.
+    /// Sends the keys of a table as they were at the revision `position`. What has changed since
+    /// follows with the changes after it.
     async fn send_keys(
         &mut self,
         resumed_from: Option<Revision>,
@@ -344,12 +347,14 @@ impl Follower {
                     }
                     continue;
                 }
-                // The page is too old. The cursor now asks a quorum, which needs no pause the first time.
+                // The page is too old. The cursor now asks a quorum, which needs no pause the first
+                // time.
                 Ok(None) if consistency == Consistency::Stale => continue,
                 Ok(None) => ClientError::Unavailable,
                 Err(error) => error,
             };
-            // If the stream ended, the client would get the keys up to here again and again, and never the reason.
+            // If the stream ended, the client would get the keys up to here again and again, and
+            // never the reason.
             if error.is_about_lost_records() && !is_loss_reported {
                 self.writer
                     .send(
@@ -367,7 +372,8 @@ impl Follower {
     }
 }
 
-/// The bytes that are needed to send records: all of them, a copy of the largest one, and its JSON, where a byte can become six.
+/// The bytes that are needed to send records: all of them, a copy of the largest one, and its JSON,
+/// where a byte can become six.
 fn memory_of(page: &Records) -> usize {
     let sizes = page.records.iter().map(|record| bytes_of_record(record));
     sizes.clone().sum::<usize>() + 7 * sizes.max().unwrap_or_default()

@@ -1,7 +1,8 @@
 //! Gives a write that is repeated with its `Idempotency-Key` its first answer.
 //!
-//! The client of the region ensures that each command has one effect. But a handler also reads, and finds another state the second time.
-//! So the answer is saved in the region, unless the operation says that it follows from the results of the commands.
+//! The client of the region ensures that each command has one effect. But a handler also reads, and
+//! finds another state the second time. So the answer is saved in the region, unless the operation
+//! says that it follows from the results of the commands.
 
 use std::sync::Arc;
 
@@ -224,7 +225,8 @@ async fn first_answer(
     }
 }
 
-/// For a handler that returns what it is going to delete: the region saves the response with the deletion.
+/// For a handler that returns what it is going to delete: the region saves the response with the
+/// deletion.
 pub(super) async fn answer_ahead(request: &RequestContext, response: &mut Response) {
     if let Some(retry) = &request.retry {
         retry.answer_ahead(codec::encode(&SavedAnswer::of_response(response).await).into());

@@ -14,7 +14,8 @@ use crate::api_error::ApiError;
 use crate::operation::{Method, Operation, Route};
 use crate::request_context::{RequestContext, bad_body};
 
-/// The maximum size of the records in one request. The decoder counts each integer with its full width.
+/// The maximum size of the records in one request. The decoder counts each integer with its full
+/// width.
 const MAX_DECODED_BYTES: usize = 4 << 20;
 
 pub(crate) const ROUTES: &[Route] = &[

@@ -380,7 +380,8 @@ async fn transact(request: &RequestContext, query: &TableQuery) -> Result<Respon
     let ((keys, region), TransactionBody { steps }) = (clients(request)?, request.body()?);
     let mut transaction = FencedTransaction::new(query.table.clone());
     for (place, step) in steps.into_iter().enumerate() {
-        // Programs repeat a transaction after a conflict, so an invalid step must not look like one.
+        // Programs repeat a transaction after a conflict, so an invalid step must not look like
+        // one.
         if let Err(reason) = add_step(&mut transaction, step) {
             return Err(ApiError::new(
                 ApiErrorKind::BadRequest,

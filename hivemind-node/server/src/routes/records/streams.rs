@@ -45,11 +45,16 @@ pub(crate) const ROUTES: &[Route] = &[
     Operation::read_records::<Stream>("/api/v1/streams/{stream}", "getStream", "One stream")
         .path_parameters(&[STREAM])
         .handled_by(|request| Box::pin(stream(request))),
-    Operation::write_records::<Stream>(Method::Put, "/api/v1/streams/{stream}", "putStream", "Create a stream, or change its limits")
-        .path_parameters(&[STREAM])
-        .parameters(&[REGION, IF_NONE_MATCH])
-        .optional_json::<StreamBody>()
-        .handled_by(|request| Box::pin(put_stream(request))),
+    Operation::write_records::<Stream>(
+        Method::Put,
+        "/api/v1/streams/{stream}",
+        "putStream",
+        "Create a stream, or change its limits",
+    )
+    .path_parameters(&[STREAM])
+    .parameters(&[REGION, IF_NONE_MATCH])
+    .optional_json::<StreamBody>()
+    .handled_by(|request| Box::pin(put_stream(request))),
     Operation::write_records::<Stream>(
         Method::Delete,
         "/api/v1/streams/{stream}",
@@ -59,10 +64,14 @@ pub(crate) const ROUTES: &[Route] = &[
     .right(Right::Admin)
     .path_parameters(&[STREAM])
     .handled_by(|request| Box::pin(delete_stream(request))),
-    Operation::read_records::<KeptVersions>("/api/v1/streams/{stream}/versions", "getVersions", "How many former values of each key stay")
-        .path_parameters(&[STREAM])
-        .parameters(&[REGION])
-        .handled_by(|request| Box::pin(versions(request))),
+    Operation::read_records::<KeptVersions>(
+        "/api/v1/streams/{stream}/versions",
+        "getVersions",
+        "How many former values of each key stay",
+    )
+    .path_parameters(&[STREAM])
+    .parameters(&[REGION])
+    .handled_by(|request| Box::pin(versions(request))),
     Operation::write_records::<KeptVersions>(
         Method::Put,
         "/api/v1/streams/{stream}/versions",
@@ -80,14 +89,18 @@ pub(crate) const ROUTES: &[Route] = &[
     )
     .path_parameters(&[STREAM])
     .handled_by(|request| Box::pin(rate(request))),
-    Operation::read_records::<RecordPage>("/api/v1/streams/{stream}/records", "listRecords", "Records in the order of their revisions")
-        .path_parameters(&[STREAM])
-        .parameters(&[REGION, WAIT, RECORD_CONSISTENCY])
-        .stream(
-            "Records as events `record`, by default only new ones. An event `gap` reports missing ones. Event ids are revisions; \
-             `Last-Event-ID` resumes the stream.",
-        )
-        .handled(&WithQuery(|request, query| Box::pin(records(request, query)))),
+    Operation::read_records::<RecordPage>(
+        "/api/v1/streams/{stream}/records",
+        "listRecords",
+        "Records in the order of their revisions",
+    )
+    .path_parameters(&[STREAM])
+    .parameters(&[REGION, WAIT, RECORD_CONSISTENCY])
+    .stream("Records as events `record`, by default only new ones. An event `gap` reports missing ones. Event ids are revisions; \
+             `Last-Event-ID` resumes the stream.")
+    .handled(&WithQuery(|request, query| {
+        Box::pin(records(request, query))
+    })),
     Operation::write_records::<Written>(
         Method::Post,
         "/api/v1/streams/{stream}/records",
@@ -98,12 +111,19 @@ pub(crate) const ROUTES: &[Route] = &[
     .batch_json::<RecordBatch>()
     .answers_from_results()
     .handled_by(|request| Box::pin(append_batch(request))),
-    Operation::write_records::<Written>(Method::Post, "/api/v1/streams/{stream}/records/{*subject}", "appendRecord", "Write one record")
-        .path_parameters(&[STREAM, SUBJECT])
-        .parameters(&[REGION, IF_MATCH, IF_NONE_MATCH])
-        .body(RequestBody::Content)
-        .answers_from_results()
-        .handled(&WithQuery(|request, query| Box::pin(append_record(request, query)))),
+    Operation::write_records::<Written>(
+        Method::Post,
+        "/api/v1/streams/{stream}/records/{*subject}",
+        "appendRecord",
+        "Write one record",
+    )
+    .path_parameters(&[STREAM, SUBJECT])
+    .parameters(&[REGION, IF_MATCH, IF_NONE_MATCH])
+    .body(RequestBody::Content)
+    .answers_from_results()
+    .handled(&WithQuery(|request, query| {
+        Box::pin(append_record(request, query))
+    })),
 ];
 
 /// The stream in the path.
@@ -125,7 +145,8 @@ async fn streams(request: &RequestContext) -> Result<Response, ApiError> {
 async fn stream(request: &RequestContext) -> Result<Response, ApiError> {
     let (view, name) = (request.view()?, stream_name(request)?);
     let region = RegionAccess::new(request);
-    // The list leaves out such a log, although the client knows it. This query fails with the missing grant.
+    // The list leaves out such a log, although the client knows it. This query fails with the
+    // missing grant.
     if region.only_appends_to(&name) {
         region
             .read(requests::Consumers {
@@ -196,7 +217,8 @@ async fn put_stream(request: &RequestContext) -> Result<Response, ApiError> {
     };
     let region = RegionAccess::new(request);
     let is_new = request.expected.is_some();
-    // A request that only lowers limits still drops the versions. Released programs rely on that to remove former values.
+    // A request that only lowers limits still drops the versions. Released programs rely on that to
+    // remove former values.
     let raises_limit =
         config.max_age_ms > default.max_age_ms || config.max_bytes > default.max_bytes;
     if table && raises_limit && !is_new && request.view()?.cluster_state.has_feature(RECORDS_2) {
@@ -336,7 +358,8 @@ async fn records(request: &RequestContext, query: &RecordsQuery) -> Result<Respo
             query.from.unwrap_or(Start::Position(ReadStart::Oldest)),
         )
         .await?;
-    // The first read checks the position, also for a client that does not wait. An unknown one is a gap.
+    // The first read checks the position, also for a client that does not wait. An unknown one is a
+    // gap.
     let waiting = Waiting::start(request, async { true }).await?;
     let mut page = region.read_first(&selection, from).await?;
     if page.records.is_empty() && !page.has_gap {

@@ -1,7 +1,8 @@
 //! Lets a request wait for a change after the position that its client knows.
 //!
-//! The position can be from another cluster, or from before this cluster was rebuilt. No change would follow it for a long time, so such a request is
-//! answered at once. A wait cannot begin without that check.
+//! The position can be from another cluster, or from before this cluster was rebuilt. No change
+//! would follow it for a long time, so such a request is answered at once. A wait cannot begin
+//! without that check.
 
 use hivemind_api::model::ApiErrorKind;
 use hivemind_client::internal::Waiter;
@@ -21,7 +22,8 @@ pub(crate) struct Waiting {
 }
 
 impl Waiting {
-    /// Begins the wait. `is_known` finds out whether the position of the client exists. It runs only if the client wants to wait.
+    /// Begins the wait. `is_known` finds out whether the position of the client exists. It runs
+    /// only if the client wants to wait.
     pub(crate) async fn start(
         request: &RequestContext,
         is_known: impl Future<Output = bool>,
@@ -33,7 +35,8 @@ impl Waiting {
         };
         if !wait.is_zero() {
             request.slot.become_stream(&request.app, request.client)?;
-            // Boxed, because thousands of requests would keep the room for its state while they wait.
+            // Boxed, because thousands of requests would keep the room for its state while they
+            // wait.
             waiting.has_unknown_position =
                 waiting.wait_for(request, Box::pin(is_known)).await == Some(false);
         }
@@ -56,7 +59,8 @@ impl Waiting {
                 .await
             {
                 Ok(has_reached) => has_reached,
-                // Without a quorum, this node may only be behind. An answer at once would make the client ask in a loop.
+                // Without a quorum, this node may only be behind. An answer at once would make the
+                // client ask in a loop.
                 Err(error) => error.kind != ApiErrorKind::NotFound,
             }
         };
@@ -77,7 +81,8 @@ impl Waiting {
         .await
     }
 
-    /// Whether the client waits, and the stream cannot tell what has happened since `known`. A recovery may have undone that revision.
+    /// Whether the client waits, and the stream cannot tell what has happened since `known`. A
+    /// recovery may have undone that revision.
     pub(super) async fn has_gap(
         &self,
         region: &RegionAccess<'_>,
@@ -99,7 +104,8 @@ impl Waiting {
         matches!(self.wait_for(region.request, read).await, Some(Ok(records)) if records.has_gap)
     }
 
-    /// Waits until one of the selected records follows `after`. Returns `false` if the time is over.
+    /// Waits until one of the selected records follows `after`. Returns `false` if the time is
+    /// over.
     pub(crate) async fn until_changed(
         &self,
         region: &RegionAccess<'_>,
@@ -137,7 +143,8 @@ impl Waiting {
         Ok(false)
     }
 
-    /// Waits for `event`. Returns `None` if the time is over, if the position is unknown, or if the server stops.
+    /// Waits for `event`. Returns `None` if the time is over, if the position is unknown, or if the
+    /// server stops.
     pub(crate) async fn wait_for<T>(
         &self,
         request: &RequestContext,

@@ -1,4 +1,5 @@
-//! Changes and reads of instances on a host whose site can be cut off. [`Announcements`] has the rules.
+//! Changes and reads of instances on a host whose site can be cut off. [`Announcements`] has the
+//! rules.
 
 use axum::http::{StatusCode, header};
 use axum::response::Response;
@@ -20,8 +21,8 @@ use crate::response;
 use crate::routes::records::queries::LifetimeQuery;
 use crate::routes::records::{RegionAccess, Waiting, retries};
 
-/// Calls a route that [announces](crate::operation::Operation::announces). This is outside of its handler, because the search for the
-/// first answer to a repeated request already needs the quorum.
+/// Calls a route that [announces](crate::operation::Operation::announces). This is outside of its
+/// handler, because the search for the first answer to a repeated request already needs the quorum.
 pub(crate) async fn call(
     route: &BoundRoute,
     request: &mut RequestContext,
@@ -136,7 +137,8 @@ pub(super) struct Instances {
 }
 
 impl RegistryAccess<'_> {
-    /// The records that a filter selects, with the announcements of this host. `read` gets them from the registry, and may wait for a change.
+    /// The records that a filter selects, with the announcements of this host. `read` gets them
+    /// from the registry, and may wait for a change.
     pub(super) async fn instances(
         &self,
         filter: &str,

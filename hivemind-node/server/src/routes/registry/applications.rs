@@ -18,10 +18,21 @@ use crate::request_context::{RequestContext, bad_body};
 use crate::routes::records::queries::LifetimeQuery;
 
 pub(crate) const ROUTES: &[Route] = &[
-    read_entry::<BTreeMap<String, Application>>("/app", "listApplications", "The configurations of all applications, by their names")
-        .handled_by(|request| Box::pin(applications(request))),
-    write_entry::<Application>(Method::Post, "/app", "createApplication", "Set the configuration of the application that the body names")
-        .handled(&WithQuery(|request, query| Box::pin(create_application(request, query)))),
+    read_entry::<BTreeMap<String, Application>>(
+        "/app",
+        "listApplications",
+        "The configurations of all applications, by their names",
+    )
+    .handled_by(|request| Box::pin(applications(request))),
+    write_entry::<Application>(
+        Method::Post,
+        "/app",
+        "createApplication",
+        "Set the configuration of the application that the body names",
+    )
+    .handled(&WithQuery(|request, query| {
+        Box::pin(create_application(request, query))
+    })),
     read_entry::<Application>(
         "/app/{application}",
         "getApplication",
@@ -29,12 +40,23 @@ pub(crate) const ROUTES: &[Route] = &[
     )
     .path_parameters(&[APPLICATION])
     .handled_by(|request| Box::pin(application(request))),
-    write_entry::<Application>(Method::Put, "/app/{application}", "putApplication", "Set the configuration of an application")
-        .path_parameters(&[APPLICATION])
-        .handled(&WithQuery(|request, query| Box::pin(put_application(request, query)))),
-    delete_entry("/app/{application}", "deleteApplication", "Delete the configuration of an application")
-        .path_parameters(&[APPLICATION])
-        .handled_by(|request| Box::pin(delete_application(request))),
+    write_entry::<Application>(
+        Method::Put,
+        "/app/{application}",
+        "putApplication",
+        "Set the configuration of an application",
+    )
+    .path_parameters(&[APPLICATION])
+    .handled(&WithQuery(|request, query| {
+        Box::pin(put_application(request, query))
+    })),
+    delete_entry(
+        "/app/{application}",
+        "deleteApplication",
+        "Delete the configuration of an application",
+    )
+    .path_parameters(&[APPLICATION])
+    .handled_by(|request| Box::pin(delete_application(request))),
 ];
 
 fn path(request: &RequestContext) -> Result<EntryPath, ApiError> {

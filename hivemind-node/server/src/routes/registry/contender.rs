@@ -1,4 +1,5 @@
-//! Acquires a lease for one request. A request that may wait stands in the line for the lease, and writes only in its turn.
+//! Acquires a lease for one request. A request that may wait stands in the line for the lease, and
+//! writes only in its turn.
 
 use std::sync::Arc;
 
@@ -128,7 +129,8 @@ impl Contender<'_> {
                 .registry
                 .is_unchanged(&lease_filter(self.service)?, before.through)
                 .await;
-            // It was free all the time, so the earlier contenders have gone. A short wait must not do worse than none.
+            // It was free all the time, so the earlier contenders have gone. A short wait must not
+            // do worse than none.
             if none_without_table(is_unchanged)?.unwrap_or(true) {
                 return self.attempt().await;
             }
@@ -141,12 +143,14 @@ impl Contender<'_> {
         })
     }
 
-    /// The token that an earlier request with this `Idempotency-Key` has got. It asks only if the current lease can be that one.
+    /// The token that an earlier request with this `Idempotency-Key` has got. It asks only if the
+    /// current lease can be that one.
     async fn earlier_token(&self, lease: Option<&Record>) -> Result<Option<Revision>, ApiError> {
         if lease.and_then(holder).as_deref() != Some(self.host.as_str()) {
             return Ok(None);
         }
-        // The question is not a step of the request. A repetition would get its receipt in place of an attempt.
+        // The question is not a step of the request. A repetition would get its receipt in place of
+        // an attempt.
         let mut region = RegionAccess::new(self.registry.request);
         region.client = region.client.with_retry(None);
         match region
@@ -170,7 +174,8 @@ impl Contender<'_> {
                 Err(refusal) if refusal.revision.is_some() => refusal,
                 result => return result,
             };
-            // The table may have dropped the changes since an old lease, so the wait begins at the present.
+            // The table may have dropped the changes since an old lease, so the wait begins at the
+            // present.
             let now = self.registry.current_lease(self.service).await?;
             let is_same = now.record.map(|lease| lease.revision.0) == refusal.revision;
             let continues = match is_same {

@@ -1,4 +1,5 @@
-//! The leader of a service: a host that holds a lease. It has to renew the lease before its lifetime ends.
+//! The leader of a service: a host that holds a lease. It has to renew the lease before its
+//! lifetime ends.
 
 use std::time::Duration;
 
@@ -102,7 +103,8 @@ fn answer(lease: &Record) -> JsonObject {
     answer
 }
 
-/// The leases in the region of the request. A misspelt region must not look like one without a lease.
+/// The leases in the region of the request. A misspelt region must not look like one without a
+/// lease.
 fn leases(request: &RequestContext) -> Result<RegistryAccess<'_>, ApiError> {
     let region = &request.options.region;
     if !region.is_global() && request.view()?.cluster_state.region(region).is_none() {
@@ -257,7 +259,8 @@ async fn turn(request: &RequestContext, query: &TurnQuery) -> Result<Response, A
     let has_come =
         region.join_line(&mut waiter).await? || waiting.until_turn(request, &mut waiter).await?;
     if !has_come && !request.options.wait.is_zero() {
-        // A voter that is cut off has no news either. There, this read fails, and the client goes to another node.
+        // A voter that is cut off has no news either. There, this read fails, and the client goes
+        // to another node.
         registry.current_lease(&service).await?;
     }
     let Ticket(ticket) = waiter.ticket().expect("each answer has a ticket");
@@ -275,7 +278,10 @@ async fn resign(request: &RequestContext) -> Result<Response, ApiError> {
         .expected
         .filter(|token| *token > Revision(0) && *token != Revision::ANY);
     let token = token.ok_or_else(|| {
-        ApiError::new(ApiErrorKind::Changed, "only the holder can end a lease: send its token in the header `If-Match`, such as \"17\"")
+        ApiError::new(
+            ApiErrorKind::Changed,
+            "only the holder can end a lease: send its token in the header `If-Match`, such as \"17\"",
+        )
     })?;
     let deletion = NewRecord {
         expected: Some(token),

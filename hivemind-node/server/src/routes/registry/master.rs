@@ -1,7 +1,8 @@
 //! Decides which hosts of a service have the field `master`.
 //!
-//! If a service uses leases, only the holder has it. In another service, each host sets it itself, as in Nesoi: that is a *claim*. A former
-//! holder can send the field back long after its lease has ended. So a key marks each service that has had both a lease and a host.
+//! If a service uses leases, only the holder has it. In another service, each host sets it itself,
+//! as in Nesoi: that is a *claim*. A former holder can send the field back long after its lease has
+//! ended. So a key marks each service that has had both a lease and a host.
 
 use hivemind_api::model::ApiErrorKind;
 use hivemind_api::registry::{Entry, EntryName, EntryPath};
@@ -62,7 +63,8 @@ impl RegistryAccess<'_> {
         ))
     }
 
-    /// Removes the claim of a host that is to be written, if its service uses leases. Nodes of version 0.1.1 would show it.
+    /// Removes the claim of a host that is to be written, if its service uses leases. Nodes of
+    /// version 0.1.1 would show it.
     pub(super) async fn check_claim(
         &self,
         path: &EntryPath,
@@ -109,12 +111,14 @@ impl RegistryAccess<'_> {
         else {
             return Master::AsSent;
         };
-        // The service may have had no host when the lease began. If this fails, the next registration repeats it.
+        // The service may have had no host when the lease began. If this fails, the next
+        // registration repeats it.
         let _ = self.mark(service).await;
         Master::Holder(Some(leader))
     }
 
-    /// Whether another host has claimed to lead since this one did. Clients trust the newest claim, so it must be written again.
+    /// Whether another host has claimed to lead since this one did. Clients trust the newest claim,
+    /// so it must be written again.
     pub(super) async fn is_claim_outdated(&self, former: &Record) -> Result<bool, ApiError> {
         let claims =
             |record: &Record| Entry::of(record).is_some_and(|entry| entry.master() == Some(true));
@@ -157,7 +161,8 @@ impl RegistryAccess<'_> {
     }
 
     async fn uses_leases(&self, service: &EntryName) -> Result<bool, ApiError> {
-        // Without a copy, the host lists only its own instances, and cannot tell whether their claims count.
+        // Without a copy, the host lists only its own instances, and cannot tell whether their
+        // claims count.
         if self.is_stale() && Announcements::of(&self.request.app.handle).are_all_that_is_known() {
             return Ok(true);
         }
@@ -168,7 +173,8 @@ impl RegistryAccess<'_> {
         if self.is_stale() {
             return Ok(false);
         }
-        // A lease has left no mark if the service had no host then, or if a node of version 0.1.1 has granted it.
+        // A lease has left no mark if the service had no host then, or if a node of version 0.1.1
+        // has granted it.
         let filter = SubjectFilter::new(service.lease_key().as_str()).map_err(bad_path)?;
         let query = Query::Records {
             stream: self.table.clone(),

@@ -165,7 +165,8 @@ async fn service(request: &RequestContext, query: &ServiceQuery) -> Result<Respo
         &format!("srv/{service}"),
         respond(&hosts, list.through),
     );
-    // A client can have an answer of the same revision without `master`, because no voter answered at that time.
+    // A client can have an answer of the same revision without `master`, because no voter answered
+    // at that time.
     Ok(if lease.is_some() || is_amended {
         response
     } else {

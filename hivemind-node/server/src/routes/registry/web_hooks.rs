@@ -205,7 +205,8 @@ fn resource(request: &RequestContext, tree: &str) -> Result<String, ApiError> {
         let detail = "web-hooks for problems need the right `admin`; run the command on a voter, or use a credential with that right";
         return Err(ApiError::new(ApiErrorKind::Forbidden, detail));
     }
-    // A voter of version 0.1.2 would delete the secrets of such a hook, and would report nothing as its sender.
+    // A voter of version 0.1.2 would delete the secrets of such a hook, and would report nothing as
+    // its sender.
     request.require_feature(V0_1_3, "a web-hook for problems")?;
     Ok(tree.to_owned())
 }
@@ -502,7 +503,8 @@ impl RegistryAccess<'_> {
         former: Option<&WebHook>,
     ) -> Result<Revision, ApiError> {
         let expected = self.request.expected;
-        // The record has the time of the request, so only what the client has sent identifies a repetition.
+        // The record has the time of the request, so only what the client has sent identifies a
+        // repetition.
         let sent = NewRecord {
             expected,
             ..NewRecord::new(hook.key(), self.request.body.clone().into())

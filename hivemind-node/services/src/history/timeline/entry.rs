@@ -15,7 +15,8 @@ use crate::history::problem_changes::ProblemChange;
 /// The maximum size of the text of an entry, in bytes.
 const MAX_TEXT: usize = 400;
 
-/// The smallest id of this time. Ids have 15 digits of it, and then something that tells entries apart.
+/// The smallest id of this time. Ids have 15 digits of it, and then something that tells entries
+/// apart.
 pub(super) fn first_id(time: Timestamp) -> String {
     format!("{:015}-", time.0.min(999_999_999_999_999))
 }
@@ -44,7 +45,8 @@ fn names(members: &[MemberRef]) -> String {
     members.iter().map(name).collect::<Vec<_>>().join(", ")
 }
 
-/// The entry of an occurrence, if the timeline shows it. `witness` is the name of the node that saw it.
+/// The entry of an occurrence, if the timeline shows it. `witness` is the name of the node that saw
+/// it.
 pub(crate) fn describe(occurrence: &Occurrence, witness: Option<&str>) -> Option<TimelineEntry> {
     let time = occurrence.time;
     let seen = |kind, text: &str| TimelineEntry {
@@ -193,7 +195,8 @@ fn describe_voters(kind: &str, name: &str, voters: &[MemberRef]) -> String {
     }
 }
 
-/// `None` for the housekeeping of the protocol, and for the first events of a cluster, which have no time.
+/// `None` for the housekeeping of the protocol, and for the first events of a cluster, which have
+/// no time.
 pub fn of_event(logged: &LoggedEvent) -> Option<TimelineEntry> {
     let time = Timestamp(logged.time_ms?);
     let of_cluster = |text: &str| entry(time, "cluster", text.to_owned());

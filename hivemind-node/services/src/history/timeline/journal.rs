@@ -131,7 +131,10 @@ impl Journal {
         let mut file = file.lock().unwrap_or_else(PoisonError::into_inner);
         let result = self.write(&mut file, now, budget);
         result.map_err(|error| {
-            format!("cannot write the timeline to {}: {error}; check the disk, or a restart loses the new entries", file.path.display())
+            format!(
+                "cannot write the timeline to {}: {error}; check the disk, or a restart loses the new entries",
+                file.path.display()
+            )
         })
     }
 
@@ -166,7 +169,8 @@ impl Journal {
     }
 }
 
-/// Leaves out the entries that are too old even if the clock has jumped. Pages only hide the others, so they return with the right date.
+/// Leaves out the entries that are too old even if the clock has jumped. Pages only hide the
+/// others, so they return with the right date.
 fn without_old(entries: &[Arc<TimelineEntry>], now: Timestamp) -> &[Arc<TimelineEntry>] {
     let mut age_ms = 0;
     let mut later_ms = now.0;

@@ -175,7 +175,8 @@ impl RecordChanges {
         }
     }
 
-    /// The selected changes since the last read, the oldest first, and whether there were too many to return them all.
+    /// The selected changes since the last read, the oldest first, and whether there were too many
+    /// to return them all.
     pub async fn new_entries(&mut self) -> (Vec<TimelineEntry>, bool) {
         let (mut new, mut has_gap) = (Vec::new(), false);
         for region in self.regions() {

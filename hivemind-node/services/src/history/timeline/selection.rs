@@ -109,7 +109,8 @@ impl Selection {
         }
     }
 
-    /// Adds the selected entries of one source, which has the newest first. `rest`: the source may have further ones below this id.
+    /// Adds the selected entries of one source, which has the newest first. `rest`: the source may
+    /// have further ones below this id.
     pub(super) fn add_to(
         &self,
         page: &mut Timeline,

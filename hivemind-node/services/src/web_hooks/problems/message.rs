@@ -18,7 +18,8 @@ use crate::web_hooks::request::Notification;
 
 /// Discord refuses more than 2,000 characters. The rest is for the last line.
 const MAX_TEXT_BYTES: usize = 1_900;
-/// The length of a line before it is quoted, in characters. Even with four bytes for each, the first line fits.
+/// The length of a line before it is quoted, in characters. Even with four bytes for each, the
+/// first line fits.
 const MAX_LINE: usize = 440;
 
 /// Reports all news of a ledger. The same news have the same id on each sender.
@@ -115,8 +116,9 @@ fn text(lines: impl ExactSizeIterator<Item = String>, open: usize) -> String {
 
 /// Makes text of users harmless in Slack, Mattermost, Discord and Teams.
 ///
-/// These have no common way to escape, but none formats the content of a code span. Some still find mentions, links and HTML there, so the
-/// characters that begin those are replaced with similar ones.
+/// These have no common way to escape, but none formats the content of a code span. Some still find
+/// mentions, links and HTML there, so the characters that begin those are replaced with similar
+/// ones.
 fn quoted(text: &str) -> String {
     let harmless = |character| match character {
         '`' => '\'',

@@ -24,7 +24,8 @@ use crate::web_hooks::senders::{candidates, is_delivered_here};
 
 /// The pause between two looks at the problems.
 const INTERVAL: Duration = Duration::from_secs(2);
-/// A longer time between two looks counts only as this. The process may have been paused, and has seen nothing meanwhile.
+/// A longer time between two looks counts only as this. The process may have been paused, and has
+/// seen nothing meanwhile.
 const MAX_STEP: Duration = Duration::from_secs(10);
 /// The first news wait this long for further ones.
 const GATHERING: Duration = Duration::from_secs(4);
@@ -85,7 +86,8 @@ impl Reporter {
         let mut store = LedgerStore::open(&self.hook, self.region.clone(), folder.as_deref()).await;
         let mut last_look = Instant::now();
         loop {
-            // They must be known before the voters are lost. If they stay unknown, the attempts fail, which is a problem.
+            // They must be known before the voters are lost. If they stay unknown, the attempts
+            // fail, which is a problem.
             let consistency = if self.has_quorum() {
                 Consistency::Latest
             } else {
@@ -114,7 +116,8 @@ impl Reporter {
         let causes = list.causes();
         let mut before = std::mem::take(&mut self.current);
         for cause in &causes {
-            // If only a host that has just failed still reports it, the other reporters have seen its end.
+            // If only a host that has just failed still reports it, the other reporters have seen
+            // its end.
             let widest = before
                 .remove(&cause.id)
                 .filter(|former| former.reported_by.len() > cause.reported_by.len());
@@ -239,7 +242,8 @@ impl Reporter {
     }
 }
 
-/// Whether no preferred sender answers this node. Without a quorum, the view shows only the failures of neighbors.
+/// Whether no preferred sender answers this node. Without a quorum, the view shows only the
+/// failures of neighbors.
 async fn is_first_to_answer(node: &NodeHandle, hook: &WebHook, view: &View) -> bool {
     let preferred: Vec<_> = candidates(hook, view)
         .take_while(|other| *other != view.node)

@@ -1,4 +1,5 @@
-//! Keeps the ledger of a hook in the registry, and in a file what the registry has not accepted yet.
+//! Keeps the ledger of a hook in the registry, and in a file what the registry has not accepted
+//! yet.
 
 use std::io;
 use std::path::{Path, PathBuf};
@@ -106,7 +107,8 @@ impl LedgerStore {
         }
     }
 
-    /// Changes the ledger only if the key accepts that now. Later, these changes could undo a report of another sender.
+    /// Changes the ledger only if the key accepts that now. Later, these changes could undo a
+    /// report of another sender.
     pub(super) async fn try_change(&mut self, changes: &Changes) {
         let mut changed = self.ledger.clone();
         ledger::apply(&mut changed, changes);
@@ -148,7 +150,8 @@ impl LedgerStore {
             }
             hivemind_atomic_file::replace(&path, &serde_json::to_vec(&unshared)?)
         });
-        // The changes stay in memory. A disk that fails is a problem of its own, and must not stop its own report.
+        // The changes stay in memory. A disk that fails is a problem of its own, and must not stop
+        // its own report.
         if let Ok(Ok(Err(error))) = timeout(PATIENCE, save).await {
             tracing::debug!(%error, "cannot save which problems were reported");
         }

@@ -16,9 +16,11 @@ use crate::web_hooks::problem_filter::ProblemFilter;
 
 /// A problem can be missing for this long while its reporter restarts, or while the leader changes.
 const END_DELAY: Duration = Duration::from_secs(20);
-/// Reports can still be on their way for this long after the quorum has returned, or after the lists have become complete.
+/// Reports can still be on their way for this long after the quorum has returned, or after the
+/// lists have become complete.
 const REPORT_TIME: Duration = Duration::from_secs(6);
-/// The limits of the ledger, which must fit into one record. Further problems wait, the most severe ones first.
+/// The limits of the ledger, which must fit into one record. Further problems wait, the most severe
+/// ones first.
 const MAX_ENTRIES: usize = 800;
 const MAX_NEWS: usize = 100;
 const MAX_AFFECTED: usize = 32;
@@ -54,7 +56,8 @@ pub(super) struct Timers {
     causes: Vec<Diagnosis>,
     /// By the id of the problem.
     facts: BTreeMap<(String, Fact), Timer>,
-    /// How long problems of the ledger have been missing, without the times when the quorum was lost.
+    /// How long problems of the ledger have been missing, without the times when the quorum was
+    /// lost.
     over: BTreeMap<String, Duration>,
     /// How long the lists have had all problems.
     complete_for: Duration,
@@ -74,7 +77,8 @@ impl Timers {
         }
     }
 
-    /// Takes the current problems, and the ids in the ledger that the list lacks. `elapsed` is the time since the last call.
+    /// Takes the current problems, and the ids in the ledger that the list lacks. `elapsed` is the
+    /// time since the last call.
     pub(super) fn observe(
         &mut self,
         mut causes: Vec<Diagnosis>,
@@ -105,7 +109,8 @@ impl Timers {
             if timer.absent.is_zero() {
                 timer.present += elapsed;
             } else if *fact != Fact::AtLeast(ProblemSeverity::Critical) {
-                // The short warnings of a rolling restart must not add up. The outages of a service that keeps crashing must.
+                // The short warnings of a rolling restart must not add up. The outages of a service
+                // that keeps crashing must.
                 timer.present = Duration::ZERO;
             }
             timer.absent += elapsed;
@@ -202,11 +207,13 @@ impl Timers {
         changes
     }
 
-    /// When a problem has ended, if that is certain. It takes a complete list, either before the delay or after it.
+    /// When a problem has ended, if that is certain. It takes a complete list, either before the
+    /// delay or after it.
     fn end_of(&self, id: &str, entry: &Entry, now: Timestamp) -> Option<Timestamp> {
         let over_for = *self.over.get(id)?;
         if let State::Missing(since) = entry.state {
-            // What this node has seen counts more than the saved time, which can be from a wrong clock.
+            // What this node has seen counts more than the saved time, which can be from a wrong
+            // clock.
             let was_seen_lately = self
                 .facts
                 .contains_key(&(id.to_owned(), Fact::AtLeast(self.filter.severity)));
@@ -341,7 +348,8 @@ mod tests {
             self.timers = Timers::new(FILTER);
         }
 
-        /// Returns what the receiver hears meanwhile: `+ID` for a beginning, `~ID` for an improvement, and `-ID` for an end.
+        /// Returns what the receiver hears meanwhile: `+ID` for a beginning, `~ID` for an
+        /// improvement, and `-ID` for an end.
         fn run(&mut self, seconds: u64, causes: &[Diagnosis]) -> String {
             self.run_with(Knowledge::Complete, seconds, causes)
         }

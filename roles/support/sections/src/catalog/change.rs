@@ -27,7 +27,8 @@ pub enum Target {
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum Change {
-    /// Registers or replaces an instance with its checks. The fields are the keys of `[[service]]` in a host file.
+    /// Registers or replaces an instance with its checks. The fields are the keys of `[[service]]`
+    /// in a host file.
     Define(Map<String, Value>),
     /// Registers or replaces an instance with an id. It keeps its checks, and stays drained.
     Put(Box<ServiceEntry>),
@@ -37,7 +38,8 @@ pub enum Change {
     Drain(Target, Option<String>),
     /// Sets the result of all checks of instances that wait for reports.
     Report(Target, Health),
-    /// Adds a check, or replaces the one with this id. It keeps its result unless it probes something else now.
+    /// Adds a check, or replaces the one with this id. It keeps its result unless it probes
+    /// something else now.
     PutCheck(CheckKey, Box<CheckSpec>),
     /// Removes the check with this id.
     RemoveCheck(String),
@@ -45,11 +47,14 @@ pub enum Change {
     ClearChecks(String),
     /// Sets the result of the check with this id.
     ReportCheck(String, Health),
-    /// Discards the results of the checks of instances, and runs these at once. The end of a drain does that too.
+    /// Discards the results of the checks of instances, and runs these at once. The end of a drain
+    /// does that too.
     Recheck(Target),
-    /// Resumes instances, and keeps their results. Send it when they have passed a [`Recheck`](Self::Recheck).
+    /// Resumes instances, and keeps their results. Send it when they have passed a
+    /// [`Recheck`](Self::Recheck).
     ResumeChecked(Target),
-    /// Drains or resumes the service with this label for a rollout. The drains of operators, and instances of the registry, stay as they are.
+    /// Drains or resumes the service with this label for a rollout. The drains of operators, and
+    /// instances of the registry, stay as they are.
     Rollout(String, RolloutStage),
 }
 
@@ -61,21 +66,26 @@ pub enum RolloutStage {
     Running(RunId),
     /// This run has left it drained, which is a problem.
     Failed(RunId),
-    /// The drain of any rollout ends. The checks keep their results, because the rollout has waited for fresh ones.
+    /// The drain of any rollout ends. The checks keep their results, because the rollout has waited
+    /// for fresh ones.
     Ended,
 }
 
-/// The client of a request. The default may change all services, but not add a check that runs a program.
+/// The client of a request. The default may change all services, but not add a check that runs a
+/// program.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct Requester {
-    /// Its grants, which must permit the registration of each service that changes. `None`: it needs none.
+    /// Its grants, which must permit the registration of each service that changes. `None`: it
+    /// needs none.
     pub grants: Option<Grants>,
-    /// Whether it may change only instances that were registered with an id, and never add a check that runs a program.
+    /// Whether it may change only instances that were registered with an id, and never add a check
+    /// that runs a program.
     pub is_limited: bool,
     /// Its credential, if it has sent one.
     pub credential: Option<CredentialId>,
-    /// Its user, if it is a process on this machine. Root and the daemon's user may add checks that run programs.
+    /// Its user, if it is a process on this machine. Root and the daemon's user may add checks that
+    /// run programs.
     pub user: Option<u32>,
 }
 
@@ -91,18 +101,22 @@ pub struct ChangeRequest {
     pub dry_run: bool,
     /// The instances that the registry has for this host, as far as the changes may concern them.
     pub in_registry: Vec<ServiceEntry>,
-    /// Whether the cluster lacks the feature `services-2`. The host then refuses what 0.1.1 cannot read.
+    /// Whether the cluster lacks the feature `services-2`. The host then refuses what 0.1.1 cannot
+    /// read.
     pub needs_released_format: bool,
-    /// New [labels](HostServices::labels) of the host. The node sends these from its settings, so the host does not store them.
+    /// New [labels](HostServices::labels) of the host. The node sends these from its settings, so
+    /// the host does not store them.
     pub labels: Option<Vec<String>>,
     /// Sets [`HostServices::is_ephemeral`] until the node stops.
     pub is_ephemeral: bool,
     /// Sets [`HostServices::is_shutting_down`] until the node stops.
     pub is_shutting_down: bool,
-    /// Whether a resume also keeps the reports from before the drain, as Consul's clients expect. Probes start again in any case.
-    /// Without changes, the request says that about the resume of the whole host that follows it.
+    /// Whether a resume also keeps the reports from before the drain, as Consul's clients expect.
+    /// Probes start again in any case. Without changes, the request says that about the resume of
+    /// the whole host that follows it.
     pub keeps_reports: bool,
-    /// Whether the host may answer this registration when it is durable, and publish it with the next ones.
+    /// Whether the host may answer this registration when it is durable, and publish it with the
+    /// next ones.
     #[doc(hidden)]
     pub may_defer: bool,
 }
@@ -125,9 +139,11 @@ pub struct ChangeResponse {
     pub concerned: Vec<ServiceSelector>,
     /// Why clients may still get an instance that the request has selected.
     pub warnings: Vec<String>,
-    /// The version of the host's config that has the changes. Reports by name, and outputs of checks, may follow later.
+    /// The version of the host's config that has the changes. Reports by name, and outputs of
+    /// checks, may follow later.
     pub seq: Seq,
-    /// If the request only reads: the services of the host, with the latest results. For a [`Change::Recheck`], only its instances.
+    /// If the request only reads: the services of the host, with the latest results. For a
+    /// [`Change::Recheck`], only its instances.
     pub services: HostServices,
     /// Whether the config lacks the changes yet. The version is then 0.
     #[doc(hidden)]

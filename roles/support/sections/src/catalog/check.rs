@@ -19,17 +19,20 @@ pub struct CheckSpec {
     pub notes: String,
     /// What it does.
     pub probe: Probe,
-    /// The time between two probes, at least a second. For [`Probe::Report`], the longest time between two reports.
+    /// The time between two probes, at least a second. For [`Probe::Report`], the longest time
+    /// between two reports.
     pub interval: Duration,
     /// A probe without an answer fails after this time.
     pub timeout: Duration,
     /// The number of failures in a row after which it fails.
     pub failures: u32,
-    /// A lower number of failures in a row after which it is a warning. 0: it passes until it fails.
+    /// A lower number of failures in a row after which it is a warning. 0: it passes until it
+    /// fails.
     pub failures_before_warning: u32,
     /// The number of successes in a row after which it no longer fails.
     pub successes: u32,
-    /// The status before the first result. `None`: the host publishes the instance only with that result.
+    /// The status before the first result. `None`: the host publishes the instance only with that
+    /// result.
     pub first_status: Option<HealthStatus>,
     /// Its instance is removed if it fails for this time.
     pub remove_after: Option<Duration>,
@@ -48,7 +51,8 @@ pub enum Probe {
     Program(Vec<String>),
 }
 
-/// A connection that a check makes. A `tcp://` URL uses no other field, and one of gRPC only those for headers and TLS.
+/// A connection that a check makes. A `tcp://` URL uses no other field, and one of gRPC only those
+/// for headers and TLS.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
 #[non_exhaustive]
@@ -63,13 +67,15 @@ pub struct UrlProbe {
     pub body: Option<String>,
     /// Whether it accepts any certificate.
     pub accepts_any_certificate: bool,
-    /// The name for which the certificate must be valid. Default: that in the header `Host`, or else in the URL.
+    /// The name for which the certificate must be valid. Default: that in the header `Host`, or
+    /// else in the URL.
     pub server_name: Option<String>,
     /// The body of the request.
     pub request_body: String,
     /// What an answer with a status from 300 to 399 means.
     pub redirects: Redirects,
-    /// Whether the first address that the host publishes replaces the host in `url`. A check that is written as a path has this.
+    /// Whether the first address that the host publishes replaces the host in `url`. A check that
+    /// is written as a path has this.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub asks_published_address: bool,
 }

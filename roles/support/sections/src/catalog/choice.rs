@@ -1,4 +1,5 @@
-//! Chooses among the instances of a service. DNS, nginx, lists, templates and programs all ask [`Tally::serves`].
+//! Chooses among the instances of a service. DNS, nginx, lists, templates and programs all ask
+//! [`Tally::serves`].
 
 use hivemind_types::view::Availability;
 
@@ -9,7 +10,8 @@ use crate::{HealthStatus, Service, WhenAllFail};
 /// What is known about an instance that clients may get. Better ones sort first.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Standing {
-    /// It has no check, or a fresh result that does not fail. Its host is up, or has just announced a restart and the port is open.
+    /// It has no check, or a fresh result that does not fail. Its host is up, or has just announced
+    /// a restart and the port is open.
     Healthy,
     /// The same, but it has failed repeatedly.
     Flapping,
@@ -77,7 +79,8 @@ impl Standing {
 
 /// How suitable an instance of a service is, by its check and the state of its host.
 ///
-/// To choose instances, use [`ServiceInstances`](crate::ServiceInstances). It also considers flapping, and the ports of silent hosts.
+/// To choose instances, use [`ServiceInstances`](crate::ServiceInstances). It also considers
+/// flapping, and the ports of silent hosts.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Readiness {
     /// The host is up, and the health check does not fail.
@@ -89,7 +92,8 @@ pub enum Readiness {
 }
 
 impl Readiness {
-    /// The readiness of services without a health check on a host. `None` if the host is drained: clients never get these.
+    /// The readiness of services without a health check on a host. `None` if the host is drained:
+    /// clients never get these.
     pub fn of_host(availability: Availability) -> Option<Self> {
         match availability {
             Availability::Up => Some(Readiness::Ready),
@@ -128,9 +132,11 @@ impl Tally {
             Standing::Healthy => true,
             // The others take over their load only if that at most doubles their own.
             Standing::Flapping => flapping > healthy,
-            // One silent host among many has probably a fault of its own. If half of them are silent, the fault is probably ours.
+            // One silent host among many has probably a fault of its own. If half of them are
+            // silent, the fault is probably ours.
             Standing::Silent => silent >= healthy,
-            // A service must not disappear because its check is wrong, or because its last host is not reachable from here.
+            // A service must not disappear because its check is wrong, or because its last host is
+            // not reachable from here.
             Standing::Unconfirmed | Standing::Doubtful | Standing::Down => self.0
                 [..standing as usize]
                 .iter()

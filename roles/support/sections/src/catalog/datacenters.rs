@@ -25,19 +25,21 @@ pub struct Datacenter {
     pub region: String,
 }
 
-/// The datacenter of each site. It is empty unless they differ: each reader then gives its own name to the whole cluster. Cheap to clone.
+/// The datacenter of each site. It is empty unless they differ: each reader then gives its own name
+/// to the whole cluster. Cheap to clone.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Datacenters {
     /// The hosts without a site have the empty name.
     by_site: Arc<BTreeMap<String, Datacenter>>,
-    /// The sites that have just joined. The services of a host can arrive before its declaration, and must not join another datacenter.
+    /// The sites that have just joined. The services of a host can arrive before its declaration,
+    /// and must not join another datacenter.
     new_sites: Arc<BTreeSet<String>>,
     own_site: String,
 }
 
 impl Datacenters {
-    /// A site has the datacenter that most of its hosts name, so one host with a wrong setting moves nothing. In a tie, the
-    /// oldest host decides.
+    /// A site has the datacenter that most of its hosts name, so one host with a wrong setting
+    /// moves nothing. In a tie, the oldest host decides.
     pub fn of(view: &View) -> Self {
         let Some(since) = view.cluster_state.datacenters_since() else {
             return Datacenters::default();
@@ -84,7 +86,8 @@ impl Datacenters {
                 }
             };
         }
-        // A site that names none can have a primary too, which must not join those of the others. It has no keys.
+        // A site that names none can have a primary too, which must not join those of the others.
+        // It has no keys.
         for site in votes.into_keys().filter(|site| !site.is_empty()) {
             by_site
                 .entry(site.to_owned())
@@ -155,7 +158,8 @@ impl Datacenters {
         RegistryHost::of(view, node)?.datacenter
     }
 
-    /// Whether a question about the datacenter `asked`, or else about the reader's, includes a host of the datacenter `of_host`.
+    /// Whether a question about the datacenter `asked`, or else about the reader's, includes a host
+    /// of the datacenter `of_host`.
     pub fn includes(&self, asked: Option<&str>, of_host: Option<&str>) -> bool {
         of_host != Some(UNKNOWN)
             && asked
@@ -165,7 +169,8 @@ impl Datacenters {
     }
 }
 
-/// The sites whose hosts all have the role, have joined after `since`, and have not declared a datacenter.
+/// The sites whose hosts all have the role, have joined after `since`, and have not declared a
+/// datacenter.
 ///
 /// The services of any other site may be in use already, for example during an upgrade.
 fn new_sites(view: &View, since: Index) -> BTreeSet<String> {

@@ -14,7 +14,8 @@ use super::{is_default, names};
 use crate::limits::{MAX_WEIGHT, invalid_address_reason};
 use crate::{DEFAULT_WEIGHT, WhenAllFail, dns_names};
 
-/// An instance of a service, as its source describes it. Hosts store and publish it as JSON, so a new field needs a default.
+/// An instance of a service, as its source describes it. Hosts store and publish it as JSON, so a
+/// new field needs a default.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
 #[non_exhaustive]
@@ -35,7 +36,8 @@ pub struct ServiceEntry {
     /// Any names and values.
     #[serde(skip_serializing_if = "is_default")]
     pub meta: BTreeMap<String, String>,
-    /// The share of requests relative to the other instances. Readers use [`valid_weight`](Self::valid_weight).
+    /// The share of requests relative to the other instances. Readers use
+    /// [`valid_weight`](Self::valid_weight).
     pub weight: u16,
     /// Whether clients may get it when the checks of all instances fail.
     #[serde(skip_serializing_if = "is_default")]
@@ -46,10 +48,12 @@ pub struct ServiceEntry {
     /// The results of its own checks, by their ids.
     #[serde(skip_serializing_if = "is_default")]
     pub checks: BTreeMap<String, CheckState>,
-    /// Whether a check may have seen only a former process. Readers use [`HostServices::awaits_check`](super::HostServices::awaits_check).
+    /// Whether a check may have seen only a former process. Readers use
+    /// [`HostServices::awaits_check`](super::HostServices::awaits_check).
     #[serde(skip_serializing_if = "is_default")]
     pub awaits_check: bool,
-    /// Whether it has failed or left repeatedly. Readers use [`HostServices::is_flapping`](super::HostServices::is_flapping).
+    /// Whether it has failed or left repeatedly. Readers use
+    /// [`HostServices::is_flapping`](super::HostServices::is_flapping).
     #[serde(skip_serializing_if = "is_default")]
     pub is_flapping: bool,
     /// The credential that has registered it at its host.
@@ -118,7 +122,8 @@ impl CheckKey {
         }
     }
 
-    /// The key of a check with an id of its own, for the instance with the id `instance`. If that is empty, it counts for all.
+    /// The key of a check with an id of its own, for the instance with the id `instance`. If that
+    /// is empty, it counts for all.
     pub fn with_id(id: String, instance: &str) -> Self {
         CheckKey {
             id,
@@ -159,7 +164,8 @@ impl ServiceEntry {
         names::label(&self.name)
     }
 
-    /// The tags that are [plain labels](names::plain_label), each once. With an id, they are sorted.
+    /// The tags that are [plain labels](names::plain_label), each once. With an id, they are
+    /// sorted.
     pub fn label_tags(&self) -> Vec<String> {
         let mut labels: Vec<String> = self
             .tags
@@ -187,7 +193,8 @@ impl ServiceEntry {
         self.weight.clamp(1, MAX_WEIGHT)
     }
 
-    /// Its IP addresses, if its host has this name and these addresses. Empty if it has the name of another machine.
+    /// Its IP addresses, if its host has this name and these addresses. Empty if it has the name of
+    /// another machine.
     pub(crate) fn addresses(&self, host: &NodeName, of_host: &[IpAddr]) -> Vec<IpAddr> {
         let is_host = |first: &str| first.is_empty() || first.eq_ignore_ascii_case(host.as_str());
         match self.address.parse() {

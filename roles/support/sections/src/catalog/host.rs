@@ -1,4 +1,5 @@
-//! The instances on one host, from all sources. Every reader starts here, so all agree on their names, addresses and health.
+//! The instances on one host, from all sources. Every reader starts here, so all agree on their
+//! names, addresses and health.
 
 use std::collections::BTreeSet;
 use std::net::IpAddr;
@@ -22,11 +23,13 @@ use crate::{Health, HostSection, Section as _, SectionError};
 pub struct CatalogHost {
     /// The name of the member. For a host outside the cluster, see [`name_of_address`].
     pub name: NodeName,
-    /// Its addresses, the most suitable one first. Clients get only the [usable ones](Self::usable_addresses).
+    /// Its addresses, the most suitable one first. Clients get only the
+    /// [usable ones](Self::usable_addresses).
     pub addresses: Vec<IpAddr>,
     /// Where it is, as the clients see it.
     pub placement: Placement,
-    /// How suitable its services are, apart from their health checks. `None`: an operator drained the host.
+    /// How suitable its services are, apart from their health checks. `None`: an operator drained
+    /// the host.
     pub readiness: Option<Readiness>,
     /// Its services. Those of the registry are last.
     pub services: HostServices,
@@ -91,7 +94,8 @@ impl CatalogHost {
         }
         let config = view.configs.get(&node);
         Self::with_config(config, |mut services| {
-            // The host has joined again, maybe after a crash, and its new config has not arrived yet.
+            // The host has joined again, maybe after a crash, and its new config has not arrived
+            // yet.
             if config.is_some_and(|signed| signed.config.node != node) {
                 services.outdate_results();
             }
@@ -99,7 +103,8 @@ impl CatalogHost {
         })
     }
 
-    /// A host that is down, with its last addresses and services. Clients get none of its instances. `None` if it is not down.
+    /// A host that is down, with its last addresses and services. Clients get none of its
+    /// instances. `None` if it is not down.
     pub fn last_known(view: &View, node: NodeId) -> Option<Self> {
         Self::last_seen_from(view.into(), node)
     }
@@ -225,7 +230,8 @@ impl CatalogHost {
         })
     }
 
-    /// The name in lists. A host outside the cluster without a name has its address there, and its ship: `192.168.1.9@aurora`.
+    /// The name in lists. A host outside the cluster without a name has its address there, and its
+    /// ship: `192.168.1.9@aurora`.
     pub fn shown_name(&self) -> String {
         if let Some(node) = &self.outside_node {
             return node.name.clone();

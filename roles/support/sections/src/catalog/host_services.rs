@@ -11,17 +11,20 @@ use crate::limits::{MAX_HOST_CHECKS, check_count, short_line};
 use crate::services_size::ServicesSize;
 use crate::{HealthStatus, SectionError};
 
-/// The content of the section `service`. Read and write it through [`Section`](crate::Section), which knows its encodings.
+/// The content of the section `service`. Read and write it through [`Section`](crate::Section),
+/// which knows its encodings.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
 #[non_exhaustive]
 pub struct HostServices {
-    /// The instances. Those without an id or an address are first, and the others are sorted by their ids.
+    /// The instances. Those without an id or an address are first, and the others are sorted by
+    /// their ids.
     pub entries: Vec<ServiceEntry>,
     /// The checks that count for all instances with an id, by their ids.
     #[serde(skip_serializing_if = "is_default")]
     pub host_checks: BTreeMap<String, CheckState>,
-    /// The drained instances that only the registry has, by the text of their [key](ServiceKey), with the reason.
+    /// The drained instances that only the registry has, by the text of their [key](ServiceKey),
+    /// with the reason.
     #[serde(skip_serializing_if = "is_default")]
     pub registry_drains: BTreeMap<String, String>,
     /// The labels of the services that a rollout has drained, also of those without an instance.
@@ -52,7 +55,8 @@ impl HostServices {
         }
     }
 
-    /// The labels as names and values. A label without `=` has an empty value. Of several with one name, the last one counts.
+    /// The labels as names and values. A label without `=` has an empty value. Of several with one
+    /// name, the last one counts.
     pub fn label_values(&self) -> BTreeMap<String, String> {
         let pairs = self
             .labels
@@ -71,7 +75,8 @@ impl HostServices {
             .chain(&self.host_checks)
     }
 
-    /// The checks that count for an instance. A program can add a check of the whole host, which must not stop the plain services of its operator.
+    /// The checks that count for an instance. A program can add a check of the whole host, which
+    /// must not stop the plain services of its operator.
     pub fn checks_of<'a>(
         &'a self,
         entry: &'a ServiceEntry,
@@ -82,14 +87,17 @@ impl HostServices {
             .chain(&entry.checks)
     }
 
-    /// Whether an instance lacks a result since its last resume, or since the return of its host, and no check is known to fail.
+    /// Whether an instance lacks a result since its last resume, or since the return of its host,
+    /// and no check is known to fail.
     ///
-    /// Its health says nothing then. It belongs to a former process, or it is failing, so that version 0.1.2 holds the instance back too.
+    /// Its health says nothing then. It belongs to a former process, or it is failing, so that
+    /// version 0.1.2 holds the instance back too.
     pub fn awaits_check(&self, entry: &ServiceEntry) -> bool {
         entry.awaits_check && self.checks_of(entry).next().is_some()
     }
 
-    /// Whether an instance has failed or left repeatedly, and has not been stable since. Its checks still decide its health.
+    /// Whether an instance has failed or left repeatedly, and has not been stable since. Its checks
+    /// still decide its health.
     pub fn is_flapping(&self, entry: &ServiceEntry) -> bool {
         entry.is_flapping && entry.drain.is_none()
     }
@@ -115,8 +123,8 @@ impl HostServices {
         connects && !self.unchecked_ports.contains(&entry.port)
     }
 
-    /// Adds the instances of the registry. Those with the same name and port are one, with all their tags. If the host publishes such an
-    /// instance itself, that one counts.
+    /// Adds the instances of the registry. Those with the same name and port are one, with all
+    /// their tags. If the host publishes such an instance itself, that one counts.
     pub fn add_from_registry(&mut self, registered: Vec<ServiceEntry>) {
         if registered.is_empty() {
             return;

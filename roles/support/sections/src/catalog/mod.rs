@@ -1,4 +1,5 @@
-//! The one model of services. Each source produces a [`ServiceEntry`], and each reader gets its instances from a [`CatalogHost`].
+//! The one model of services. Each source produces a [`ServiceEntry`], and each reader gets its
+//! instances from a [`CatalogHost`].
 //!
 //! | source | way to the readers |
 //! |---|---|

@@ -1,4 +1,5 @@
-//! Translates the names and tags of services. Writers and readers use these functions, so a name is found as it was written.
+//! Translates the names and tags of services. Writers and readers use these functions, so a name is
+//! found as it was written.
 
 use std::collections::BTreeSet;
 
@@ -6,8 +7,8 @@ use hivemind_types::ids::NodeName;
 
 use crate::dns_names::{DnsNameError, MAX_SERVICE_LABEL, parse_absolute, parse_label};
 
-/// The name of a service in lists, proxies and grants: lower case, with a hyphen for each character that is not a letter or digit.
-/// Names with the same label are one service.
+/// The name of a service in lists, proxies and grants: lower case, with a hyphen for each character
+/// that is not a letter or digit. Names with the same label are one service.
 pub fn label(name: &str) -> String {
     let valid = |char: char| {
         if char.is_ascii_alphanumeric() {
@@ -25,7 +26,8 @@ pub fn label(name: &str) -> String {
     }
 }
 
-/// Checks a name that a person has written, and returns it in lower case. It can have `_` and `.` wherever a label can have a hyphen.
+/// Checks a name that a person has written, and returns it in lower case. It can have `_` and `.`
+/// wherever a label can have a hyphen.
 ///
 /// # Errors
 /// The rule that its label breaks.
@@ -34,8 +36,9 @@ pub fn parse_name(name: &str) -> Result<String, DnsNameError> {
     Ok(name.to_ascii_lowercase())
 }
 
-/// Whether a client that asks for `wanted` means an instance with the written name `name`. The label of an unusual text says little about
-/// it, so `web*` and names in other scripts find only themselves.
+/// Whether a client that asks for `wanted` means an instance with the written name `name`. The
+/// label of an unusual text says little about it, so `web*` and names in other scripts find only
+/// themselves.
 pub fn selects(wanted: &str, name: &str) -> bool {
     wanted.eq_ignore_ascii_case(name)
         || (is_same_service(wanted, name) && parse_name(wanted).is_ok())
@@ -56,18 +59,21 @@ pub fn plain_label(text: &str) -> Option<String> {
     parse_label(text, MAX_SERVICE_LABEL).ok().map(String::from)
 }
 
-/// A text as a part of a DNS name, which can have dots and underscores. `None` if DNS cannot have it.
+/// A text as a part of a DNS name, which can have dots and underscores. `None` if DNS cannot have
+/// it.
 pub fn dns_part(text: &str) -> Option<String> {
     let is_valid = !text.ends_with('.') && parse_absolute(text).is_ok();
     is_valid.then(|| text.to_ascii_lowercase())
 }
 
-/// The name of a host for the name of a node in Consul, with a hyphen for each dot and underscore: `db1-example-org`.
+/// The name of a host for the name of a node in Consul, with a hyphen for each dot and underscore:
+/// `db1-example-org`.
 pub fn host_of_node(node: &str) -> Option<NodeName> {
     parse_label(&node.replace(['_', '.'], "-"), NodeName::MAX_LEN).ok()
 }
 
-/// The hosts that the name of a node in Consul can mean, the best one first: `db1-example-org` and `db1` for `db1.example.org`.
+/// The hosts that the name of a node in Consul can mean, the best one first: `db1-example-org` and
+/// `db1` for `db1.example.org`.
 pub fn hosts_of_node(node: &str) -> impl Iterator<Item = NodeName> + use<> {
     let short = node
         .split_once('.')

@@ -1,4 +1,5 @@
-//! What sites mean for clients: which instances are near, and which addresses they cannot use. All readers share these rules.
+//! What sites mean for clients: which instances are near, and which addresses they cannot use. All
+//! readers share these rules.
 
 use std::net::IpAddr;
 use std::sync::Arc;
@@ -7,7 +8,8 @@ use hivemind_types::ids::NodeId;
 use hivemind_types::view::{View, ViewChanges};
 use hivemind_types::wire::member_info::MemberInfo;
 
-/// How far a site is from the clients. Nearer sites sort first, and the name decides a tie. The default is their own site.
+/// How far a site is from the clients. Nearer sites sort first, and the name decides a tie. The
+/// default is their own site.
 #[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Distance(Option<Arc<(u16, Option<String>)>>);
 
@@ -17,13 +19,15 @@ impl Distance {
         Distance((rank > 0).then(|| Arc::new((rank, site.map(str::to_owned)))))
     }
 
-    /// 0 for the site of the clients. It grows with the round trip, and is `u16::MAX` without a measurement.
+    /// 0 for the site of the clients. It grows with the round trip, and is `u16::MAX` without a
+    /// measurement.
     pub fn rank(&self) -> u16 {
         self.0.as_ref().map_or(0, |other| other.0)
     }
 }
 
-/// The instances of the nearest site among the `served` ones. So health comes first, and distance second.
+/// The instances of the nearest site among the `served` ones. So health comes first, and distance
+/// second.
 pub fn nearest<T>(
     served: impl IntoIterator<Item = T>,
     distance: impl Fn(&T) -> Distance,
@@ -34,7 +38,8 @@ pub fn nearest<T>(
     served
 }
 
-/// A view, and the site of the clients for which a reader answers. A view alone converts to the viewpoint of its node.
+/// A view, and the site of the clients for which a reader answers. A view alone converts to the
+/// viewpoint of its node.
 #[derive(Clone, Copy, Debug)]
 pub struct Viewpoint<'a> {
     view: &'a View,
@@ -42,7 +47,8 @@ pub struct Viewpoint<'a> {
 }
 
 impl<'a> Viewpoint<'a> {
-    /// The viewpoint of clients in `site`. For them, the other sites have the order that the node of the view has measured.
+    /// The viewpoint of clients in `site`. For them, the other sites have the order that the node
+    /// of the view has measured.
     pub fn new(view: &'a View, site: Option<&'a str>) -> Self {
         Viewpoint { view, site }
     }
@@ -52,7 +58,8 @@ impl<'a> Viewpoint<'a> {
         self.view
     }
 
-    /// Whether any host may have another [`Placement`] after these changes. The node itself may have changed its site.
+    /// Whether any host may have another [`Placement`] after these changes. The node itself may
+    /// have changed its site.
     pub fn may_have_moved(view: &View, changed: &ViewChanges) -> bool {
         changed.everything || changed.members.contains(&view.node)
     }
@@ -62,7 +69,8 @@ impl<'a> Viewpoint<'a> {
         let view = self.view;
         // The services of a host go on while its daemon restarts.
         let is_silent = !view.is_reachable(host.node) && !view.is_restarting(host.node);
-        // A site can be without the voters for days, so its readers do not wait until these remove a host.
+        // A site can be without the voters for days, so its readers do not wait until these remove
+        // a host.
         let is_out_of_reach = view.site().is_some() && (is_silent || view.has_failed(host.node));
         Placement {
             is_out_of_reach,
@@ -102,7 +110,8 @@ pub struct Placement {
     pub distance: Distance,
     /// Whether it is in a site behind NAT, and the clients are not in that site.
     pub is_on_other_ship: bool,
-    /// Whether clients get none of its addresses, because the reader has a site and cannot reach it.
+    /// Whether clients get none of its addresses, because the reader has a site and cannot reach
+    /// it.
     pub is_out_of_reach: bool,
 }
 
@@ -118,7 +127,8 @@ impl Placement {
     }
 }
 
-/// Whether an address has no meaning beyond a router with NAT: it is private (RFC 1918, RFC 4193, RFC 6598), link-local or loopback.
+/// Whether an address has no meaning beyond a router with NAT: it is private (RFC 1918, RFC 4193,
+/// RFC 6598), link-local or loopback.
 pub fn is_site_local(address: IpAddr) -> bool {
     match address.to_canonical() {
         IpAddr::V4(ip) => {
@@ -131,7 +141,8 @@ pub fn is_site_local(address: IpAddr) -> bool {
     }
 }
 
-/// Whether a host is listed as down. A host that is only cut off from the voters is not down in its own site.
+/// Whether a host is listed as down. A host that is only cut off from the voters is not down in its
+/// own site.
 pub fn is_absent(view: &View, node: NodeId) -> bool {
     view.cluster_state.absent_by_id().contains_key(&node)
         && (view.has_failed(node) || !view.cluster_state.may_run_in_its_site(node))

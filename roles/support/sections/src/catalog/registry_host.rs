@@ -16,15 +16,18 @@ const OWN_NODE: &str = "OwnNode";
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct RegistryHost {
-    /// The address of a host outside the cluster. `None` for a member, and if the entries have a host name.
+    /// The address of a host outside the cluster. `None` for a member, and if the entries have a
+    /// host name.
     pub address: Option<IpAddr>,
     /// The site behind NAT in which `address` is a private one.
     pub ship: Option<String>,
     /// The name, metadata and checks of a host outside the cluster, if its entries have them.
     pub outside_node: Option<OutsideNode>,
-    /// Whether the entries disagree about the address of that node, and its former address is unknown. Its DNS name then has no answer.
+    /// Whether the entries disagree about the address of that node, and its former address is
+    /// unknown. Its DNS name then has no answer.
     pub is_disputed: bool,
-    /// The datacenter of a host outside the cluster in Consul's API and zones, in lower case. `None`: all.
+    /// The datacenter of a host outside the cluster in Consul's API and zones, in lower case.
+    /// `None`: all.
     pub datacenter: Option<String>,
     /// The revision of the last change.
     pub revision: u64,
@@ -56,7 +59,8 @@ pub struct OutsideNode {
     /// The id that a client has given it. It can be empty.
     #[serde(skip_serializing_if = "is_default")]
     pub id: String,
-    /// Its datacenter in Consul's API and zones, if the cluster has several. Empty: all. Any other value needs the feature `v0-1-3`.
+    /// Its datacenter in Consul's API and zones, if the cluster has several. Empty: all. Any other
+    /// value needs the feature `v0-1-3`.
     #[serde(skip_serializing_if = "is_default")]
     pub datacenter: String,
     /// Any names and values.
@@ -65,13 +69,15 @@ pub struct OutsideNode {
     /// Further addresses by their purpose, such as `wan`. Only Consul's API returns them.
     #[serde(skip_serializing_if = "is_default")]
     pub tagged_addresses: BTreeMap<String, String>,
-    /// The checks that count for all its instances, by their ids. Nothing runs them: a status stays until a client writes another.
+    /// The checks that count for all its instances, by their ids. Nothing runs them: a status stays
+    /// until a client writes another.
     #[serde(skip_serializing_if = "is_default")]
     pub checks: BTreeMap<String, CheckState>,
 }
 
 impl OutsideNode {
-    /// The key in [`ServiceEntry::extra`] of an instance that has no address of its own, and got the host name of its node.
+    /// The key in [`ServiceEntry::extra`] of an instance that has no address of its own, and got
+    /// the host name of its node.
     pub const LENT_ADDRESS: &str = "HasNodeAddress";
 
     /// A node without metadata and checks.
@@ -92,9 +98,11 @@ impl OutsideNode {
         }
     }
 
-    /// One node from its copies in several entries, the oldest one first. That one counts, with the checks on which all agree.
+    /// One node from its copies in several entries, the oldest one first. That one counts, with the
+    /// checks on which all agree.
     ///
-    /// A change of the node rewrites all copies. They differ only after a write of one entry, whose grant may cover no other service.
+    /// A change of the node rewrites all copies. They differ only after a write of one entry, whose
+    /// grant may cover no other service.
     pub fn of_copies<'a>(
         mut copies: impl DoubleEndedIterator<Item = &'a OutsideNode>,
     ) -> Option<Self> {
@@ -114,7 +122,8 @@ impl OutsideNode {
     }
 }
 
-/// Gives an instance what the node in its own entry, `copy`, has beyond the `shared` node. So only that entry can move or stop it.
+/// Gives an instance what the node in its own entry, `copy`, has beyond the `shared` node. So only
+/// that entry can move or stop it.
 pub fn keep_own_node(service: &mut ServiceEntry, copy: &OutsideNode, shared: &OutsideNode) {
     for (id, check) in copy
         .checks
@@ -153,7 +162,8 @@ pub fn keep_own_node(service: &mut ServiceEntry, copy: &OutsideNode, shared: &Ou
     }
 }
 
-/// The node of an instance outside the cluster, without checks, if the entries of other instances describe it differently.
+/// The node of an instance outside the cluster, without checks, if the entries of other instances
+/// describe it differently.
 pub fn own_node(service: &ServiceEntry) -> Option<OutsideNode> {
     OutsideNode::deserialize(service.extra.get(OWN_NODE)?).ok()
 }

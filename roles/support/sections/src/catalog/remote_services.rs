@@ -48,7 +48,8 @@ fn includes(labels: Option<&BTreeSet<String>>, name: &str) -> bool {
     labels.is_none_or(|labels| labels.contains(&names::label(name)))
 }
 
-/// See [`UsedPart`](hivemind_types::internal::UsedPart). A section that is invalid or of an unknown kind counts as a whole.
+/// See [`UsedPart`](hivemind_types::internal::UsedPart). A section that is invalid or of an unknown
+/// kind counts as a whole.
 pub fn used_part(
     interest: &ShipInterest,
     host: &MemberInfo,
@@ -170,7 +171,8 @@ mod tests {
     use super::*;
     use crate::catalog::ServiceEntry;
 
-    /// The used part of a host with a private address, and with services that have a name and an address.
+    /// The used part of a host with a private address, and with services that have a name and an
+    /// address.
     fn used(
         wanted: &str,
         is_aboard: bool,

@@ -1,4 +1,5 @@
-//! The instances that a node keeps although it does not hear their daemon. The application may still work, and its port tells that.
+//! The instances that a node keeps although it does not hear their daemon. The application may
+//! still work, and its port tells that.
 //!
 //! A reader adds them to what [`CatalogHost::of`] gives it. Consul's routes and zones do not.
 
@@ -17,7 +18,8 @@ use super::host::{CatalogHost, CatalogInstance};
 use super::placement::Viewpoint;
 use crate::WhenAllFail;
 
-/// The key in [`ServiceEntry::extra`](super::ServiceEntry::extra) of an instance that the registry has for an ephemeral host.
+/// The key in [`ServiceEntry::extra`](super::ServiceEntry::extra) of an instance that the registry
+/// has for an ephemeral host.
 pub const ON_EPHEMERAL_HOST: &str = "OnEphemeralHost";
 
 /// A host that restarts, is unreachable, is down, or has returned without its new config.
@@ -32,7 +34,8 @@ pub struct SilentHost {
 }
 
 impl SilentHost {
-    /// `None` if the host is up, drained or gone, if its machine shuts down, or if this node tries no ports.
+    /// `None` if the host is up, drained or gone, if its machine shuts down, or if this node tries
+    /// no ports.
     pub fn of(viewpoint: Viewpoint<'_>, node: NodeId) -> Option<Self> {
         PortTrials::of(viewpoint.view())?;
         Self::find(viewpoint, node)
@@ -66,7 +69,8 @@ impl SilentHost {
         let results = trials.hosts.get(&self.last_heard.name);
         let has_just_stopped =
             results.map_or(self.is_restarting, |results| results.has_just_stopped);
-        // The instance worked a moment ago. Waiting for the first result would take it out of the answers meanwhile.
+        // The instance worked a moment ago. Waiting for the first result would take it out of the
+        // answers meanwhile.
         let untried = if trials.is_starting && !has_just_stopped {
             PortState::Unknown
         } else {

@@ -1,4 +1,5 @@
-//! Finds the ports that a node must try. That depends on all hosts: any of them can have the route of a service, or have got an address.
+//! Finds the ports that a node must try. That depends on all hosts: any of them can have the route
+//! of a service, or have got an address.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::{IpAddr, SocketAddr};

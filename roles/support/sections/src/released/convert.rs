@@ -248,7 +248,8 @@ impl From<CheckDefinition> for CheckSpec {
 }
 
 impl CheckDefinition {
-    /// A check of the catalog in this shape. A check with a program then waits for reports, and so fails.
+    /// A check of the catalog in this shape. A check with a program then waits for reports, and so
+    /// fails.
     pub fn of(key: &CheckKey, check: &CheckSpec) -> Self {
         let CheckSpec {
             name,

@@ -41,7 +41,8 @@ pub struct CheckDefinition {
     pub instance: String,
     /// With `http://`, `https://` or `tcp://`. Empty: a program reports the result.
     pub url: String,
-    /// The time between two probes, at least a second. Without a URL: the longest time between two reports. At most a year.
+    /// The time between two probes, at least a second. Without a URL: the longest time between two
+    /// reports. At most a year.
     pub interval: Duration,
     /// The longest time for an answer. Default: 10 s.
     pub timeout: Option<Duration>,
@@ -66,7 +67,8 @@ pub struct CheckDefinition {
 pub struct InstanceRequest {
     /// The changes, in their order.
     pub changes: Vec<InstanceChange>,
-    /// The grants of the client, which must permit the registration of each service that changes. `None`: it may change all.
+    /// The grants of the client, which must permit the registration of each service that changes.
+    /// `None`: it may change all.
     pub grants: Option<Grants>,
     /// Whether to only check the request.
     pub dry_run: bool,
@@ -77,6 +79,7 @@ pub struct InstanceRequest {
 pub struct InstanceResponse {
     /// The list after the changes.
     pub list: InstanceList,
-    /// The version of the host's config that has them. Only the outputs of checks may be older there.
+    /// The version of the host's config that has them. Only the outputs of checks may be older
+    /// there.
     pub seq: Seq,
 }

@@ -76,7 +76,8 @@ impl Instance {
         names::label(&self.name)
     }
 
-    /// Where clients reach it, if its host has this name and these addresses. Empty if it has the name of another machine.
+    /// Where clients reach it, if its host has this name and these addresses. Empty if it has the
+    /// name of another machine.
     pub fn addresses(&self, host: &NodeName, of_host: &[IpAddr]) -> Vec<IpAddr> {
         ServiceEntry::from(self.clone()).addresses(host, of_host)
     }
@@ -102,7 +103,8 @@ impl InstanceList {
             .filter(move |(_, check)| check.instance.is_empty() || check.instance == id)
     }
 
-    /// Each instance with its id, and as DNS and proxies see it. It has the health of its worst check, and is never served if that fails.
+    /// Each instance with its id, and as DNS and proxies see it. It has the health of its worst
+    /// check, and is never served if that fails.
     pub fn services(&self) -> impl Iterator<Item = (&String, &Instance, Service)> {
         self.instances.iter().map(|(id, instance)| {
             let health = Health::worst(self.checks_of(id).map(|(_, check)| check));

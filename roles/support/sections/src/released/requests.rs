@@ -1,4 +1,5 @@
-//! The released methods of [`ServiceRegistry`]: for programs that send released requests, and for roles that handle only those.
+//! The released methods of [`ServiceRegistry`]: for programs that send released requests, and for
+//! roles that handle only those.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -91,7 +92,8 @@ impl ServiceRegistry {
         })
     }
 
-    /// Carries out a request. Returns the services that it concerned, each with its port. The change survives restarts.
+    /// Carries out a request. Returns the services that it concerned, each with its port. The
+    /// change survives restarts.
     ///
     /// # Errors
     /// [`ServiceRequestError`]. Nothing was changed.

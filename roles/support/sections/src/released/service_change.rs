@@ -11,7 +11,8 @@ use crate::catalog::ServiceSelector;
 pub struct ServiceRequest {
     /// What to change.
     pub change: ServiceChange,
-    /// The user who sent the request, if it was a process on this machine. It decides whether the service may run programs as a check.
+    /// The user who sent the request, if it was a process on this machine. It decides whether the
+    /// service may run programs as a check.
     pub user: Option<u32>,
     /// Whether to only check the request.
     pub dry_run: bool,
@@ -20,7 +21,8 @@ pub struct ServiceRequest {
 /// A change of the services of a host.
 #[derive(Clone, Debug, PartialEq)]
 pub enum ServiceChange {
-    /// Registers a service, or replaces the registered one with this name and port. The fields are the keys of `[[service]]` in a host file.
+    /// Registers a service, or replaces the registered one with this name and port. The fields are
+    /// the keys of `[[service]]` in a host file.
     Add(Map<String, Value>),
     /// Removes registered services.
     Remove(ServiceSelector),

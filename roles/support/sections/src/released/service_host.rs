@@ -9,7 +9,8 @@ use serde::{Deserialize, Serialize};
 use crate::catalog::{CatalogHost, Readiness, Registration, ServiceEntry};
 use crate::{Service, ServiceSection};
 
-/// What programs have registered for one host. A node computes it from the registry of the cluster, and roles find it in their view.
+/// What programs have registered for one host. A node computes it from the registry of the cluster,
+/// and roles find it in their view.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct RegisteredHost {
     /// The address of a host outside the cluster. `None`: a member.
@@ -47,13 +48,16 @@ impl RegisteredHost {
 /// A host with services.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ServiceHost {
-    /// The name of the member. For a host outside the cluster: its address in hexadecimal, which no member has as its name by accident.
+    /// The name of the member. For a host outside the cluster: its address in hexadecimal, which no
+    /// member has as its name by accident.
     pub name: NodeName,
     /// Its addresses, the most suitable one first.
     pub addresses: Vec<IpAddr>,
-    /// How suitable its services are, apart from their health checks. `None`: an operator drained the host.
+    /// How suitable its services are, apart from their health checks. `None`: an operator drained
+    /// the host.
     pub readiness: Option<Readiness>,
-    /// The services that it publishes, and then the services of the registry. A service that is both has both parts.
+    /// The services that it publishes, and then the services of the registry. A service that is
+    /// both has both parts.
     pub services: Vec<(Service, Option<Registration>)>,
 }
 
@@ -90,7 +94,8 @@ impl ServiceHost {
         })
     }
 
-    /// The services as a section. With registered ones, it can exceed the [limits](crate::limits) for what a host publishes.
+    /// The services as a section. With registered ones, it can exceed the [limits](crate::limits)
+    /// for what a host publishes.
     pub fn service_section(&self) -> ServiceSection {
         ServiceSection {
             services: self

@@ -63,7 +63,8 @@ pub fn a_host_that_restarts_before_its_removal_keeps_its_id<S: ClusterHarness>(
     cluster
 }
 
-/// The other voters commit a join meanwhile. After its restart it is a voter again and knows what it missed.
+/// The other voters commit a join meanwhile. After its restart it is a voter again and knows what
+/// it missed.
 pub fn a_killed_leader_is_replaced_and_votes_again_after_a_restart<S: ClusterHarness>(
     options: S::Options,
 ) -> S {

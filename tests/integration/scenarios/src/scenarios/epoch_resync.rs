@@ -12,7 +12,8 @@ use crate::{ClusterHarness, timeouts};
 /// The nodes that are away while old events are removed.
 const AWAY: [&str; 2] = ["web1", "dns2"];
 
-/// A host and a subscriber restart after the events that they missed were removed. They get a snapshot and keep their ids.
+/// A host and a subscriber restart after the events that they missed were removed. They get a
+/// snapshot and keep their ids.
 pub fn a_restarted_node_below_the_floor_resyncs_and_keeps_its_id<S: ClusterHarness>(
     options: S::Options,
 ) -> S {
@@ -29,7 +30,8 @@ pub fn a_restarted_node_below_the_floor_resyncs_and_keeps_its_id<S: ClusterHarne
     cluster
 }
 
-/// As above, for nodes that kept running but were isolated. The missing events may still reach them.
+/// As above, for nodes that kept running but were isolated. The missing events may still reach
+/// them.
 pub fn an_isolated_node_below_the_floor_resyncs_and_keeps_its_id<S: ClusterHarness>(
     options: S::Options,
 ) -> S {

@@ -49,7 +49,8 @@ use crate::{ClusterHarness, NodeKind, NodeSpec, ViewsByName, name, timeouts};
 
 /// The voters of every scenario.
 const VOTERS: [&str; 3] = ["voter1", "voter2", "voter3"];
-/// How long a node that announced a restart stays a member while it is silent. Longer than any scenario takes.
+/// How long a node that announced a restart stays a member while it is silent. Longer than any
+/// scenario takes.
 const GRACE: Duration = Duration::from_secs(600);
 
 /// Calls a macro with the names of all scenarios, so that none is forgotten.
@@ -116,8 +117,8 @@ fn host(text: &str, number: u32) -> NodeSpec {
     }
 }
 
-/// Starts a cluster of three voters and `others`, and waits until all know all members, three vote, and every
-/// subscriber has all configs.
+/// Starts a cluster of three voters and `others`, and waits until all know all members, three vote,
+/// and every subscriber has all configs.
 fn start_healthy_cluster<S: ClusterHarness>(options: S::Options, others: Vec<NodeSpec>) -> S {
     let nodes: Vec<NodeSpec> = VOTERS.map(voter).into_iter().chain(others).collect();
     let members = nodes.len();
@@ -136,7 +137,8 @@ fn start_healthy_cluster<S: ClusterHarness>(options: S::Options, others: Vec<Nod
     cluster
 }
 
-/// Returns whether `running` nodes run, and each knows exactly `members` members at the same position.
+/// Returns whether `running` nodes run, and each knows exactly `members` members at the same
+/// position.
 fn all_know(views: &ViewsByName, running: usize, members: usize) -> bool {
     let mut positions = views.values().map(|view| view.cluster_state.position());
     let first = positions.next();
@@ -203,8 +205,8 @@ fn announce_restarts(cluster: &mut impl ClusterHarness, names: &[&str]) {
     }
 }
 
-/// Kills nodes after all voters know that they restart. Right after the last change of the voters, the others may need the vote of the
-/// leader until they know that the change is committed.
+/// Kills nodes after all voters know that they restart. Right after the last change of the voters,
+/// the others may need the vote of the leader until they know that the change is committed.
 fn kill_after_announcement(cluster: &mut impl ClusterHarness, names: &[&str]) {
     announce_restarts(cluster, names);
     let timeout = timeouts::join(cluster.settings());

@@ -48,7 +48,8 @@ pub fn a_published_config_reaches_every_subscriber<S: ClusterHarness>(options: S
     cluster
 }
 
-/// An isolated subscriber reconnects with an old version while the host is stopped. The newer version wins on both subscribers.
+/// An isolated subscriber reconnects with an old version while the host is stopped. The newer
+/// version wins on both subscribers.
 pub fn a_stale_config_never_overwrites_a_newer_one<S: ClusterHarness>(options: S::Options) -> S {
     let mut cluster: S = start_healthy_cluster(
         options,

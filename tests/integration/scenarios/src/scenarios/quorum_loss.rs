@@ -8,8 +8,8 @@ use hivemind_sim::roles;
 use super::{all_know, has_version, host, start_healthy_cluster, subscriber, version};
 use crate::{ClusterHarness, timeouts};
 
-/// All nodes report the loss in time. Configs still spread and views stay, but joins and leaves wait. Everything recovers when
-/// the quorum is back.
+/// All nodes report the loss in time. Configs still spread and views stay, but joins and leaves
+/// wait. Everything recovers when the quorum is back.
 pub fn without_a_quorum_configs_still_spread_but_membership_is_frozen<S: ClusterHarness>(
     options: S::Options,
 ) -> S {

@@ -54,7 +54,8 @@ fn get<S: ClusterHarness>(cluster: &mut S, name: &str) -> String {
     }
 }
 
-/// Any member can read and write them. They survive a restart of all voters, and follow when other members become voters.
+/// Any member can read and write them. They survive a restart of all voters, and follow when other
+/// members become voters.
 pub fn records_survive_restarts_and_changes_of_the_voters<S: ClusterHarness>(
     options: S::Options,
 ) -> S {

@@ -1,7 +1,8 @@
 //! Decides whether an order of the operations on a register explains their responses.
 //!
-//! The general problem takes exponential time. The version of these registers only grows, so each version has one moment at which
-//! it was set. The check gives each version the earliest possible moment, in ascending order.
+//! The general problem takes exponential time. The version of these registers only grows, so each
+//! version has one moment at which it was set. The check gives each version the earliest possible
+//! moment, in ascending order.
 
 use std::collections::BTreeMap;
 use std::collections::btree_map::Entry;
@@ -30,7 +31,8 @@ impl Default for Evidence {
     }
 }
 
-/// Returns whether an order exists that explains the responses, and keeps each operation after all that ended before it started.
+/// Returns whether an order exists that explains the responses, and keeps each operation after all
+/// that ended before it started.
 pub(super) fn is_linearizable(first: Version, operations: &[Operation]) -> bool {
     if first.is_exact {
         return is_linearizable_from(first.at_least, operations);
@@ -59,7 +61,8 @@ fn is_linearizable_from(first: u64, operations: &[Operation]) -> bool {
             ..Evidence::default()
         },
     )]);
-    // Versions that were possibly reached, with the earliest start of an operation that may have set them.
+    // Versions that were possibly reached, with the earliest start of an operation that may have
+    // set them.
     let mut possible: BTreeMap<u64, u64> = BTreeMap::new();
     for operation in operations {
         match (operation.kind, operation.response()) {

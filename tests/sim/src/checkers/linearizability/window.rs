@@ -4,7 +4,8 @@ use super::order::is_linearizable;
 
 /// A window without an end is also checked after each time this many operations.
 const CHECK_INTERVAL: usize = 100;
-/// After this many operations, clients should pause, so that the next window starts with a known version.
+/// After this many operations, clients should pause, so that the next window starts with a known
+/// version.
 const PAUSE_AFTER: usize = 12;
 
 /// An operation on a register.
@@ -135,7 +136,8 @@ impl HistoryWindow {
         Ok(())
     }
 
-    /// Records that a node other than the clients raised the version. A client's own proposal is known from its response.
+    /// Records that a node other than the clients raised the version. A client's own proposal is
+    /// known from its response.
     pub(super) fn raised_by_another(&mut self, to: u64) {
         if self
             .operations

@@ -31,7 +31,8 @@ pub struct ConsumerChecker {
 }
 
 impl ConsumerChecker {
-    /// Checks a record that a reader got. The reader asked for it at `asked_at`, and may work on it for `timeout` since then.
+    /// Checks a record that a reader got. The reader asked for it at `asked_at`, and may work on it
+    /// for `timeout` since then.
     ///
     /// # Errors
     /// S9, if another reader works on a record of the same subject.
@@ -74,10 +75,12 @@ impl ConsumerChecker {
         self.held.entry(reader).or_default().remove(&revision);
     }
 
-    /// Checks the position of the consumer, which reads all records of a stream, and its list of failures. `exists` says whether the stream still has a record.
+    /// Checks the position of the consumer, which reads all records of a stream, and its list of
+    /// failures. `exists` says whether the stream still has a record.
     ///
     /// # Errors
-    /// S9, if the consumer has passed a record that is neither processed nor on its list of failures.
+    /// S9, if the consumer has passed a record that is neither processed nor on its list of
+    /// failures.
     pub fn check_floor(
         &mut self,
         at: CheckContext<'_>,

@@ -1,4 +1,5 @@
-//! All records that the voters of a region have committed, with those that the limits of the streams have removed since.
+//! All records that the voters of a region have committed, with those that the limits of the
+//! streams have removed since.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Bound::{Excluded, Included, Unbounded};
@@ -19,12 +20,14 @@ use crate::checkers::Replicas;
 /// A recovery raises the revision of a region by this much.
 const GENERATION_STEP: u64 = 1 << 32;
 
-/// A lifetime may end earlier by one part in this many, because the clocks of nodes may run too fast.
+/// A lifetime may end earlier by one part in this many, because the clocks of nodes may run too
+/// fast.
 const CLOCK_ERROR: u32 = 50;
 /// A lifetime may also end earlier by this time, because the region counts in milliseconds.
 const ROUNDING: Duration = Duration::from_millis(2);
 
-/// The records of one stream. If it was deleted and created again, these are the records of all streams with this name.
+/// The records of one stream. If it was deleted and created again, these are the records of all
+/// streams with this name.
 #[derive(Clone, Debug, Default)]
 struct StreamHistory {
     records: BTreeMap<Revision, Arc<Record>>,
@@ -74,8 +77,9 @@ pub struct RecordHistory {
     lifetimes: BTreeMap<Revision, Time>,
     /// The bodies of all records. Each body is written once.
     bodies: BTreeSet<Bytes>,
-    /// Revisions of which no record was seen. A voter can apply several commands in one step, so a stream can be written, deleted and
-    /// created again between two looks at it. A deletion takes a revision too.
+    /// Revisions of which no record was seen. A voter can apply several commands in one step, so a
+    /// stream can be written, deleted and created again between two looks at it. A deletion takes a
+    /// revision too.
     unseen: BTreeSet<Revision>,
     /// The streams that clients have asked to delete.
     deletable: BTreeSet<StreamName>,
@@ -91,7 +95,8 @@ impl RecordHistory {
         self.last
     }
 
-    /// Adds the records that no voter had before. `replicas_of` counts the voters that have a command with this text on disk.
+    /// Adds the records that no voter had before. `replicas_of` counts the voters that have a
+    /// command with this text on disk.
     ///
     /// # Errors
     /// Describes a batch that was written twice, or a lifetime that ended too early.
@@ -392,7 +397,8 @@ impl RecordHistory {
     }
 }
 
-/// Whether a node has the right copy of a record. The end of a lifetime can differ, because each new leader moves it without a new revision.
+/// Whether a node has the right copy of a record. The end of a lifetime can differ, because each
+/// new leader moves it without a new revision.
 pub(super) fn is_copy(copy: &Record, record: &Record) -> bool {
     let same_end = Record {
         expires: record.expires,
@@ -401,7 +407,8 @@ pub(super) fn is_copy(copy: &Record, record: &Record) -> bool {
     copy.expires.is_some() == record.expires.is_some() && same_end == *record
 }
 
-/// Whether a filter selects a subject. Simulated clients use only whole subjects, `>`, and a first token followed by `>`.
+/// Whether a filter selects a subject. Simulated clients use only whole subjects, `>`, and a first
+/// token followed by `>`.
 fn selects(filter: &SubjectFilter, subject: &Subject) -> bool {
     match filter.as_str().strip_suffix('>') {
         Some(prefix) => subject.as_str().starts_with(prefix),

@@ -44,8 +44,8 @@ impl CaKeyAnnouncer {
     }
 }
 
-/// Returns the announcement that a voter should make, as far as it knows: that it holds the next CA key, or else the current
-/// one, once another voter holds it.
+/// Returns the announcement that a voter should make, as far as it knows: that it holds the next CA
+/// key, or else the current one, once another voter holds it.
 fn announcement(node: &SimNode) -> Option<Command> {
     let view = node
         .view()

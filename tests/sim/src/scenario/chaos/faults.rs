@@ -22,7 +22,8 @@ const WRITE_CHECK_INTERVAL: Duration = Duration::from_micros(500);
 const MAX_LOG_FAILURE: Duration = Duration::from_secs(5);
 /// Largest number of frames in a flood.
 const MAX_FLOOD_FRAMES: u64 = 800;
-/// After this many further events, every voter has stored that a change of the Raft group is committed.
+/// After this many further events, every voter has stored that a change of the Raft group is
+/// committed.
 const EVENTS_UNTIL_STORED: u64 = 4;
 
 impl ScenarioRun<'_> {
@@ -111,8 +112,8 @@ impl ScenarioRun<'_> {
         Ok(())
     }
 
-    /// Restarts a stopped node, unless it must stay stopped. Frees space on its disk first. Erases the disk if the node stopped
-    /// because others know of later starts.
+    /// Restarts a stopped node, unless it must stay stopped. Frees space on its disk first. Erases
+    /// the disk if the node stopped because others know of later starts.
     pub(in crate::scenario) fn restart(&mut self, slot: Slot) -> Result<(), Violation> {
         let node = self.world.node(slot);
         if node.process.is_some() || self.chaos.stays_stopped.contains(&slot) {
@@ -201,9 +202,10 @@ impl ScenarioRun<'_> {
         self.restart(slot)
     }
 
-    /// Returns whether a node's disk may be lost. Consensus does not survive the loss of what a majority has promised. So only
-    /// one voter may lose its data, while the group is stable and all others remember. A voter stores that a change of the
-    /// group is committed only with later entries, so some must have followed.
+    /// Returns whether a node's disk may be lost. Consensus does not survive the loss of what a
+    /// majority has promised. So only one voter may lose its data, while the group is stable and
+    /// all others remember. A voter stores that a change of the group is committed only with later
+    /// entries, so some must have followed.
     pub(in crate::scenario) fn may_lose_disk(&self, slot: Slot) -> bool {
         if self.world.node(slot).kind != NodeKind::Voter {
             return true;
@@ -220,7 +222,8 @@ impl ScenarioRun<'_> {
             && members
                 .iter()
                 .all(|(_, status)| *status == VotingStatus::Voter);
-        // A voter that lost its data and votes under a new id remembers everything that it promised under that id.
+        // A voter that lost its data and votes under a new id remembers everything that it promised
+        // under that id.
         let remembers = |slot: &Slot| {
             let node = self.world.node(*slot);
             node.id().is_some_and(|id| cluster_state.is_voter(id)) && node.disk.has_all_logs()
@@ -255,7 +258,8 @@ impl ScenarioRun<'_> {
         }
     }
 
-    /// Restores an old disk of a node that never votes. An old vote cannot be told from a new one, and would break Raft itself.
+    /// Restores an old disk of a node that never votes. An old vote cannot be told from a new one,
+    /// and would break Raft itself.
     fn restore_old_disk(&mut self) -> Result<(), Violation> {
         let Some(slot) = self
             .random_slots(1, |node| node.disk_backup.is_some() && !is_voter(node))

@@ -114,8 +114,8 @@ impl ScenarioRun<'_> {
         Ok(())
     }
 
-    /// Makes hosts leave: random ones, or those of one neighborhood, which then becomes too small. At least half of the
-    /// hosts stay.
+    /// Makes hosts leave: random ones, or those of one neighborhood, which then becomes too small.
+    /// At least half of the hosts stay.
     fn leave_wave(&mut self) -> Result<(), Violation> {
         let max_leaving = self.slots(is_running_host).len() / 2;
         let leaving = if self.rng.below(3) == 0 {

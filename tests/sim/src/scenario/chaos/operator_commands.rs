@@ -1,7 +1,8 @@
-//! What an operator does during a chaos run: changes voters, transfers leadership, manages credentials and tokens, and
-//! rotates the CA.
+//! What an operator does during a chaos run: changes voters, transfers leadership, manages
+//! credentials and tokens, and rotates the CA.
 //!
-//! The operator has its own random generator, so that all other choices are the same with and without it.
+//! The operator has its own random generator, so that all other choices are the same with and
+//! without it.
 
 use std::time::Duration;
 
@@ -62,7 +63,8 @@ impl ScenarioRun<'_> {
     }
 }
 
-/// Returns a command that creates a token or credential, or revokes a credential that the proposer knows.
+/// Returns a command that creates a token or credential, or revokes a credential that the proposer
+/// knows.
 fn credential_command(random: u64, proposer: &SimNode) -> Command {
     let known = proposer
         .view()

@@ -1,5 +1,5 @@
-//! The scenario `runs`: operators send and cancel runs, and revoke credentials, under all faults of a chaos run. A stolen voter tries to change,
-//! redirect and repeat commands.
+//! The scenario `runs`: operators send and cancel runs, and revoke credentials, under all faults of
+//! a chaos run. A stolen voter tries to change, redirect and repeat commands.
 
 use std::sync::Arc;
 use std::time::Duration;

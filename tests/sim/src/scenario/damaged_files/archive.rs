@@ -1,4 +1,5 @@
-//! A client that writes a table with many keys, so that all kinds of indexes get files. It also limits the histories.
+//! A client that writes a table with many keys, so that all kinds of indexes get files. It also
+//! limits the histories.
 
 use std::time::Duration;
 

@@ -112,7 +112,8 @@ impl ScenarioRun<'_> {
             .try_for_each(|slot| self.world.start(slot))
     }
 
-    /// Flips a bit in some files of records or indexes, or destroys them. Leaves out what would hit the last copy of a record.
+    /// Flips a bit in some files of records or indexes, or destroys them. Leaves out what would hit
+    /// the last copy of a record.
     fn damage_files(&mut self, slot: Slot) -> Result<(), Violation> {
         let node = self.world.node(slot);
         let is_running = node.process.is_some();

@@ -1,4 +1,5 @@
-//! Damages a record on all voters. The other streams must go on, and after the salvage all copies must be whole and equal.
+//! Damages a record on all voters. The other streams must go on, and after the salvage all copies
+//! must be whole and equal.
 
 use hivemind_core::regions::{Region, Revision, StreamName};
 use hivemind_records::later::LaterCommand;

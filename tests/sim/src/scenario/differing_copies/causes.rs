@@ -106,7 +106,8 @@ impl ScenarioRun<'_> {
             .write(part, &mut self.world)
     }
 
-    /// Writes a mark that ends with these letters on these followers. Returns the mark of the leader.
+    /// Writes a mark that ends with these letters on these followers. Returns the mark of the
+    /// leader.
     fn change_effect(
         &mut self,
         voters: &[Slot],
@@ -154,7 +155,8 @@ impl ScenarioRun<'_> {
         })
     }
 
-    /// No command has another effect, so only a comparison of the contents finds this. The start of the voter asks for one.
+    /// No command has another effect, so only a comparison of the contents finds this. The start of
+    /// the voter asks for one.
     fn change_stored_content(&mut self, voters: &[Slot]) -> Result<Difference, Violation> {
         let slot = self.draw_minority(voters)[0];
         let change = TextChange {
@@ -224,7 +226,8 @@ impl ScenarioRun<'_> {
             self.world.start(slot)?;
         }
         self.wait_for_region_leader(voters)?;
-        // The new history is shorter than the former one, or so long that the minority needs a snapshot.
+        // The new history is shorter than the former one, or so long that the minority needs a
+        // snapshot.
         self.run_for_millis(700, 8_000)?;
         minority
             .iter()

@@ -98,7 +98,8 @@ fn zeroed_sector(targets: &[StoredFile], rng: &mut Rng) -> Option<MisdirectedWri
     })
 }
 
-/// The right place in the wrong file. A file of the same size usually has its blocks at the same places.
+/// The right place in the wrong file. A file of the same size usually has its blocks at the same
+/// places.
 fn sector_of_other_file(
     targets: &[StoredFile],
     sources: &[StoredFile],

@@ -24,7 +24,8 @@ const ATTEMPT_TIME: Duration = Duration::from_secs(2);
 enum Origin {
     /// An operator creates it in a cluster of daemons.
     Created,
-    /// Programs with version 0.1.2 have founded the cluster, so the state machine has no entry at first.
+    /// Programs with version 0.1.2 have founded the cluster, so the state machine has no entry at
+    /// first.
     Adopted,
     /// Programs have founded the cluster.
     Founded,
@@ -90,7 +91,8 @@ impl ScenarioRun<'_> {
         self.wait_until_healthy()
     }
 
-    /// The voters get version 0.1.3. Some of them crash or are cut off while they adopt the state machine.
+    /// The voters get version 0.1.3. Some of them crash or are cut off while they adopt the state
+    /// machine.
     fn upgrade_cluster(&mut self) -> Result<(), Violation> {
         let voters = self.voters();
         for &slot in &voters {

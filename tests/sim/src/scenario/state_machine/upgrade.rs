@@ -1,4 +1,5 @@
-//! The hosts of a state machine get other programs: a correct second version, and one with other results.
+//! The hosts of a state machine get other programs: a correct second version, and one with other
+//! results.
 
 use std::time::Duration;
 
@@ -66,7 +67,8 @@ impl ScenarioRun<'_> {
         Ok(())
     }
 
-    /// Host by host, with orderly stops and with crashes. The first one may go back to the former program, and come last again.
+    /// Host by host, with orderly stops and with crashes. The first one may go back to the former
+    /// program, and come last again.
     pub(super) fn roll_out_second_version(&mut self) -> Result<(), Violation> {
         let hosts = self.slots(|node| node.program.is_some());
         let mut steps: Vec<_> = self
@@ -101,7 +103,8 @@ impl ScenarioRun<'_> {
         self.check_journals()
     }
 
-    /// S18: the voters report other results, and go on. The difference ends when an operator chooses a copy.
+    /// S18: the voters report other results, and go on. The difference ends when an operator
+    /// chooses a copy.
     pub(super) fn run_faulty_program(&mut self) -> Result<(), Violation> {
         let group = self.journal_group();
         let voters = self.region_voter_slots();

@@ -1,4 +1,5 @@
-//! Faults that harm the copy of a voter without an error: its disk forgets or fills, or a bug changes its data.
+//! Faults that harm the copy of a voter without an error: its disk forgets or fills, or a bug
+//! changes its data.
 
 use hivemind_core::ids::GroupId;
 use hivemind_core::machine::MachineInput;
@@ -18,7 +19,8 @@ impl World {
         self.incidents.count(Incident::LostLogEnd);
     }
 
-    /// The region of a stopped node goes back to [`World::back_up_disk`]. Nothing on its disk shows that.
+    /// The region of a stopped node goes back to [`World::back_up_disk`]. Nothing on its disk shows
+    /// that.
     pub fn set_region_back(&mut self, slot: Slot) {
         let group = self.region;
         self.undo_writes(slot, |disk, earlier| disk.set_region_back(group, earlier));
@@ -39,7 +41,8 @@ impl World {
         undo(&mut node.disk, &earlier);
     }
 
-    /// Another program fills the disk of a running node, or frees it. Meanwhile the logs still have room, but new files do not.
+    /// Another program fills the disk of a running node, or frees it. Meanwhile the logs still have
+    /// room, but new files do not.
     ///
     /// # Errors
     /// A violation that a checker found.
@@ -59,7 +62,8 @@ impl World {
         self.handle_input(slot, MachineInput::DriverFindings { findings }, None)
     }
 
-    /// Changes the commands that a follower gets from now on, so that they have another effect there.
+    /// Changes the commands that a follower gets from now on, so that they have another effect
+    /// there.
     pub fn change_commands(&mut self, slot: Slot, change: TextChange) {
         self.nodes[slot.index()].command_change = Some(change.into());
     }

@@ -1,6 +1,7 @@
 //! The copies on disk: for each table a head, and the newest record of each key.
 //!
-//! Each save appends the difference to the last one. Former values stay in the database until it is rewritten from the copies in memory.
+//! Each save appends the difference to the last one. Former values stay in the database until it is
+//! rewritten from the copies in memory.
 
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -25,12 +26,14 @@ const FOLDER: &str = "table-copies";
 const FORMER_FILE: &str = "copies";
 /// How often the time of the last answer is saved if nothing changes, in milliseconds.
 const HEAD_INTERVAL_MS: u64 = 60_000;
-/// The database is rewritten when it exceeds this multiple of the size of the copies by [`SPARE_BYTES`].
+/// The database is rewritten when it exceeds this multiple of the size of the copies by
+/// [`SPARE_BYTES`].
 const MAX_GROWTH: u64 = 3;
 const SPARE_BYTES: u64 = 8 << 20;
 /// A new database takes up to this multiple of the size of the copies.
 const REWRITE_GROWTH: u64 = 2;
-/// A deletion causes a rewrite, but only this long after the last one. That limits the cost of frequent deletions.
+/// A deletion causes a rewrite, but only this long after the last one. That limits the cost of
+/// frequent deletions.
 const REWRITE_PAUSE: Duration = Duration::from_secs(5);
 /// The pause is longer by this time for each MiB that the last rewrite wrote.
 const REWRITE_PAUSE_PER_MIB: Duration = Duration::from_secs(1);
@@ -39,11 +42,14 @@ const REPLACED_STAYS: Duration = Duration::from_mins(10);
 /// The time between attempts while writes fail.
 const RETRY_DELAY: Duration = Duration::from_secs(60);
 
-/// The region, the table, and the key of a record. Without a key: the head of the table. The removal of a head removes the whole copy.
+/// The region, the table, and the key of a record. Without a key: the head of the table. The
+/// removal of a head removes the whole copy.
 type StoredKey = (String, StreamName, Option<Subject>);
-/// The cluster and the Raft group that the copy is from, up to which revision it is complete, and when a voter answered last.
+/// The cluster and the Raft group that the copy is from, up to which revision it is complete, and
+/// when a voter answered last.
 type Head = (ClusterId, GroupId, Revision, Timestamp);
-/// The head of a copy that has only some keys. Earlier versions cannot decode it, so they never take such a copy for the whole table.
+/// The head of a copy that has only some keys. Earlier versions cannot decode it, so they never
+/// take such a copy for the whole table.
 type LimitedHead = (Head, CopyPrefixes);
 
 /// A copy at one moment. It shares its memory with later states.
@@ -54,9 +60,11 @@ pub(super) struct CopyState {
     pub(super) prefixes: CopyPrefixes,
     /// The last time at which a voter answered.
     pub(super) updated: Timestamp,
-    /// Identifies the list of all keys from which the copy continues. Only states with the same one are compared.
+    /// Identifies the list of all keys from which the copy continues. Only states with the same one
+    /// are compared.
     pub(super) list: u64,
-    /// Counts the deletions. Two states do not show otherwise that a key was deleted and written again.
+    /// Counts the deletions. Two states do not show otherwise that a key was deleted and written
+    /// again.
     pub(super) deletions: u64,
 }
 
@@ -156,7 +164,8 @@ impl StoredCopies {
         })
     }
 
-    /// Saves without waiting for the end of a pause, and releases the database, so that another node can open it.
+    /// Saves without waiting for the end of a pause, and releases the database, so that another
+    /// node can open it.
     pub(super) fn close(&mut self, states: &CopyStates, now: Instant) {
         self.save(states, now.max(self.pause_end));
         self.database.close();
@@ -237,7 +246,8 @@ impl StoredCopies {
         differences
     }
 
-    /// When the values that a difference makes obsolete must leave the disk. `None`: there are none.
+    /// When the values that a difference makes obsolete must leave the disk. `None`: there are
+    /// none.
     fn rewrite_time(
         &self,
         id: &TableId,

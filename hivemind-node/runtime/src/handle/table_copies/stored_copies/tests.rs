@@ -119,7 +119,8 @@ fn content_of(path: &Path) -> Vec<u8> {
     }
 }
 
-/// A change after which the copy lacks the secret, and the time for which the disk may still have it.
+/// A change after which the copy lacks the secret, and the time for which the disk may still have
+/// it.
 type Removal = (fn(&mut Host), Duration);
 
 const REMOVALS: [Removal; 6] = [
