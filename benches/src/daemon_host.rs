@@ -42,7 +42,8 @@ impl Programs {
     /// # Errors
     /// One of them is missing.
     pub fn in_folder(folder: &Path) -> Result<Self> {
-        let (daemon, cli) = (folder.join("hivemind-node"), folder.join("hivemind"));
+        let daemon = folder.join("hivemind-node");
+        let cli = folder.join("hivemind");
         ensure!(
             daemon.is_file() && cli.is_file(),
             "{} does not have the programs hivemind and hivemind-node",
@@ -116,7 +117,8 @@ impl Host {
             listen: free_address(),
         };
         host.install(programs);
-        let (listen, data) = (host.listen.to_string(), host.data_dir());
+        let listen = host.listen.to_string();
+        let data = host.data_dir();
         host.run_cli(
             &[
                 command,

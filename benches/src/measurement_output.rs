@@ -33,7 +33,9 @@ pub fn print_times(what: &str, times: &mut [Duration]) {
     let percentile = |percent: usize| {
         times[(times.len() * percent / 100).min(times.len() - 1)].as_secs_f64() * 1e3
     };
-    let (median, p99, max) = (percentile(50), percentile(99), percentile(100));
+    let median = percentile(50);
+    let p99 = percentile(99);
+    let max = percentile(100);
     println!(
         "{what:<28} {} samples: median {median:.1} ms, p99 {p99:.1} ms, max {max:.1} ms",
         times.len()
@@ -48,7 +50,8 @@ pub fn print_times(what: &str, times: &mut [Duration]) {
 /// must not be empty.
 pub fn print_readings(what: &str, unit: &str, readings: &mut [f64]) {
     readings.sort_by(f64::total_cmp);
-    let (median, max) = (readings[readings.len() / 2], readings[readings.len() - 1]);
+    let median = readings[readings.len() / 2];
+    let max = readings[readings.len() - 1];
     println!(
         "{what:<28} {} nodes: median {median:.2} {unit}, max {max:.2} {unit}",
         readings.len()

@@ -183,10 +183,8 @@ async fn register(
 
 /// Changes an application several times. Returns the revisions.
 async fn change(client: RegionClient, application: String, changes: usize) -> Result<Vec<u64>> {
-    let (table, key) = (
-        StreamName::new("registry")?,
-        Subject::new(&format!("app/{application}"))?,
-    );
+    let table = StreamName::new("registry")?;
+    let key = Subject::new(&format!("app/{application}"))?;
     let mut revisions = Vec::with_capacity(changes);
     while revisions.len() < changes {
         let body = format!(r#"{{"name":"{application}","config":{}}}"#, revisions.len());

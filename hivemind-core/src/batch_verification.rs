@@ -69,7 +69,8 @@ pub(crate) fn chain_hashes(
     known: &Position,
     events: &[LogEvent],
 ) -> Result<Vec<Digest256>, BatchError> {
-    let (mut index, mut chain) = (known.index, known.chain);
+    let mut index = known.index;
+    let mut chain = known.chain;
     let next = |logged: &LogEvent| {
         if logged.index != index.next() {
             return Err(BatchError::Gap {
@@ -77,7 +78,8 @@ pub(crate) fn chain_hashes(
                 found: logged.index,
             });
         }
-        (index, chain) = (logged.index, logged.chain_after(&chain));
+        index = logged.index;
+        chain = logged.chain_after(&chain);
         Ok(chain)
     };
     events.iter().map(next).collect()
@@ -95,7 +97,8 @@ pub(crate) fn latest_valid_checkpoint<'a>(
     checkpoints: &'a [Checkpoint],
     keys: &dyn Keys,
 ) -> Result<&'a Checkpoint, BatchError> {
-    let (epoch, known) = (cluster_state.epoch(), cluster_state.position().index);
+    let epoch = cluster_state.epoch();
+    let known = cluster_state.position().index;
     if checkpoints
         .last()
         .is_none_or(|checkpoint| checkpoint.index != last)

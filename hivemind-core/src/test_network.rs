@@ -244,7 +244,8 @@ impl<S: Subsystem> TestNetwork<S> {
             }
             writes.extend(node.subsystem.handle_output(output, &mut ctx));
         }
-        let (boot, sent) = (node.context.boot, node.context.sent());
+        let boot = node.context.boot;
+        let sent = node.context.sent();
         for number in writes {
             let time = self.now + self.random_duration(self.disk_latency);
             let last = &mut self

@@ -61,7 +61,9 @@ impl Demo {
         let start = |&(host, service, number): &(&str, &str, u8)| {
             let server =
                 ExampleServer::start(host, SocketAddr::from(([127, 0, 1, number], 0)), output)?;
-            let (address, ip, port) = (server.address, server.address.ip(), server.address.port());
+            let address = server.address;
+            let ip = server.address.ip();
+            let port = server.address.port();
             let mut file = format!(
                 "addresses = [\"{ip}\"]\n\n[[service]]\nname = \"{service}\"\nport = {port}\n"
             );
@@ -159,14 +161,12 @@ impl Demo {
 }
 
 async fn order_and_bill(region: &RegionClient, number: u64) -> Result<(), ClientError> {
-    let (orders, subject) = (
-        StreamName::new("orders")?,
-        Subject::new(if number.is_multiple_of(2) {
-            "us.created"
-        } else {
-            "eu.created"
-        })?,
-    );
+    let orders = StreamName::new("orders")?;
+    let subject = Subject::new(if number.is_multiple_of(2) {
+        "us.created"
+    } else {
+        "eu.created"
+    })?;
     region
         .write(
             &orders,

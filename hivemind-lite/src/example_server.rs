@@ -34,12 +34,11 @@ impl ExampleServer {
     ) -> io::Result<Self> {
         let listener = std::net::TcpListener::bind(address)?;
         listener.set_nonblocking(true)?;
-        let (address, listener) = (listener.local_addr()?, TcpListener::from_std(listener)?);
+        let address = listener.local_addr()?;
+        let listener = TcpListener::from_std(listener)?;
         let body = format!("Hello from {host} at {address}\n");
-        let (mut supervisor, mut task) = (
-            output.supervisor(format!("serves the example page of {host}")),
-            JoinSet::new(),
-        );
+        let mut supervisor = output.supervisor(format!("serves the example page of {host}"));
+        let mut task = JoinSet::new();
         task.spawn(async move {
             while supervisor
                 .must_restart(serve(&listener, body.clone()), pending::<()>())

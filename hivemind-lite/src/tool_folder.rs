@@ -51,7 +51,8 @@ impl ToolFolder {
     }
 
     fn fill(folder: DataFolder) -> io::Result<Self> {
-        let (key, mut commands) = (SigningKey::generate(), Commands::default());
+        let key = SigningKey::generate();
+        let mut commands = Commands::default();
         commands.allow.push(
             format!("*={}", key.public())
                 .parse()

@@ -79,10 +79,8 @@ pub(crate) fn hook_url(input: &[u8]) -> bool {
 pub(crate) fn quantity(input: &[u8]) -> bool {
     let text = String::from_utf8_lossy(input);
     let is_zero = !text.contains(|c| matches!(c, '1'..='9'));
-    let (duration, size) = (
-        duration_text::parse(&text).ok(),
-        size_text::parse(&text).ok(),
-    );
+    let duration = duration_text::parse(&text).ok();
+    let size = size_text::parse(&text).ok();
     if let Some(duration) = duration {
         assert_eq!(
             duration_text::parse(&duration_text::format(duration)),

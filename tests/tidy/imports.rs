@@ -72,7 +72,9 @@ pub(crate) fn paths_in_tree(code: &str) -> Vec<Vec<String>> {
 
 /// Splits a list at its commas, up to its closing brace. Does not split nested lists.
 fn elements(list: &str) -> Vec<&str> {
-    let (mut depth, mut start, mut found) = (0, 0, Vec::new());
+    let mut depth = 0;
+    let mut start = 0;
+    let mut found = Vec::new();
     for (at, c) in list.char_indices() {
         match c {
             '{' => depth += 1,
@@ -107,9 +109,11 @@ pub(crate) fn imported_paths(code: &str, own: &[String]) -> Vec<Vec<String>> {
         .match_indices("super::")
         .filter(|(at, _)| is_start(*at))
     {
-        let (mut rest, mut levels) = (&code[at..], 0);
+        let mut rest = &code[at..];
+        let mut levels = 0;
         while let Some(after) = rest.strip_prefix("super::") {
-            (rest, levels) = (after, levels + 1);
+            rest = after;
+            levels = levels + 1;
         }
         let parent = &own[..own.len().saturating_sub(levels)];
         paths.extend(
@@ -159,7 +163,8 @@ fn circular_imports_in(files: &[File], source: &str) -> Vec<Finding> {
         }
     }
     let reaches = |from: &Vec<String>, to: &Vec<String>| {
-        let (mut seen, mut open) = (BTreeSet::new(), vec![from]);
+        let mut seen = BTreeSet::new();
+        let mut open = vec![from];
         while let Some(module) = open.pop() {
             if seen.insert(module) {
                 open.extend(imports.get(module).into_iter().flat_map(BTreeMap::keys));

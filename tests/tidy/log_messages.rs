@@ -34,7 +34,9 @@ fn is_checked(file: &File) -> bool {
 /// Returns the last string literal among the direct arguments of a call. `call` begins after the
 /// opening parenthesis.
 fn message_literal(call: &str) -> Option<String> {
-    let (mut depth, mut last, mut chars) = (1, None, call.chars());
+    let mut depth = 1;
+    let mut last = None;
+    let mut chars = call.chars();
     while let Some(c) = chars.next() {
         match c {
             '(' => depth += 1,

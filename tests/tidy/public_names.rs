@@ -29,7 +29,8 @@ fn public_names(file: &File) -> BTreeSet<String> {
     let code = without_comments(file);
     let mut names = BTreeSet::new();
     for (at, _) in code.match_indices("\npub ") {
-        let (before, item) = (&code[..=at], &code[at + "\npub ".len()..]);
+        let before = &code[..=at];
+        let item = &code[at + "\npub ".len()..];
         let line = before.lines().count();
         // Literals are blank in `code`, so the attributes are read from the file.
         let attributes: Vec<&str> = file.text.lines().take(line).collect();
@@ -82,10 +83,8 @@ fn the_library_exports_only_what_this_file_lists() {
             .iter()
             .find(|file| file.path == path)
             .expect("the crate has this module");
-        let (found, listed) = (
-            public_names(file),
-            listed.split_whitespace().map(ToOwned::to_owned).collect(),
-        );
+        let found = public_names(file);
+        let listed = listed.split_whitespace().map(ToOwned::to_owned).collect();
         let added: Vec<_> = found.difference(&listed).collect();
         let missing: Vec<_> = listed.difference(&found).collect();
         assert!(

@@ -24,10 +24,8 @@ fn median(mut operation: impl FnMut() -> std::io::Result<()>) -> Result<Duration
 }
 
 pub(crate) fn print(folder: &Path) -> Result<()> {
-    let (client, server) = (
-        UdpSocket::bind("127.0.0.1:0")?,
-        UdpSocket::bind("127.0.0.1:0")?,
-    );
+    let client = UdpSocket::bind("127.0.0.1:0")?;
+    let server = UdpSocket::bind("127.0.0.1:0")?;
     client.connect(server.local_addr()?)?;
     server.connect(client.local_addr()?)?;
     client.set_read_timeout(Some(Duration::from_secs(5)))?;

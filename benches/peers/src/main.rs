@@ -281,7 +281,8 @@ impl<'a> Meter<'a> {
     }
 
     fn read(self, count: f64) -> Result<Reading> {
-        let (before, after) = (self.before, Meter::start(self.servers)?.before);
+        let before = self.before;
+        let after = Meter::start(self.servers)?.before;
         Ok(Reading {
             per_second: count / self.start.elapsed().as_secs_f64(),
             server_us: (after.0 - before.0) / count * 1e6,
@@ -300,15 +301,14 @@ async fn measure<F: Future<Output = Result<()>> + Send + 'static>(
     duration: Duration,
     operation: impl Fn(usize, u64) -> F + Send + Sync + 'static,
 ) -> Result<Reading> {
-    let (next, operation, meter) = (
-        Arc::new(AtomicU64::new(0)),
-        Arc::new(operation),
-        Meter::start(servers)?,
-    );
+    let next = Arc::new(AtomicU64::new(0));
+    let operation = Arc::new(operation);
+    let meter = Meter::start(servers)?;
     let start = meter.start;
     let mut workers = JoinSet::new();
     for worker in 0..in_flight {
-        let (next, operation) = (Arc::clone(&next), Arc::clone(&operation));
+        let next = Arc::clone(&next);
+        let operation = Arc::clone(&operation);
         workers.spawn(async move {
             let mut times = Vec::new();
             while start.elapsed() < duration {

@@ -125,11 +125,9 @@ fn write_zone(folder: &Path, options: &Options) -> Result<()> {
     let mut zone = "$ORIGIN hive.\n$TTL 5\n@ SOA dns1.ns hostmaster 1 3600 600 86400 5\n@ NS dns1.ns\ndns1.ns A 127.0.0.1\n".to_owned();
     let mut queries = String::new();
     for number in 0..names {
-        let (host, service, address) = (
-            host_name(number),
-            service_name(number),
-            host_address(number),
-        );
+        let host = host_name(number);
+        let service = service_name(number);
+        let address = host_address(number);
         writeln!(
             zone,
             "{host}.node A {address}\n{service}.service A {address}\n{service}.service SRV 1 1 80 {host}.node"
@@ -256,7 +254,8 @@ fn serve(names: u32, changes: u32) -> Result<()> {
 
 /// Returns each query as its own response. It sends in batches, like the real servers.
 fn echo() -> Result<()> {
-    let (socket, mut buffers) = (UdpSocket::bind((Ipv4Addr::LOCALHOST, 0))?, [[0; 512]; 32]);
+    let socket = UdpSocket::bind((Ipv4Addr::LOCALHOST, 0))?;
+    let mut buffers = [[0; 512]; 32];
     sockopt::set_socket_recv_buffer_size(&socket, 2 << 20)?;
     println!("{}", socket.local_addr()?);
     loop {

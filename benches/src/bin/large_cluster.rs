@@ -38,11 +38,9 @@ fn main() -> Result<()> {
         .nth(1)
         .map_or(Ok(100_000), |text| text.parse())
         .context("usage: large_cluster [MEMBERS]")?;
-    let (programs, silent, dns_address) = (
-        Programs::find()?,
-        UdpSocket::bind("127.0.0.1:0")?,
-        free_address(),
-    );
+    let programs = Programs::find()?;
+    let silent = UdpSocket::bind("127.0.0.1:0")?;
+    let dns_address = free_address();
     let mut voter = Host::first_with(&programs, "v1", &["--roles", "host"])?;
     start(&mut voter);
     voter.stop()?;
@@ -133,7 +131,8 @@ fn until(check: impl Fn() -> Result<bool>) -> Result<()> {
 }
 
 fn resolves(server: SocketAddr, number: u32) -> Result<bool> {
-    let (socket, mut response) = (UdpSocket::bind("127.0.0.1:0")?, [0; 512]);
+    let socket = UdpSocket::bind("127.0.0.1:0")?;
+    let mut response = [0; 512];
     socket.set_read_timeout(Some(Duration::from_millis(50)))?;
     socket.send_to(
         format!("\0\0\0\0\0\x01\0\0\0\0\0\0\x0ahost{number:06}\x04node\x04hive\0\0\x01\0\x01")
@@ -172,14 +171,12 @@ async fn fill(voter: &Host, members: u32, address: SocketAddr) -> Result<Vec<Wri
         publishes: None,
         subscribes: None,
     }];
-    let (token, permissions) = (
-        Arc::new(Ed25519Keys::generate()?),
-        NodePermissions {
-            roles,
-            voter: false,
-            grants: Default::default(),
-        },
-    );
+    let token = Arc::new(Ed25519Keys::generate()?);
+    let permissions = NodePermissions {
+        roles,
+        voter: false,
+        grants: Default::default(),
+    };
     commit(
         node.handle(),
         Command::CreateToken {
@@ -191,7 +188,9 @@ async fn fill(voter: &Host, members: u32, address: SocketAddr) -> Result<Vec<Wri
         },
     )
     .await?;
-    let (mut joining, mut configs, begin) = (JoinSet::new(), Vec::new(), Instant::now());
+    let mut joining = JoinSet::new();
+    let mut configs = Vec::new();
+    let begin = Instant::now();
     for number in 0..members + IN_FLIGHT {
         if number < members {
             joining.spawn(join(
@@ -219,14 +218,10 @@ async fn join(
     number: u32,
     address: SocketAddr,
 ) -> Result<Write> {
-    let (keys, name) = (
-        Ed25519Keys::generate()?,
-        NodeName::new(&format!("host{number:06}"))?,
-    );
-    let (key, cluster) = (
-        keys.public(),
-        node.view().context("no view")?.cluster_state.cluster(),
-    );
+    let keys = Ed25519Keys::generate()?;
+    let name = NodeName::new(&format!("host{number:06}"))?;
+    let key = keys.public();
+    let cluster = node.view().context("no view")?.cluster_state.cluster();
     let enrollment = Enrollment {
         cluster,
         token: token.public(),

@@ -33,10 +33,8 @@ async fn main() -> Result<()> {
             .nth(place)
             .map_or(Ok(10.0), |text| text.parse::<f64>().context(USAGE))
     };
-    let (records, keys) = (
-        (argument(1)? * 1e9) as u64 / RECORD_BYTES as u64,
-        (argument(2)? * 1e6) as u64,
-    );
+    let records = (argument(1)? * 1e9) as u64 / RECORD_BYTES as u64;
+    let keys = (argument(2)? * 1e6) as u64;
     let needed =
         3 * (records * (RECORD_BYTES as u64 + 100) + keys * (VALUE_BYTES as u64 + 120)) + (3 << 30);
     let disk = rustix::fs::statvfs(std::env::temp_dir())?;
@@ -69,7 +67,8 @@ async fn main() -> Result<()> {
         .await?;
 
     let empty_rate = put_rate(&client, u64::MAX / 2).await?;
-    let (probe, term) = (Probe::start(&client), hosts[0].region_term()?);
+    let probe = Probe::start(&client);
+    let term = hosts[0].region_term()?;
     tokio::try_join!(
         fill(&client, "kv", keys, VALUE_BYTES),
         fill(&client, "log", records, RECORD_BYTES)
@@ -119,14 +118,13 @@ async fn fill(
     count: u64,
     body_bytes: usize,
 ) -> Result<()> {
-    let (next, start, batch, mut writers) = (
-        Arc::new(AtomicU64::new(0)),
-        Instant::now(),
-        (BATCH_BYTES / body_bytes) as u64,
-        JoinSet::new(),
-    );
+    let next = Arc::new(AtomicU64::new(0));
+    let start = Instant::now();
+    let batch = (BATCH_BYTES / body_bytes) as u64;
+    let mut writers = JoinSet::new();
     for _ in 0..4 {
-        let (client, next) = (client.clone(), Arc::clone(&next));
+        let client = client.clone();
+        let next = Arc::clone(&next);
         writers.spawn(async move {
             while let Some(first) =
                 Some(next.fetch_add(batch, Ordering::Relaxed)).filter(|first| *first < count)
@@ -171,13 +169,12 @@ async fn fill(
 
 /// Puts the keys from this number on for five seconds.
 async fn put_rate(client: &RegionClient, first: u64) -> Result<f64> {
-    let (next, start, mut writers) = (
-        Arc::new(AtomicU64::new(first)),
-        Instant::now(),
-        JoinSet::new(),
-    );
+    let next = Arc::new(AtomicU64::new(first));
+    let start = Instant::now();
+    let mut writers = JoinSet::new();
     for _ in 0..64 {
-        let (client, next) = (client.clone(), Arc::clone(&next));
+        let client = client.clone();
+        let next = Arc::clone(&next);
         writers.spawn(async move {
             while start.elapsed() < Duration::from_secs(5) {
                 let number = next.fetch_add(1, Ordering::Relaxed);
@@ -202,7 +199,8 @@ struct Probe(
 
 impl Probe {
     fn start(client: &RegionClient) -> Self {
-        let (client, ends) = (client.clone(), Arc::new(AtomicBool::new(false)));
+        let client = client.clone();
+        let ends = Arc::new(AtomicBool::new(false));
         let has_ended = Arc::clone(&ends);
         let task = tokio::spawn(async move {
             let mut times = Vec::new();

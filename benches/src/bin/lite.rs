@@ -129,7 +129,8 @@ fn measure_churn(program: &Path, rounds: usize) -> Result<()> {
 /// Starts a cluster several times, and prints how long each start took and which running nodes were
 /// evicted.
 fn measure_growth(program: &Path, hosts: usize, runs: usize) -> Result<()> {
-    let (mut times, mut evicted) = (Vec::new(), 0);
+    let mut times = Vec::new();
+    let mut evicted = 0;
     for run in 1..=runs {
         let growth = Growth::measure(program, hosts)?;
         println!(
@@ -182,7 +183,8 @@ impl Growth {
             }
             std::thread::sleep(Duration::from_millis(100));
         }
-        let (took, processor) = (start.elapsed(), processor_seconds(process.id())?);
+        let took = start.elapsed();
+        let processor = processor_seconds(process.id())?;
         std::thread::sleep(SETTLE_TIME);
         let resident = resident_mb(process.id())?;
         Ok(Growth {
@@ -197,7 +199,8 @@ impl Growth {
 
 /// Returns the members that were removed as failed. All of them were running.
 fn evicted(http: SocketAddr) -> Result<Vec<String>> {
-    let (mut evicted, mut after) = (Vec::new(), String::new());
+    let mut evicted = Vec::new();
+    let mut after = String::new();
     loop {
         let page: EventPage = get(http, &format!("/api/v1/events{after}"))?;
         for logged in page.events {
@@ -318,7 +321,8 @@ impl Lite {
                 .spawn()?,
         );
         let output = process.stdout.take().context("its output is piped")?;
-        let (mut ready, mut server) = (None, None);
+        let mut ready = None;
+        let mut server = None;
         let mut output = BufReader::new(output).lines();
         for line in output.by_ref() {
             let line = line?;

@@ -58,7 +58,8 @@ impl Member {
 
 #[tokio::main]
 async fn main() -> Result<()> {
-    let (mut changes, mut kills) = (100, 30);
+    let mut changes = 100;
+    let mut kills = 30;
     let arguments: Vec<String> = std::env::args().skip(1).collect();
     for pair in arguments.chunks(2) {
         match pair {
@@ -189,7 +190,9 @@ fn wait_for(address: SocketAddr, name: &str) -> Result<()> {
 
 /// Waits until an instance gets no requests any more. Returns the time of its last response.
 fn last_response(address: SocketAddr, name: &str) -> Result<Instant> {
-    let (start, mut last, mut others) = (Instant::now(), Instant::now(), 0);
+    let start = Instant::now();
+    let mut last = Instant::now();
+    let mut others = 0;
     while others < RESPONSES_OF_OTHERS {
         ensure!(start.elapsed() < TIMEOUT, "{name} still gets requests");
         match get(address) {
@@ -240,14 +243,14 @@ struct Load {
 
 impl Load {
     fn start(address: SocketAddr) -> Self {
-        let (has_ended, lost) = (
-            Arc::new(AtomicBool::new(false)),
-            Arc::new(AtomicU64::new(0)),
-        );
+        let has_ended = Arc::new(AtomicBool::new(false));
+        let lost = Arc::new(AtomicU64::new(0));
         let client = || {
-            let (has_ended, lost) = (Arc::clone(&has_ended), Arc::clone(&lost));
+            let has_ended = Arc::clone(&has_ended);
+            let lost = Arc::clone(&lost);
             std::thread::spawn(move || {
-                let (mut requests, mut connection) = (0, None);
+                let mut requests = 0;
+                let mut connection = None;
                 while !has_ended.load(Ordering::Relaxed) {
                     requests += 1;
                     if repeat_once(address, &mut connection).is_none_or(|status| status != 200) {

@@ -434,12 +434,11 @@ impl<'a> Meter<'a> {
     }
 
     fn print(self, what: &str, in_flight: usize, count: u64) -> Result<()> {
-        let (end, count) = (Meter::start(self.hosts)?, count as f64);
+        let end = Meter::start(self.hosts)?;
+        let count = count as f64;
         let rate = count / (end.start - self.start).as_secs_f64();
-        let (servers, own) = (
-            (end.servers - self.servers) / count * 1e6,
-            (end.own - self.own) / count * 1e6,
-        );
+        let servers = (end.servers - self.servers) / count * 1e6;
+        let own = (end.own - self.own) / count * 1e6;
         println!(
             "{what}, {in_flight} in flight: {rate:.0} per second; CPU time for each: servers {servers:.0} µs, client {own:.0} µs"
         );
@@ -466,7 +465,8 @@ async fn consume(hosts: &[Host], client: &RegionClient) -> Result<()> {
             .run(client, number)
             .await?;
     }
-    let (config, start) = (ConsumerConfig::default(), Some(ReadStart::Oldest));
+    let config = ConsumerConfig::default();
+    let start = Some(ReadStart::Oldest);
     client
         .change(&RegionCommand::ConfigureConsumer {
             stream: stream.clone(),
@@ -475,11 +475,9 @@ async fn consume(hosts: &[Host], client: &RegionClient) -> Result<()> {
             start,
         })
         .await?;
-    let (mut reader, meter, mut count) = (
-        ConsumerReader::new(client.clone(), stream, consumer, "bench"),
-        Meter::start(hosts)?,
-        0,
-    );
+    let mut reader = ConsumerReader::new(client.clone(), stream, consumer, "bench");
+    let meter = Meter::start(hosts)?;
+    let mut count = 0;
     while count < CONSUMED {
         for (delivery, record) in reader.next(FETCHED).await? {
             ensure!(
@@ -502,7 +500,8 @@ async fn measure(
     duration: Duration,
     operation: Operation,
 ) -> Result<()> {
-    let (next, meter) = (Arc::new(AtomicU64::new(0)), Meter::start(hosts)?);
+    let next = Arc::new(AtomicU64::new(0));
+    let meter = Meter::start(hosts)?;
     let mut workers = JoinSet::new();
     let in_flight = clients.len();
     let start = meter.start;
@@ -510,7 +509,8 @@ async fn measure(
         let next = Arc::clone(&next);
         let operation = operation.clone();
         workers.spawn(async move {
-            let (mut times, mut count) = (Vec::new(), 0);
+            let mut times = Vec::new();
+            let mut count = 0;
             while start.elapsed() < duration {
                 let begin = Instant::now();
                 count += operation
@@ -521,7 +521,8 @@ async fn measure(
             anyhow::Ok((times, count))
         });
     }
-    let (mut times, mut count) = (Vec::new(), 0);
+    let mut times = Vec::new();
+    let mut count = 0;
     while let Some(finished) = workers.join_next().await {
         let finished = finished??;
         times.extend(finished.0);
@@ -537,7 +538,8 @@ async fn watch(client: &RegionClient) -> Result<()> {
     let (sender, mut seen) = tokio::sync::mpsc::channel(10 * WATCHERS);
     let mut watchers = JoinSet::new();
     for _ in 0..WATCHERS {
-        let (mut watcher, sender) = (client.watch("kv", "watched")?, sender.clone());
+        let mut watcher = client.watch("kv", "watched")?;
+        let sender = sender.clone();
         watchers.spawn(async move {
             while let Ok(batch) = watcher.next().await {
                 for record in batch.records {
@@ -561,7 +563,8 @@ async fn watch(client: &RegionClient) -> Result<()> {
         while count < WATCHERS {
             let (found, at) = seen.recv().await.context("all watchers ended")?;
             if found == revision {
-                (count, last) = (count + 1, last.max(at));
+                count = count + 1;
+                last = last.max(at);
             }
         }
         // At first, some watchers may not have started.
@@ -579,7 +582,8 @@ async fn fill(hosts: &mut [Host], client: &RegionClient) -> Result<()> {
     let next = Arc::new(AtomicU64::new(0));
     let mut workers = JoinSet::new();
     for _ in 0..64 {
-        let (client, next) = (client.clone(), Arc::clone(&next));
+        let client = client.clone();
+        let next = Arc::clone(&next);
         workers.spawn(async move {
             loop {
                 match next.fetch_add(1, Ordering::Relaxed) {

@@ -27,7 +27,9 @@ fn main() -> Result<()> {
         .map(|text| text.parse().context(USAGE))
         .collect::<Result<_>>()?;
     let argument = |index: usize, default| arguments.get(index).copied().unwrap_or(default);
-    let (count, timed, with_kills) = (argument(0, 200), argument(1, 10), argument(2, 0));
+    let count = argument(0, 200);
+    let timed = argument(1, 10);
+    let with_kills = argument(2, 0);
     ensure!(count >= 5 && arguments.len() <= 3, USAGE);
     let (mut hosts, key) = start_cluster(count)?;
     let mut times = Vec::new();
@@ -119,9 +121,11 @@ fn run_with_kills(hosts: &mut [Host], key: &str, runs: usize) -> Result<()> {
         )
     };
     let script = format!("{}; sleep 0.2; {}", line("began"), line("ended"));
-    let (others, mut ids) = (hosts.len() - VOTERS, Vec::new());
+    let others = hosts.len() - VOTERS;
+    let mut ids = Vec::new();
     for round in 0..runs.div_ceil(RUNS_AT_ONCE) {
-        let (coordinator, target) = (VOTERS + round % others, VOTERS + (round + 1) % others);
+        let coordinator = VOTERS + round % others;
+        let target = VOTERS + (round + 1) % others;
         let leader_of = |voters: Value| {
             voters["leader"]["name"]
                 .as_str()?
@@ -173,7 +177,8 @@ fn run_with_kills(hosts: &mut [Host], key: &str, runs: usize) -> Result<()> {
         })
     });
     let shown: Vec<Value> = shown.collect::<Result<_>>()?;
-    let (log, mut states) = (std::fs::read_to_string(log)?, BTreeMap::new());
+    let log = std::fs::read_to_string(log)?;
+    let mut states = BTreeMap::new();
     for (id, target) in ids.iter().zip(&shown).flat_map(|(id, shown)| {
         shown["targets"]
             .as_array()
@@ -181,10 +186,8 @@ fn run_with_kills(hosts: &mut [Host], key: &str, runs: usize) -> Result<()> {
             .flatten()
             .map(move |one| (id, one))
     }) {
-        let (host, state) = (
-            target["host"].as_str().context("no host")?,
-            target["state"].as_str().context("no state")?,
-        );
+        let host = target["host"].as_str().context("no host")?;
+        let state = target["state"].as_str().context("no state")?;
         let count = |word: &str| {
             log.lines()
                 .filter(|line| *line == format!("{id} {host} {word}"))

@@ -33,7 +33,8 @@ const CHANGE_INTERVAL: Duration = Duration::from_secs(1);
 const TIMEOUT: Duration = Duration::from_secs(60);
 
 fn main() -> Result<()> {
-    let (mut rows, mut samples) = (Vec::new(), 30);
+    let mut rows = Vec::new();
+    let mut samples = 30;
     let mut arguments = std::env::args().skip(1);
     while let Some(argument) = arguments.next() {
         match argument.as_str() {

@@ -87,7 +87,8 @@ fn main() -> Result<()> {
         "/app/dm/web-hooks",
         &format!(r#"{{"name":"bench","endpoint":"{endpoint}"}}"#),
     )?;
-    let (mut to_answer, mut to_hook) = (Vec::new(), Vec::new());
+    let mut to_answer = Vec::new();
+    let mut to_hook = Vec::new();
     for number in 0..samples + WARM_UP {
         std::thread::sleep(PAUSE);
         let start = Instant::now();

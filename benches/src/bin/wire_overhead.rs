@@ -29,7 +29,8 @@ const ETHERNET_HEADER: u64 = 14;
 
 #[tokio::main]
 async fn main() -> Result<()> {
-    let (mut frames, mut length) = (200, 80);
+    let mut frames = 200;
+    let mut length = 80;
     let arguments: Vec<String> = std::env::args().skip(1).collect();
     for pair in arguments.chunks(2) {
         match pair {
@@ -72,7 +73,8 @@ async fn main() -> Result<()> {
         let after = loopback()?;
         let packets = after.packets - before.packets;
         let bytes = after.bytes - before.bytes - packets * ETHERNET_HEADER;
-        let (sent, payload) = (2 * frames, 2 * frames * length as u64);
+        let sent = 2 * frames;
+        let payload = 2 * frames * length as u64;
         let row = serde_json::json!({
             "channel": name, "frames": sent, "length": length,
             "packets_per_frame": packets as f64 / sent as f64,
@@ -138,7 +140,8 @@ fn loopback() -> Result<Loopback> {
         .split_whitespace()
         .map(str::parse)
         .collect::<Result<_, _>>()?;
-    let (bytes, packets) = (columns.get(8), columns.get(9));
+    let bytes = columns.get(8);
+    let packets = columns.get(9);
     Ok(Loopback {
         bytes: *bytes.context("sent bytes")?,
         packets: *packets.context("sent packets")?,

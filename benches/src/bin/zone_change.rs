@@ -35,7 +35,8 @@ const SERVICES: u64 = 500;
 const LIMIT: Duration = Duration::from_millis(20);
 
 fn main() -> Result<()> {
-    let (mut hosts, mut changes) = (10_000, 400);
+    let mut hosts = 10_000;
+    let mut changes = 400;
     let arguments: Vec<String> = std::env::args().skip(1).collect();
     for pair in arguments.chunks(2) {
         match pair {
@@ -84,7 +85,8 @@ fn report(
     times: &[Duration],
 ) {
     let ms = |time: Duration| time.as_secs_f64() * 1000.0;
-    let (median, p99) = (times[times.len() / 2], times[times.len() * 99 / 100]);
+    let median = times[times.len() / 2];
+    let p99 = times[times.len() * 99 / 100];
     println!(
         "{:<14} {change:<14} {:>11.3} {:>11.3} {:>11.1}",
         format!("{result} {shape}"),
@@ -140,7 +142,8 @@ impl ZoneBenchmark {
             NeighborhoodLimits::default(),
             template.clone(),
         );
-        let (configs, unreachable) = (Default::default(), Default::default());
+        let configs = Default::default();
+        let unreachable = Default::default();
         let view = View {
             node: template.node,
             cluster_state,
@@ -152,7 +155,8 @@ impl ZoneBenchmark {
         let roles = InstalledRoles::new(vec![InstalledRole::new(role)]);
         let proxy_settings =
             ConfigSettings::new(vec!["0.0.0.0:80".parse()?], vec!["0.0.0.0:443".parse()?]);
-        let (proxy, renderer) = (ProxyState::default(), IncrementalRenderer::default());
+        let proxy = ProxyState::default();
+        let renderer = IncrementalRenderer::default();
         let mut benchmark = ZoneBenchmark {
             view,
             roles,

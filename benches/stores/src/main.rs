@@ -141,7 +141,9 @@ fn disk_bytes(path: &Path) -> Result<u64> {
 /// Prints the number of keys, the rates of all and of the last tenth, the longest commit, and the
 /// memory. Does not close the store.
 fn fill(name: &str, folder: &Path, keys: u64, limit: Duration) -> Result<()> {
-    let (store, start, mut commits) = (Store::open(name, folder)?, Instant::now(), Vec::new());
+    let store = Store::open(name, folder)?;
+    let start = Instant::now();
+    let mut commits = Vec::new();
     while (commits.len() as u64) < keys / BATCH && start.elapsed() < limit {
         let first = commits.len() as u64 * BATCH;
         let mut entries: Vec<Entry> = (first..first + BATCH).map(entry).collect();
@@ -153,10 +155,8 @@ fn fill(name: &str, folder: &Path, keys: u64, limit: Duration) -> Result<()> {
     let rate = |commits: &[Duration]| {
         commits.len() as f64 * BATCH as f64 / commits.iter().sum::<Duration>().as_secs_f64() / 1e3
     };
-    let (written, longest) = (
-        commits.len() as u64 * BATCH,
-        commits.iter().max().context("no commit")?.as_secs_f64(),
-    );
+    let written = commits.len() as u64 * BATCH;
+    let longest = commits.iter().max().context("no commit")?.as_secs_f64();
     println!(
         "{written} | {:.0} k/s | {:.0} k/s | {longest:.1} s | {} MB",
         rate(&commits),
@@ -171,7 +171,8 @@ fn reopen(name: &str, folder: &Path, keys: u64) -> Result<()> {
     let start = Instant::now();
     let store = Store::open(name, folder)?;
     store.commit(vec![entry(keys)])?;
-    let (opened, start) = (start.elapsed(), Instant::now());
+    let opened = start.elapsed();
+    let start = Instant::now();
     for number in (0..READS)
         .map(|read| random(read) % keys)
         .chain(keys - BATCH..keys)
@@ -221,13 +222,11 @@ fn main() -> Result<()> {
             .args(["--output=avail", "-B1"])
             .arg(std::env::temp_dir()),
     )?;
-    let (free, needed) = (
-        free.split_whitespace()
+    let free = free.split_whitespace()
             .last()
             .context("no size")?
-            .parse::<u64>()?,
-        keys.parse::<u64>()? * DISK_BYTES_PER_KEY,
-    );
+            .parse::<u64>()?;
+    let needed = keys.parse::<u64>()? * DISK_BYTES_PER_KEY;
     ensure!(
         free >= needed,
         "the temporary folder needs {} GB of free space; set TMPDIR",

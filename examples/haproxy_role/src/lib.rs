@@ -55,7 +55,9 @@ fn config(services: &[String], instances: &ServiceInstances) -> String {
     for service in services {
         text += &format!("\nbackend hivemind_{service}\n");
         for (number, instance) in (1..).zip(instances.served_among(service, |_| true)) {
-            let (host, address, weight) = (&instance.host, instance.address, instance.weight);
+            let host = &instance.host;
+            let address = instance.address;
+            let weight = instance.weight;
             text += &format!("  server {host}-{number} {address} weight {weight}\n");
         }
     }

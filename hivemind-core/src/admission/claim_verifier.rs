@@ -153,8 +153,8 @@ impl ClaimVerifier {
             Claim::DuplicateId => members >= REQUIRED_MEMBERS.min(other_members).max(1),
             Claim::NotAMember | Claim::EventsCompacted | Claim::VoterKeys(_) => {
                 let has_no_leader = own.phase != Phase::Member || own.is_degraded;
-                let (enough_members, long_enough) =
-                    (members >= REQUIRED_MEMBERS, age >= CLAIM_TIMEOUT);
+                let enough_members = members >= REQUIRED_MEMBERS;
+                let long_enough = age >= CLAIM_TIMEOUT;
                 (enough_members && long_enough)
                     || (has_no_leader && (enough_members || long_enough))
             }
@@ -255,7 +255,8 @@ mod tests {
 
     #[test]
     fn a_member_that_invents_clusters_does_not_displace_the_claims_of_others() {
-        let (honest, malicious) = (PublicKey([1; 32]), PublicKey([2; 32]));
+        let honest = PublicKey([1; 32]);
+        let malicious = PublicKey([2; 32]);
         let at = |seconds| Time::from_origin(Duration::from_secs(seconds));
         let voter_keys = |number| Claim::VoterKeys(Digest256([number; 32]));
         let mut verifier = ClaimVerifier::default();

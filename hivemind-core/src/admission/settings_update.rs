@@ -49,7 +49,8 @@ impl SettingsUpdate {
         own: &OwnMembership<'_>,
         ctx: &Context<'_>,
     ) -> Option<ControlOperation> {
-        let (node, now) = (ctx.node, ctx.now.time);
+        let node = ctx.node;
+        let now = ctx.now.time;
         let member = own.cluster_state?.member(node)?;
         if now < self.next_at {
             return None;

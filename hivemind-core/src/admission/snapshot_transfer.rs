@@ -289,7 +289,8 @@ impl SnapshotReceiver {
         let Some(incoming) = &self.incoming else {
             return false;
         };
-        let (position, offset) = (incoming.position, incoming.bytes.len() as u32);
+        let position = incoming.position;
+        let offset = incoming.bytes.len() as u32;
         let request =
             NodeMessage::Admission(AdmissionMessage::SnapshotChunkRequest { position, offset });
         ctx.transmit_to(Recipient::Key(incoming.from), Channel::Ordered, request);

@@ -140,7 +140,8 @@ impl Configs {
     }
 
     fn expire_requests(&mut self, cluster: &ClusterContext<'_>, ctx: &mut Context<'_>) {
-        let (now, patience) = (ctx.now.time, ctx.settings.configs.offer_retry);
+        let now = ctx.now.time;
+        let patience = ctx.settings.configs.offer_retry;
         // A batch of configs takes longer than other answers.
         self.fetches.expire(now, patience * 4, &ctx.timers.links);
         self.anti_entropy.incoming.take_if(|incoming| {

@@ -89,10 +89,8 @@ fn children(ring: &[NodeId], root: NodeId, parent: NodeId, fanout: usize) -> Vec
             .unwrap_or_else(|position| position)
     };
     let length = ring.len();
-    let (start, own) = (
-        position(root),
-        (position(parent) + length - position(root)) % length.max(1),
-    );
+    let start = position(root);
+    let own = (position(parent) + length - position(root)) % length.max(1);
     let first = own.saturating_mul(fanout).saturating_add(1);
     (first..first.saturating_add(fanout).min(length))
         .map(|step| ring[(start + step) % length])
@@ -109,7 +107,8 @@ impl Configs {
         cluster: &ClusterContext<'_>,
         ctx: &mut Context<'_>,
     ) {
-        let (member, offered) = (entry.member, entry.config.config.version());
+        let member = entry.member;
+        let offered = entry.config.config.version();
         let is_news = self.insert(entry, Some(sender), cluster, ctx) == Ok(true);
         let version = self.store.version(member).copied();
         ctx.transmit(
@@ -292,7 +291,8 @@ mod tests {
         for subscribers in 1..80 {
             let ring: Vec<NodeId> = (1..=subscribers).map(|counter| id(counter * 7)).collect();
             for &root in &ring {
-                let (mut reached, mut ends) = (vec![root], vec![root]);
+                let mut reached = vec![root];
+                let mut ends = vec![root];
                 while let Some(parent) = ends.pop() {
                     let below = children(&ring, root, parent, 4);
                     reached.extend(&below);

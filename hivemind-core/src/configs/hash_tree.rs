@@ -183,7 +183,8 @@ impl HashTreeView<'_> {
         theirs: &[u64],
         limit: usize,
     ) -> (Vec<LeafHashes>, bool) {
-        let (mut differing, mut cost) = (Vec::new(), 0);
+        let mut differing = Vec::new();
+        let mut cost = 0;
         for bucket in 0..HASH_TREE_BUCKETS {
             let their = theirs.get(bucket).copied().unwrap_or(0);
             if self.bucket_hash(bucket) == their {

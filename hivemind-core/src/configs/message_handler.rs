@@ -189,7 +189,9 @@ impl Configs {
             sender,
             cluster.state,
         );
-        let (mut configs, mut missing, mut bytes) = (Vec::new(), Vec::new(), 0);
+        let mut configs = Vec::new();
+        let mut missing = Vec::new();
+        let mut bytes = 0;
         for &member in nodes {
             match self.store.entry(member) {
                 Some(entry) if bytes < limit => {
@@ -215,7 +217,8 @@ impl Configs {
         cluster: &ClusterContext<'_>,
         ctx: &mut Context<'_>,
     ) {
-        let (mut received, mut any_news) = (BTreeSet::new(), false);
+        let mut received = BTreeSet::new();
+        let mut any_news = false;
         let mut requested = self.requested.remove(&sender).unwrap_or_default();
         // The sender must not choose how much work its answer causes. So only requested members
         // count, each once.
@@ -225,7 +228,8 @@ impl Configs {
             .filter(|member| requested.remove(member))
             .collect();
         for entry in configs {
-            let (member, version) = (entry.member, entry.config.config.version());
+            let member = entry.member;
+            let version = entry.config.config.version();
             if !requested.remove(&member) {
                 continue;
             }

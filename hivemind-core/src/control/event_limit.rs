@@ -36,7 +36,8 @@ mod tests {
 
     #[test]
     fn a_member_may_cause_a_burst_and_then_one_event_per_interval() {
-        let (mut limit, node) = (EventLimit::default(), NodeId::new(1, 9));
+        let mut limit = EventLimit::default();
+        let node = NodeId::new(1, 9);
         let at = |seconds| Time::from_origin(Duration::from_secs(seconds));
         assert_eq!((0..1000).filter(|_| limit.allow(node, at(1))).count(), 100);
         assert!(

@@ -593,10 +593,8 @@ impl FailureReports {
     /// Removes all reports when this node is no longer the leader. The next leader collects its
     /// own.
     pub(super) fn clear(&mut self) {
-        let (leaves, restart_finished) = (
-            std::mem::take(&mut self.leaves),
-            std::mem::take(&mut self.restart_finished),
-        );
+        let leaves = std::mem::take(&mut self.leaves);
+        let restart_finished = std::mem::take(&mut self.restart_finished);
         *self = FailureReports {
             leaves,
             restart_finished,

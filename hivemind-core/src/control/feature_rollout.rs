@@ -67,7 +67,8 @@ impl Support {
     /// Includes the new events. Starts again if some are not stored any more, or if the cluster was
     /// recovered.
     fn advance(&mut self, feature: &FeatureName, state: &ReplicatedState, elapsed: Duration) {
-        let (seen, current) = (self.position, state.cluster_state.position());
+        let seen = self.position;
+        let current = state.cluster_state.position();
         let is_same_history = (seen.epoch.generation, seen.epoch.tag)
             == (current.epoch.generation, current.epoch.tag);
         if is_same_history && current.index < seen.index {
@@ -111,7 +112,8 @@ impl Support {
     }
 
     fn progress(&self, state: &ReplicatedState) -> FeatureProgress {
-        let (mut lacking, mut latest) = (Vec::new(), Duration::ZERO);
+        let mut lacking = Vec::new();
+        let mut latest = Duration::ZERO;
         for (key, name) in admitted_hosts(state) {
             match self.since.get(key) {
                 Some(since) => latest = latest.max(*since),
@@ -186,7 +188,8 @@ impl FeatureRollout {
 
     /// Includes the time and the events since the last call.
     pub(crate) fn update(&mut self, state: &ReplicatedState, ctx: &mut Context<'_>) {
-        let (now, supported) = (ctx.now.time, &ctx.settings.features);
+        let now = ctx.now.time;
+        let supported = &ctx.settings.features;
         let elapsed = self
             .updated_at
             .replace(now)

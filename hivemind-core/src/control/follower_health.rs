@@ -60,7 +60,8 @@ impl FollowerHealth {
         else {
             return;
         };
-        let (cluster_state, time) = (&state.cluster_state, group.log_time(ctx));
+        let cluster_state = &state.cluster_state;
+        let time = group.log_time(ctx);
         let others = cluster_state
             .raft_members()
             .keys()

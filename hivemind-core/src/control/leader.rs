@@ -486,7 +486,8 @@ impl Leader {
             time: group.log_time(ctx),
         };
         let mut changes = planner.changes();
-        (self.lost_regions, self.irreplaceable) = (planner.lost(), planner.irreplaceable());
+        self.lost_regions = planner.lost();
+        self.irreplaceable = planner.irreplaceable();
         changes.retain(|(region, _)| !self.region_changes.contains_key(region));
         let has_changes = !changes.is_empty();
         for (region, voters) in changes {

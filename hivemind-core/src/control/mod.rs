@@ -162,10 +162,8 @@ impl ControlPlane {
         first.node = NodeId::new(1, 1);
         first.joined = Index(0);
         let node = first.node;
-        let (limits, policy) = (
-            ctx.settings.control.neighborhoods,
-            ctx.settings.control.admission,
-        );
+        let limits = ctx.settings.control.neighborhoods;
+        let policy = ctx.settings.control.admission;
         let mut state = ReplicatedState::bootstrap(
             cluster,
             Epoch {

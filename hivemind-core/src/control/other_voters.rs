@@ -66,7 +66,8 @@ mod tests {
 
     #[test]
     fn only_an_eviction_does_not_wait_for_a_group_without_a_quorum() {
-        let (node, max_delay) = (NodeId::new(1, 2), Duration::from_secs(30));
+        let node = NodeId::new(1, 2);
+        let max_delay = Duration::from_secs(30);
         let at = |seconds| Time::from_origin(Duration::from_secs(seconds));
         let leave = |reason| ControlOperation::Leave { node, reason };
         let mut others = OtherVoters::default();

@@ -16,7 +16,8 @@ pub(super) fn refusal(
     group: &ControlGroup,
     ctx: &Context<'_>,
 ) -> Option<ControlRefusal> {
-    let (proposer, command) = (proposal.id.node, &proposal.command);
+    let proposer = proposal.id.node;
+    let command = &proposal.command;
     let is_allowed = match command.proposers() {
         AllowedProposers::AnyMember => true,
         AllowedProposers::VotersAndMember(node) => proposer == node || group.is_in_group(proposer),
@@ -136,7 +137,8 @@ fn size_refusal(
     group: &ControlGroup,
     ctx: &Context<'_>,
 ) -> Option<ControlRefusal> {
-    let (bytes, limit) = (group.state_bytes(), ctx.settings.control.max_state_bytes);
+    let bytes = group.state_bytes();
+    let limit = ctx.settings.control.max_state_bytes;
     let grows = match command {
         ControlOperation::Join(join) => group
             .state()

@@ -367,8 +367,10 @@ mod tests {
                 },
             );
         }
-        let (voters, leaving) = (set(voters), set(leaving));
-        let (reported, has_started) = (voters.clone(), !voters.is_empty());
+        let voters = set(voters);
+        let leaving = set(leaving);
+        let reported = voters.clone();
+        let has_started = !voters.is_empty();
         let region = RegionInfo {
             name,
             size,

@@ -46,10 +46,8 @@ impl GossipPeers {
                 .iter()
                 .filter(|node| self.is_reachable(**node))
         };
-        let (place, count) = (
-            others().filter(|node| **node < own).count(),
-            others().count() + 1,
-        );
+        let place = others().filter(|node| **node < own).count();
+        let count = others().count() + 1;
         let is_own = move |index: usize| index % count == place || (index + 1) % count == place;
         self.behind_nat
             .iter()
@@ -261,7 +259,8 @@ fn sample_neighborhoods(
 /// members, which are often voters and get events first, would push all of them to the newest.
 fn successors(own: NodeId, peers: &GossipPeers, degree: usize) -> Vec<NodeId> {
     let others = &peers.neighbors;
-    let (own_index, count) = (others.partition_point(|&node| node < own), others.len() + 1);
+    let own_index = others.partition_point(|&node| node < own);
+    let count = others.len() + 1;
     let member = |index: usize| match index.cmp(&own_index) {
         Ordering::Less => Some(others[index]),
         Ordering::Equal => None,
@@ -310,7 +309,8 @@ mod tests {
     /// members that it reaches.
     fn push_to_all(count: u64, degree: usize, unreachable: &OrdSet<NodeId>) -> (usize, usize) {
         let mut reached = BTreeSet::from([id(1)]);
-        let (mut senders, mut steps) = (vec![id(1)], 0);
+        let mut senders = vec![id(1)];
+        let mut steps = 0;
         while !senders.is_empty() {
             let targets = senders
                 .iter()

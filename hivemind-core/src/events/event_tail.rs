@@ -98,7 +98,8 @@ impl EventTail {
             .range(..last)
             .rev()
             .map(|(&index, _)| index);
-        let (previous, one_before) = (earlier.next(), earlier.next());
+        let previous = earlier.next();
+        let one_before = earlier.next();
         if let (Some(previous), Some(one_before)) = (previous, one_before)
             && last.0 - one_before.0 <= CHECKPOINT_SPACING
             && !self.signers_change(one_before, previous)

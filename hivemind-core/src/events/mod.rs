@@ -105,7 +105,8 @@ impl EventLog {
     /// Restores events from before this start: the latest ones without a gap, up to the size limit.
     pub fn restore_history(&mut self, events: Vec<LogEvent>) {
         let last = self.position().index;
-        let (mut expected, mut bytes) = (last, 0);
+        let mut expected = last;
+        let mut bytes = 0;
         let fits = |logged: &LogEvent| {
             bytes += logged.payload.len();
             let fits = logged.index == expected

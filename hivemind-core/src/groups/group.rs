@@ -570,8 +570,9 @@ mod tests {
 
     #[test]
     fn the_requests_to_a_region_that_returns_have_new_ids() {
-        let (mut groups, mut test, region) =
-            (Groups::new(Vec::new()), TestContext::new(1), GroupId(100));
+        let mut groups = Groups::new(Vec::new());
+        let mut test = TestContext::new(1);
+        let region = GroupId(100);
         let mut first_id = || {
             groups.regions_mut().install(Region::group(region, "eu"));
             groups
@@ -646,10 +647,8 @@ mod tests {
 
     #[test]
     fn a_voter_without_a_leader_and_without_others_to_ask_gives_a_query_up() {
-        let (mut group, mut test) = (
-            Group::new(Region::group(GroupId(1), "global")),
-            TestContext::new(1),
-        );
+        let mut group = Group::new(Region::group(GroupId(1), "global"));
+        let mut test = TestContext::new(1);
         group.bootstrap(id(1), &BTreeSet::from([id(1), id(2)]), 1, &mut test.ctx());
         group.set_members(&OrdMap::unit(id(1), VotingStatus::Voter));
         test.now.time = test.now.time + test.settings.control.voter_degraded_after;

@@ -210,8 +210,8 @@ impl<D: ReplicatedData> ReplicatedState<D> {
     /// The same state for a new Raft group. Nodes number their proposals anew for each group, so
     /// the former ones must be forgotten.
     pub(super) fn for_new_group(mut self) -> Self {
-        (self.replication.recent_outcomes, self.replication.forgotten) =
-            (BoundedMap::default(), BoundedMap::default());
+        self.replication.recent_outcomes = BoundedMap::default();
+        self.replication.forgotten = BoundedMap::default();
         self.replication.batches = DuplicateFilter::default();
         self
     }

@@ -87,7 +87,8 @@ impl Task {
         };
         let mut out = Outbox::default();
         let mut timers = std::mem::take(&mut self.timers);
-        let (settings, keys) = (&workplace.settings, &*workplace.keys);
+        let settings = &workplace.settings;
+        let keys = &*workplace.keys;
         let mut ctx = Context {
             now,
             node,
@@ -103,7 +104,8 @@ impl Task {
         if !self.inputs.is_empty() {
             self.work(true, &mut ctx);
         }
-        (self.out, self.timers) = (out, timers);
+        self.out = out;
+        self.timers = timers;
     }
 
     /// Handles the inputs and their consequences. Unless `may_use_data` is set, it stops before the
@@ -212,14 +214,16 @@ impl LentReplica {
 
     /// Stops the replica. What it has not handled or sent yet is lost.
     pub(super) fn stop(&mut self) {
-        let (waiting, task) = (std::mem::take(&mut self.waiting), self.task_mut());
+        let waiting = std::mem::take(&mut self.waiting);
+        let task = self.task_mut();
         task.replica.stop();
         waiting
             .iter()
             .for_each(|input| task.replica.give_up(input.asker()));
         task.out = Outbox::default();
         task.timers = Timers::with_transmit_queue();
-        (self.status, self.waiting_bytes) = (self.wait().status(), 0);
+        self.status = self.wait().status();
+        self.waiting_bytes = 0;
     }
 
     /// The panic that has stopped the replica since the last call.

@@ -116,7 +116,8 @@ pub(super) fn save_cluster_state(cluster_state: &ClusterState, out: &mut Outbox)
 
 /// Removes all events up to a state, because the next ones do not follow them.
 pub(super) fn remove_events(cluster_state: &ClusterState, out: &mut Outbox) {
-    let (last, interval) = (cluster_state.position().index, save_interval(cluster_state));
+    let last = cluster_state.position().index;
+    let interval = save_interval(cluster_state);
     let first = last.0.saturating_sub(KEPT_EVENTS + 2 * interval);
     out.writes.push(Write::Cache(
         (first..=last.0)

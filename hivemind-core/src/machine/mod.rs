@@ -729,7 +729,8 @@ impl Machine {
                 else {
                     return;
                 };
-                let (cluster, mut ctx) = (cluster_context(log, &self.membership), context!(self));
+                let cluster = cluster_context(log, &self.membership);
+                let mut ctx = context!(self);
                 match timer {
                     Timer::Offer { .. } => {
                         self.configs.handle_offer_timer(round, &cluster, &mut ctx)

@@ -579,10 +579,8 @@ impl Membership {
         {
             return self.end_probe(node, ctx);
         }
-        let (failed, was_reported) = (
-            probe.state() == ProbeState::Failed,
-            probe.should_report(&ctx.settings.membership),
-        );
+        let failed = probe.state() == ProbeState::Failed;
+        let was_reported = probe.should_report(&ctx.settings.membership);
         probe.response_received();
         if failed {
             // The pending timer has the longer interval of a failed probe.

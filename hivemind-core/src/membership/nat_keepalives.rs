@@ -76,7 +76,8 @@ impl NatKeepalives {
         state: &ClusterState,
         ctx: &Context<'_>,
     ) -> Vec<NodeId> {
-        let (former, now) = (std::mem::take(&mut self.last_frames), ctx.now.time);
+        let former = std::mem::take(&mut self.last_frames);
+        let now = ctx.now.time;
         if state.is_voter(ctx.node) {
             let behind_nat = state
                 .members()

@@ -205,11 +205,9 @@ impl PeerSampling {
             return;
         }
         let settings = &ctx.settings.membership;
-        let (wanted, period, patience) = (
-            settings.sampled_peers,
-            settings.sample_period,
-            settings.sample_timeout,
-        );
+        let wanted = settings.sampled_peers;
+        let period = settings.sample_period;
+        let patience = settings.sample_timeout;
         if cluster_state.neighborhood_count() < 2
             || wanted == 0
             || cluster_state.is_behind_nat(ctx.node)

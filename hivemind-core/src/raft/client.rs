@@ -559,7 +559,8 @@ mod tests {
 
     #[test]
     fn a_late_copy_of_a_refusal_does_not_refuse_the_next_attempt() {
-        let (mut client, mut test) = (Client::default(), TestContext::new(1));
+        let mut client = Client::default();
+        let mut test = TestContext::new(1);
         client.propose((), 0, true, &mut test.ctx()).unwrap();
         let first = send(&mut client, &mut test).unwrap();
         answer(&mut client, first, ProposalStatus::Retry, &mut test);
@@ -573,7 +574,8 @@ mod tests {
 
     #[test]
     fn a_proposal_that_may_be_in_the_log_keeps_its_id_and_is_never_refused_for_now() {
-        let (mut client, mut test) = (Client::default(), TestContext::new(1));
+        let mut client = Client::default();
+        let mut test = TestContext::new(1);
         client.propose((), 0, true, &mut test.ctx()).unwrap();
         let first = send(&mut client, &mut test).unwrap();
         for status in [ProposalStatus::Unknown, ProposalStatus::Retry] {
@@ -588,7 +590,8 @@ mod tests {
 
     #[test]
     fn an_election_repeats_an_unanswered_proposal_at_once() {
-        let (mut client, mut test) = (Client::default(), TestContext::new(1));
+        let mut client = Client::default();
+        let mut test = TestContext::new(1);
         client.propose((), 0, true, &mut test.ctx()).unwrap();
         let first = send(&mut client, &mut test).unwrap();
         assert_eq!(send(&mut client, &mut test), None);

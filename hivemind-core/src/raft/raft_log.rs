@@ -478,7 +478,8 @@ impl Storage for RaftLog {
                 .expect("the number of entries fits in memory")
         };
         // A follower that lags asks for the whole rest of the log, and gets one message of it.
-        let (max_size, mut size) = (max_size.into(), 0);
+        let max_size = max_size.into();
+        let mut size = 0;
         let may_fit = |entry: &&Entry| {
             let before = size;
             size += entry.data.len() as u64;
@@ -571,7 +572,8 @@ mod tests {
 
     #[test]
     fn a_large_snapshot_is_released_and_must_be_encoded_again_for_a_follower() {
-        let (mut small, mut large) = (log(LARGE_SNAPSHOT_BYTES), log(LARGE_SNAPSHOT_BYTES + 1));
+        let mut small = log(LARGE_SNAPSHOT_BYTES);
+        let mut large = log(LARGE_SNAPSHOT_BYTES + 1);
         small.release_large_snapshot();
         large.release_large_snapshot();
         assert!(can_send_snapshot(&small) && !can_send_snapshot(&large));

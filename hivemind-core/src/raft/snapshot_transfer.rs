@@ -232,8 +232,10 @@ impl SnapshotReceiver {
         total: usize,
         now: Time,
     ) -> SnapshotReceiver {
-        let (head, digest) = (chunk.head.clone(), chunk.digest);
-        let (bytes, hasher) = (Vec::new(), Hasher::default());
+        let head = chunk.head.clone();
+        let digest = chunk.digest;
+        let bytes = Vec::new();
+        let hasher = Hasher::default();
         SnapshotReceiver {
             from,
             head,
@@ -344,7 +346,9 @@ mod tests {
         let data: Bytes = (0..total).map(|place| (place % 251) as u8).collect();
         let digest = keys::hash(&[&data]);
         let offer = |now| SnapshotSender::new(Bytes::new(), data.clone(), digest, 1, now);
-        let (mut now, mut free, mut sent) = (Time::ZERO, Time::ZERO, 0);
+        let mut now = Time::ZERO;
+        let mut free = Time::ZERO;
+        let mut sent = 0;
         let mut in_transit: BTreeMap<(Time, usize), InTransit> = BTreeMap::new();
         let mut sending = offer(now);
         let mut receiving: Option<SnapshotReceiver> = None;

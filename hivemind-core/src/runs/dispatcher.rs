@@ -105,7 +105,8 @@ impl Dispatcher {
 
     /// This node is not a voter with a leader now. The next [`Dispatcher::observe`] continues.
     pub(crate) fn pause(&mut self) {
-        (self.known, self.next_round) = (None, None);
+        self.known = None;
+        self.next_round = None;
         self.departures = Departures::Idle;
     }
 
@@ -200,11 +201,14 @@ impl Dispatcher {
                 .run(*id)
                 .is_some_and(|run| !run.summary().has_ended())
         });
-        let (mut revoked, mut busy, mut open_targets) = (Vec::new(), BTreeSet::new(), 0);
+        let mut revoked = Vec::new();
+        let mut busy = BTreeSet::new();
+        let mut open_targets = 0;
         let mut has_gone_targets = false;
         let mut rollouts = RolloutTurns::default();
         for run in view.runs.open_runs() {
-            let (summary, spec) = (run.summary(), run.summary().spec());
+            let summary = run.summary();
+            let spec = run.summary().spec();
             let is_revoked =
                 view.is_revoked(run) && !ctx.settings.has_bug(InjectedBug::RevokedRunContinues);
             if is_revoked && summary.cancellation.is_none() && view.leader == ctx.node {
@@ -222,7 +226,8 @@ impl Dispatcher {
                     .is_some_and(|cancellation| cancellation.is_forced);
             let continued =
                 |token| kills.map_or(Step::Start { token }, |kills| Step::Stop { token, kills });
-            let (mut free_slots, mut due) = (run.free_slots(), BTreeMap::new());
+            let mut free_slots = run.free_slots();
+            let mut due = BTreeMap::new();
             let candidates = rollouts.candidates(run, view);
             for (host, state) in run.open_targets() {
                 open_targets += 1;
@@ -391,7 +396,9 @@ impl Dispatcher {
         if due.is_empty() {
             return;
         }
-        let (id, signed, own) = (run.summary().id, &run.summary().signed, ctx.node);
+        let id = run.summary().id;
+        let signed = &run.summary().signed;
+        let own = ctx.node;
         let tree = self
             .trees
             .entry(id)
@@ -407,7 +414,8 @@ impl Dispatcher {
             .values()
             .zip(voters.iter().cycle())
         {
-            let (mut steps, mut attempts) = (Vec::new(), 0);
+            let mut steps = Vec::new();
+            let mut attempts = 0;
             for (&target, due) in neighborhood
                 .members
                 .iter()

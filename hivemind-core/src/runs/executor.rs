@@ -79,7 +79,9 @@ impl Executor {
         settings: Settings,
         seed: u64,
     ) -> Self {
-        let (taken, active, outputs) = (BoundedMap::default(), BTreeMap::new(), VecDeque::new());
+        let taken = BoundedMap::default();
+        let active = BTreeMap::new();
+        let outputs = VecDeque::new();
         Executor {
             host,
             keys,
@@ -200,7 +202,8 @@ impl Executor {
 
     /// Checks that an allowed key has signed this command for this host.
     fn verify(&self, order: &Order, rules: &[AllowRule]) -> Result<(), String> {
-        let (request, key) = (&order.run.request, order.run.signer);
+        let request = &order.run.request;
+        let key = order.run.signer;
         let method = &request.spec.method;
         if !allowed_keys(rules, method).any(|allowed| allowed == key) {
             return Err(format!(

@@ -98,7 +98,9 @@ impl Journal {
                 let latest = self.forgotten.entry(oldest.signer).or_default();
                 *latest = (latest.0.max(oldest.created), latest.1.max(oldest.expires));
             }
-            let (nonce, created, expires) = (request.nonce, request.created, request.expires());
+            let nonce = request.nonce;
+            let created = request.created;
+            let expires = request.expires();
             self.entries.push_back(Entry {
                 id,
                 nonce,

@@ -32,10 +32,8 @@ fn hosts() -> Vec<NodeName> {
 }
 
 fn sign(nonce: u128, spec: RunSpec) -> SignedRun {
-    let (created, targets) = (
-        Timestamp(NOW.0 + nonce as u64),
-        TargetTree::new(hosts()).root(),
-    );
+    let created = Timestamp(NOW.0 + nonce as u64);
+    let targets = TargetTree::new(hosts()).root();
     RunRequest {
         cluster: ClusterId(1),
         nonce,
@@ -158,7 +156,8 @@ fn state_of(progress: Option<Progress>) -> &'static str {
 
 #[test]
 fn a_stolen_voter_can_neither_start_change_redirect_nor_repeat_a_run() {
-    let (mut host, signed) = (TestHost::new("web1"), sign(1, RunSpec::program(["true"])));
+    let mut host = TestHost::new("web1");
+    let signed = sign(1, RunSpec::program(["true"]));
     let own = signed.request.clone().sign(&FakeKeys::of(2));
     let mut changed = signed.clone();
     changed.request.spec.retries = 9;
@@ -173,7 +172,8 @@ fn a_stolen_voter_can_neither_start_change_redirect_nor_repeat_a_run() {
         assert_eq!(host.run(&forged), "declined");
         host.handle(&forged, Step::Start { token: 1 });
     }
-    let (order, mut other) = (offer(signed), TestHost::new("db1"));
+    let order = offer(signed);
+    let mut other = TestHost::new("db1");
     assert_eq!(
         (other.run(&order), other.starts, host.starts),
         ("declined", 0, 0)
@@ -220,7 +220,8 @@ fn a_forgotten_run_is_refused_whatever_the_clock_says() {
 fn an_interrupted_command_starts_again_only_as_often_as_its_run_asks() {
     let mut spec = RunSpec::program(["true"]);
     spec.retries = 1;
-    let (mut host, order) = (TestHost::new("web1"), offer(sign(1, spec)));
+    let mut host = TestHost::new("web1");
+    let order = offer(sign(1, spec));
     assert_eq!(host.run(&order), "running");
     for expected in ["running", "interrupted", "interrupted"] {
         host.crash();
@@ -236,10 +237,8 @@ fn an_interrupted_command_starts_again_only_as_often_as_its_run_asks() {
 
 #[test]
 fn nothing_starts_with_an_old_journal_a_full_disk_or_a_clock_after_the_expiry() {
-    let (mut host, order) = (
-        TestHost::new("web1"),
-        offer(sign(1, RunSpec::program(["true"]))),
-    );
+    let mut host = TestHost::new("web1");
+    let order = offer(sign(1, RunSpec::program(["true"])));
     let Some(Progress::Reached(TargetState::Taken { token })) = host.handle(&order, Step::Offer)
     else {
         panic!("not taken")
@@ -363,8 +362,10 @@ fn done(status: i32) -> TargetState {
 
 #[test]
 fn hosts_take_turns_and_a_failure_stops_the_run() {
-    let (mut region, mut spec) = (TestRegion(Region::new(), NOW), RunSpec::program(["true"]));
-    (spec.at_once, spec.stop_after) = (2, 1);
+    let mut region = TestRegion(Region::new(), NOW);
+    let mut spec = RunSpec::program(["true"]);
+    spec.at_once = 2;
+    spec.stop_after = 1;
     let id = region.send(1, spec.clone());
     assert_eq!(region.send(1, spec), id, "a repeated request adds no run");
     ["web1", "web2", "web3"]
@@ -380,8 +381,10 @@ fn hosts_take_turns_and_a_failure_stops_the_run() {
 
 #[test]
 fn a_host_takes_the_runs_of_one_subject_in_order_until_they_expire() {
-    let (mut region, spec) = (TestRegion(Region::new(), NOW), RunSpec::program(["true"]));
-    let (first, second) = (region.send(1, spec.clone()), region.send(2, spec.clone()));
+    let mut region = TestRegion(Region::new(), NOW);
+    let spec = RunSpec::program(["true"]);
+    let first = region.send(1, spec.clone());
+    let second = region.send(2, spec.clone());
     region.report(first, "web1", done(0));
     ["web1", "web2"]
         .into_iter()
@@ -440,10 +443,8 @@ fn the_signature_covers_the_rollout() {
 
 #[test]
 fn only_the_cluster_writes_the_records_about_runs() {
-    let (stream, subject) = (
-        crate::regions::StreamName::new("runs").unwrap(),
-        crate::regions::Subject::new("web1.command.a.b").unwrap(),
-    );
+    let stream = crate::regions::StreamName::new("runs").unwrap();
+    let subject = crate::regions::Subject::new("web1.command.a.b").unwrap();
     let records = vec![crate::regions::NewRecord::new(subject, "{}".into())];
     let command = RegionCommand::Write {
         stream,
@@ -491,7 +492,8 @@ fn a_host_obeys_one_cluster_and_runs_a_limited_number_of_commands_at_once() {
 
 #[test]
 fn the_times_of_one_key_do_not_affect_the_runs_of_another() {
-    let (mut journal, spec) = (Journal::default(), RunSpec::program(["true"]));
+    let mut journal = Journal::default();
+    let spec = RunSpec::program(["true"]);
     for nonce in 0..=MAX_ENTRIES as u128 {
         let hostile = RunRequest {
             created: Timestamp(u64::MAX),
@@ -505,10 +507,8 @@ fn the_times_of_one_key_do_not_affect_the_runs_of_another() {
 
 #[test]
 fn a_cancelled_run_cannot_be_sent_again_after_it_was_removed() {
-    let (mut region, spec) = (
-        TestRegion(Region::new(), NOW),
-        RunSpec::program(["x".repeat(60_000)]),
-    );
+    let mut region = TestRegion(Region::new(), NOW);
+    let spec = RunSpec::program(["x".repeat(60_000)]);
     let ids: Vec<RunId> = (1..600)
         .map(|nonce| {
             let id = region.send(nonce, spec.clone());

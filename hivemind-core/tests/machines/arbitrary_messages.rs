@@ -511,7 +511,8 @@ fn cluster_state() -> impl Strategy<Value = ClusterState> {
                 first,
             );
             for (member, status) in others {
-                let (node, again) = (member.node, member.clone());
+                let node = member.node;
+                let again = member.clone();
                 let joined = Event::Joined {
                     member,
                     neighborhood: NeighborhoodId(0),

@@ -77,7 +77,8 @@ pub(crate) fn restore_decoded(
     (generation, number): (u16, u32),
     recovery_key: Option<&str>,
 ) -> SignedRecovery {
-    let (mut statement, features) = (None, net.settings.features.clone());
+    let mut statement = None;
+    let features = net.settings.features.clone();
     net.start_from(name, NodeKind::Voter, |keys, address| {
         let recovery = decoded
             .plan(generation, number, keys.0, vec![address])
@@ -393,7 +394,8 @@ fn a_restore_lists_the_revocations_that_it_undoes_also_after_another_recovery() 
             net.outcome("v1", request)
         );
     };
-    let (id, label) = (CredentialId(7), Label::new("anna").expect("a valid label"));
+    let id = CredentialId(7);
+    let label = Label::new("anna").expect("a valid label");
     let credential = Credential {
         label,
         hash: Digest256([1; 32]),
@@ -403,7 +405,8 @@ fn a_restore_lists_the_revocations_that_it_undoes_also_after_another_recovery() 
     commit(&mut net, 1, Command::CreateCredential { id, credential });
     create_token(&mut net, "v1", 2, "rack7");
     let backup = backup(&net, "v1");
-    let (node, token) = (net.node("h2"), keys_of("rack7").0);
+    let node = net.node("h2");
+    let token = keys_of("rack7").0;
     commit(
         &mut net,
         3,

@@ -81,7 +81,8 @@ fn a_member_without_an_answer_to_connection_attempts_is_removed() {
 #[test]
 fn nodes_that_read_their_frames_late_remove_no_member() {
     let mut net = cluster();
-    let (peer, source) = (net.nodes["h1"].keys.0, net.nodes["h1"].address);
+    let peer = net.nodes["h1"].keys.0;
+    let source = net.nodes["h1"].address;
     net.kill("h5");
     for _ in 0..100 {
         for name in ["v1", "h1", "h2", "h3", "h4"] {

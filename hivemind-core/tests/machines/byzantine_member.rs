@@ -74,7 +74,8 @@ impl Attacker {
     }
 
     fn send_as(&mut self, from: &str, to: &str, header: Header, message: Message) {
-        let (peer, source) = (self.net.nodes[from].keys.0, self.net.nodes[from].address);
+        let peer = self.net.nodes[from].keys.0;
+        let source = self.net.nodes[from].address;
         let bytes = Frame { header, message }.encode();
         self.net.handle(
             to,
@@ -267,7 +268,8 @@ fn false_snapshot(net: &Network, node: NodeId, number: u32) -> ClusterSnapshot {
             .expect("a valid event");
     }
     let cluster_state = forged.slice_for(node).expect("the node is a member");
-    let (position, voter) = (cluster_state.position(), net.node("mallory"));
+    let position = cluster_state.position();
+    let voter = net.node("mallory");
     let digest = Checkpoint::digest(
         CLUSTER,
         position.epoch,
@@ -612,10 +614,8 @@ fn one_member_cannot_reply_to_a_removed_voter_in_place_of_the_voters() {
         .status()
         .position
         .expect("a member");
-    let (header, before) = (
-        attacker.header,
-        attacker.net.machine("v3").status().dropped_frames,
-    );
+    let header = attacker.header;
+    let before = attacker.net.machine("v3").status().dropped_frames;
     for counter in 0..100 {
         let id = ProposalId {
             node: former,

@@ -57,10 +57,8 @@ pub(crate) fn put(net: &mut Network, at: &str, group: GroupId) -> bool {
         Subject::new(&format!("{at}.{}", request.0)).expect("a valid key"),
         Bytes::from_static(b"1"),
     );
-    let (stream, author) = (
-        StreamName::new(DEFAULT_TABLE).expect("a valid name"),
-        Arc::from(at),
-    );
+    let stream = StreamName::new(DEFAULT_TABLE).expect("a valid name");
+    let author = Arc::from(at);
     let command = RegionCommand::Write {
         stream,
         records: vec![record],
@@ -130,7 +128,8 @@ pub(crate) fn assert_three_voters_have_copies(net: &mut Network, groups: &[Group
 fn a_voter_gets_any_lost_copy_back_without_a_spare_host() {
     for (name, lost) in [("v1", 0), ("v3", 0), ("v1", 1), ("v3", 1), ("v2", 2)] {
         let (mut net, eu) = cluster([NodeKind::RegionVoter; 3], 3);
-        let (groups, before) = ([GroupId::CONTROL, GLOBAL, eu], net.node(name));
+        let groups = [GroupId::CONTROL, GLOBAL, eu];
+        let before = net.node(name);
         let revisions = [GLOBAL, eu].map(|group| revision(&net, "v1", group));
         restart_without(&mut net, name, groups[lost]);
         net.run(seconds(15));
@@ -174,7 +173,8 @@ fn a_voter_without_its_copy_does_not_elect_a_leader_that_lacks_a_record() {
         // Only v1 and v2 have the record.
         net.isolate("v3", true);
         assert!(put(&mut net, "v1", group));
-        let (written, before) = (revision(&net, "v1", group), net.node("v2"));
+        let written = revision(&net, "v1", group);
+        let before = net.node("v2");
         net.kill("v1");
         restart_without(&mut net, "v2", group);
         net.isolate("v3", false);
@@ -301,12 +301,10 @@ fn a_log_that_cannot_be_read_is_not_replaced() {
 #[test]
 fn a_recovery_continues_global_if_only_the_control_plane_has_a_majority() {
     let mut net = Network::new();
-    (net.has_region, net.settings.control.recovery_key) = (
-        true,
-        Some(hivemind_core::keys::Keys::public(&crate::network::keys_of(
-            "key",
-        ))),
-    );
+    net.has_region = true;
+    net.settings.control.recovery_key = Some(hivemind_core::keys::Keys::public(
+        &crate::network::keys_of("key"),
+    ));
     net.bootstrap("v1", NodeKind::Voter);
     for name in ["v2", "v3"] {
         net.run(seconds(2));

@@ -632,7 +632,8 @@ fn a_wrong_clock_of_one_member_does_not_change_the_time_of_commands() {
         boot: attack.header.boot,
         counter: 1 << 40,
     };
-    let (node, grace) = (attack.header.from, Duration::from_secs(30));
+    let node = attack.header.from;
+    let grace = Duration::from_secs(30);
     let proposal = Proposal {
         id,
         time: Timestamp(u64::MAX),

@@ -161,7 +161,9 @@ fn other_members_only_propose_commands_about_themselves() {
     let mut cluster = EnrolledCluster::new(6);
     cluster.add_member("h1", NodeKind::Host);
     cluster.add_member("h2", NodeKind::Host);
-    let (own, other, grace) = (cluster.net.node("h1"), cluster.net.node("h2"), SECOND);
+    let own = cluster.net.node("h1");
+    let other = cluster.net.node("h2");
+    let grace = SECOND;
     let commands_about = |node| {
         [
             Command::AnnounceRestart { node, grace },

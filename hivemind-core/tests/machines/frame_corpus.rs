@@ -400,10 +400,8 @@ fn frames_of_a_large_join(sent: &[(Channel, Bytes)]) -> Vec<(Channel, Bytes)> {
             _ => None,
         });
     let (header, snapshot) = granted.expect("a node has joined");
-    let (position, bytes) = (
-        snapshot.cluster_state.position(),
-        Bytes::from(codec::encode(&snapshot)),
-    );
+    let position = snapshot.cluster_state.position();
+    let bytes = Bytes::from(codec::encode(&snapshot));
     let total = bytes.len() as u32;
     let half = bytes.len() / 2;
     let messages = [

@@ -80,11 +80,10 @@ struct Cluster {
 impl Cluster {
     fn new() -> Self {
         let mut net = Network::new();
-        (net.has_region, net.settings.control.admission) = (true, AdmissionPolicy::Enrolled);
-        (
-            net.settings.control.neighborhoods.max_members,
-            net.settings.control.neighborhoods.min_members,
-        ) = (4, 1);
+        net.has_region = true;
+        net.settings.control.admission = AdmissionPolicy::Enrolled;
+        net.settings.control.neighborhoods.max_members = 4;
+        net.settings.control.neighborhoods.min_members = 1;
         net.bootstrap("v1", NodeKind::Voter);
         net.run(2 * SECOND);
         let mut cluster = Cluster {
@@ -425,7 +424,8 @@ fn a_host_needs_no_grant_for_events_under_its_own_name() {
 #[test]
 fn a_credential_has_the_same_grants_on_every_host_until_it_is_revoked() {
     let mut cluster = Cluster::new();
-    let (id, secret) = (CredentialId(5), "s3cret");
+    let id = CredentialId(5);
+    let secret = "s3cret";
     let hash = PresentedSecret::from(secret).hash();
     let credential = Credential {
         label: Label::new("shop").expect("a valid label"),
@@ -676,11 +676,10 @@ fn grants_on_one_region_open_no_other() {
         cluster.net.run(3 * SECOND);
     }
     let hosts = ["h1", "h2", "h3", "h4", "h5", "h6"];
-    let (id, secret) = (CredentialId(5), "s3cret");
-    let (label, hash) = (
-        Label::new("shop").expect("a valid label"),
-        PresentedSecret::from(secret).hash(),
-    );
+    let id = CredentialId(5);
+    let secret = "s3cret";
+    let label = Label::new("shop").expect("a valid label");
+    let hash = PresentedSecret::from(secret).hash();
     let on_global = grants(&["write global/*"]);
     cluster.commit(Command::CreateCredential {
         id,

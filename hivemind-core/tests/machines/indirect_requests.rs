@@ -28,7 +28,9 @@ fn cluster() -> (Network, [String; 3]) {
 
 /// Reads, a valid command and an invalid one get their answers at `name` within 2 s.
 fn assert_served(net: &mut Network, name: &str, first_request: u64) {
-    let (read, valid, invalid) = (first_request, first_request + 1, first_request + 2);
+    let read = first_request;
+    let valid = first_request + 1;
+    let invalid = first_request + 2;
     eprintln!("round {first_request}");
     let node = net.node(name);
     net.handle(

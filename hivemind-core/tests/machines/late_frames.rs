@@ -16,11 +16,9 @@ fn a_late_frame_does_not_run_timers() {
     net.run(Duration::from_secs(2));
     let due = net.machine("v1").poll_timeout();
     net.skip_time(Duration::from_secs(1));
-    let (peer, source, bytes) = (
-        PublicKey([9; 32]),
-        "10.0.0.9:1".parse().unwrap(),
-        Bytes::from_static(b"no frame"),
-    );
+    let peer = PublicKey([9; 32]);
+    let source = "10.0.0.9:1".parse().unwrap();
+    let bytes = Bytes::from_static(b"no frame");
     net.handle(
         "v1",
         Input::Received {

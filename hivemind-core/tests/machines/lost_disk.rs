@@ -58,7 +58,9 @@ fn a_voter_that_was_started_from_an_old_copy_of_its_disk_gives_up_its_vote() {
     let mut net = three_voters();
     net.run(Duration::from_secs(5));
     assert_eq!(net.machine("v1").status().leader, Some(net.node("v1")));
-    let (old_disk, before, key) = (net.disk("v2"), net.node("v2"), keys_of("recovery").0);
+    let old_disk = net.disk("v2");
+    let before = net.node("v2");
+    let key = keys_of("recovery").0;
     // Only v1 and v2 acknowledge the change.
     net.isolate("v3", true);
     net.propose("v1", 1, Command::ReplaceRecoveryKey { key });
@@ -129,7 +131,8 @@ fn a_host_with_the_cache_of_its_former_membership_gets_a_new_cluster_state() {
         net.run(Duration::from_millis(200));
     }
     net.run(Duration::from_secs(3));
-    let (former, disk) = (net.node("h1"), net.disk("h1"));
+    let former = net.node("h1");
+    let disk = net.disk("h1");
     net.propose(
         "v1",
         9,

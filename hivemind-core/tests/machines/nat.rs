@@ -20,10 +20,8 @@ const VOTERS: [&str; 3] = ["v1", "v2", "v3"];
 fn cluster(count: usize, max_neighbors: u16) -> Network {
     let mut net = Network::new();
     net.has_region = true;
-    (
-        net.settings.control.neighborhoods.max_members,
-        net.settings.control.neighborhoods.min_members,
-    ) = (max_neighbors, 1);
+    net.settings.control.neighborhoods.max_members = max_neighbors;
+    net.settings.control.neighborhoods.min_members = 1;
     net.bootstrap("v1", NodeKind::Voter);
     for (name, kind) in [
         ("v2", NodeKind::Voter),
@@ -133,10 +131,8 @@ fn hosts_behind_nat_stay_members_and_are_reachable_for_voters_and_neighbors() {
             );
         }
         for name in net.nodes.keys() {
-            let (status, view) = (
-                net.machine(name).status(),
-                net.machine(name).view().expect("a member has a view"),
-            );
+            let status = net.machine(name).status();
+            let view = net.machine(name).view().expect("a member has a view");
             assert_eq!(
                 (status.problems, status.condition, view.unreachable.len()),
                 (Vec::new(), Default::default(), 0),
@@ -284,7 +280,8 @@ fn a_voter_that_moves_behind_nat_gives_up_its_vote_and_can_move_back() {
     let mut net = cluster(1, 48);
     net.start("v4", NodeKind::Voter, &["v1"]);
     net.run(seconds(5));
-    let (before, node) = (members(&net, "v1"), net.node("v3"));
+    let before = members(&net, "v1");
+    let node = net.node("v3");
     let is_behind_nat = |net: &Network| {
         net.machine("h1")
             .view()

@@ -366,12 +366,12 @@ impl Network {
         disk: Disk,
     ) {
         self.add(name, node_kind, &[]);
-        let (keys, seeds) = (
-            self.nodes[original].keys,
-            self.nodes[original].seeds.clone(),
-        );
+        let keys = self.nodes[original].keys;
+        let seeds = self.nodes[original].seeds.clone();
         let node = self.node_mut(name);
-        (node.keys, node.seeds, node.disk) = (keys, seeds, disk);
+        node.keys = keys;
+        node.seeds = seeds;
+        node.disk = disk;
         self.boot(name, None);
     }
 
@@ -403,11 +403,10 @@ impl Network {
 
     /// Delivers a frame once more, at once.
     pub(crate) fn replay(&mut self, frame: &CapturedFrame) {
-        let (peer, source) = (
-            self.nodes[&frame.from].keys.0,
-            self.nodes[&frame.from].address,
-        );
-        let (channel, bytes) = (frame.channel, frame.bytes.clone());
+        let peer = self.nodes[&frame.from].keys.0;
+        let source = self.nodes[&frame.from].address;
+        let channel = frame.channel;
+        let bytes = frame.bytes.clone();
         self.handle(
             &frame.to,
             Input::Received {
@@ -443,8 +442,9 @@ impl Network {
 
     pub(crate) fn boot(&mut self, name: &str, bootstrap: Option<ClusterBootstrap>) {
         self.drop_nat_mappings(name);
-        let (now, mut settings, has_region) =
-            (self.wall(name), self.settings.clone(), self.has_region);
+        let now = self.wall(name);
+        let mut settings = self.settings.clone();
+        let has_region = self.has_region;
         let uses_files = self.uses_files;
         let runs_program = self.content == Content::StateMachine && !self.daemons.contains(name);
         let node = self.node_mut(name);
@@ -799,7 +799,8 @@ impl Network {
                 channel,
                 bytes,
             } => {
-                let (peer, source) = (self.nodes[&from].keys.0, self.nodes[&from].address);
+                let peer = self.nodes[&from].keys.0;
+                let source = self.nodes[&from].address;
                 let sender = self.nodes[&from].machine.as_ref().filter(|machine| {
                     machine
                         .settings()

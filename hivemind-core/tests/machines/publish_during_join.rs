@@ -39,7 +39,8 @@ impl Publisher {
                 "request {request} got {seq} after {}",
                 self.last
             );
-            (self.seen, self.last) = (request, *seq);
+            self.seen = request;
+            self.last = *seq;
         }
     }
 }

@@ -150,7 +150,8 @@ fn a_new_voter_continues_its_transfer_after_a_crash() {
 fn a_voter_repairs_a_damaged_or_missing_file_under_its_id() {
     for is_missing in [false, true] {
         let mut net = cluster(&VOTERS);
-        let (before, files) = (net.node("v3"), net.disk("v3").files);
+        let before = net.node("v3");
+        let files = net.disk("v3").files;
         net.kill("v3");
         let first = named_files(&net, "v3", GLOBAL)[0];
         if is_missing {
@@ -233,7 +234,8 @@ fn a_leader_does_not_pass_on_a_damaged_file() {
 fn a_sole_voter_keeps_its_other_files_while_one_is_missing() {
     let mut net = cluster(&["v1"]);
     net.kill("v1");
-    let (files, mut named) = (net.disk("v1").files, named_files(&net, "v1", GLOBAL));
+    let files = net.disk("v1").files;
+    let mut named = named_files(&net, "v1", GLOBAL);
     named.sort_by_key(|id| id.bytes);
     let lost = named.pop().unwrap();
     files.lose(&lost);

@@ -271,10 +271,8 @@ pub(crate) fn notice(net: &Network, name: &str) -> Option<String> {
 }
 
 pub(crate) fn create_token(net: &mut Network, name: &str, request: u64, label: &str) {
-    let (id, label) = (
-        keys_of(label).public(),
-        Label::new(label).expect("a valid label"),
-    );
+    let id = keys_of(label).public();
+    let label = Label::new(label).expect("a valid label");
     net.propose(
         name,
         request,

@@ -133,7 +133,8 @@ fn a_region_that_is_newer_than_the_backup_continues(content: Content) {
         let backup = backup(&net, "v1");
         commit(&mut net, "v1", content.creation(3));
         assert!(put(&mut net, "v1", "a"));
-        let (group, before) = (region(&net, "v1").unwrap().0, revision(&net, "r1"));
+        let group = region(&net, "v1").unwrap().0;
+        let before = revision(&net, "r1");
         kill(&mut net, &VOTERS);
         let outlooks = region_outlooks(
             backup.clone().decode().unwrap().cluster_state(),
@@ -405,7 +406,8 @@ fn a_restore_goes_back_to_the_records_of_a_running_region_on_request(content: Co
     let mut net = cluster_of(content.network(), &HOSTS[..3]);
     commit(&mut net, "v1", content.creation(3));
     assert!(put(&mut net, "v1", "old"));
-    let (mut saved, group) = (backup(&net, "v1"), region(&net, "v1").unwrap().0);
+    let mut saved = backup(&net, "v1");
+    let group = region(&net, "v1").unwrap().0;
     saved
         .add_region(
             group,

@@ -113,10 +113,8 @@ pub(crate) fn put_within(
     time: Duration,
 ) -> bool {
     let record = NewRecord::new(Subject::new(key).expect("a valid key"), body);
-    let (stream, author) = (
-        StreamName::new(DEFAULT_TABLE).expect("a valid name"),
-        Arc::from(at),
-    );
+    let stream = StreamName::new(DEFAULT_TABLE).expect("a valid name");
+    let author = Arc::from(at);
     let command = RegionCommand::Write {
         stream,
         records: vec![record],
@@ -435,7 +433,8 @@ fn an_operator_continues_a_region_with_the_copy_of_one_voter(content: Content) {
             "the last voter answers with its copy"
         );
     }
-    let (node, group) = (net.node("r1"), region(&net, "v1").unwrap().0);
+    let node = net.node("r1");
+    let group = region(&net, "v1").unwrap().0;
     commit(
         &mut net,
         "r1",
@@ -502,7 +501,8 @@ fn the_lost_voters_of_a_region_can_be_evicted_but_not_the_last_one(content: Cont
 fn a_region_can_be_recovered_before_the_failure_of_its_voters_is_known(content: Content) {
     let mut net = content.cluster(&HOSTS[..3]);
     kill(&mut net, &HOSTS[1..3]);
-    let (node, group) = (net.node("r1"), region(&net, "v1").unwrap().0);
+    let node = net.node("r1");
+    let group = region(&net, "v1").unwrap().0;
     commit(
         &mut net,
         "r1",
@@ -535,11 +535,9 @@ fn a_reader_of_a_deleted_region_gets_a_gap_in_the_next_one_of_that_name() {
         },
     );
     assert!(put(&mut net, "v1", "new"));
-    let (stream, filter, from) = (
-        StreamName::new(DEFAULT_TABLE).unwrap(),
-        SubjectFilter::all(),
-        ReadStart::After(Revision(1)),
-    );
+    let stream = StreamName::new(DEFAULT_TABLE).unwrap();
+    let filter = SubjectFilter::all();
+    let from = ReadStart::After(Revision(1));
     let answer = ask(
         &mut net,
         "v2",
@@ -587,7 +585,8 @@ fn a_region_survives_that_the_control_plane_is_recovered(content: Content) {
 
 fn the_lost_voters_of_a_region_can_be_evicted_directly_after_a_restore(content: Content) {
     let mut net = content.cluster(&HOSTS[..3]);
-    let (backup, lost) = (backup(&net, "v1"), ["r2", "r3"].map(|name| net.node(name)));
+    let backup = backup(&net, "v1");
+    let lost = ["r2", "r3"].map(|name| net.node(name));
     kill(&mut net, &["v1", "v2", "v3", "r2", "r3"]);
     restore(&mut net, "v4", backup, 1, Some("recovery"));
     net.run(seconds(10));
@@ -645,7 +644,8 @@ fn a_backup_continues_a_region_only_if_its_voters_are_lost_too(content: Content)
         if are_lost {
             assert_eq!(keys(&mut net, "v4"), None);
             assert_eq!(last_change(&net, "v4"), saved);
-            let (node, group) = (net.node("v4"), region(&net, "v4").unwrap().0);
+            let node = net.node("v4");
+            let group = region(&net, "v4").unwrap().0;
             commit(
                 &mut net,
                 "v4",

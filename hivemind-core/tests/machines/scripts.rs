@@ -90,12 +90,10 @@ impl Script {
         let position = status
             .position
             .map_or("no position".into(), |position| position.to_string());
-        let (phase, voting_status, seq, configs) = (
-            status.phase,
-            status.voting_status,
-            status.own_seq,
-            status.configs,
-        );
+        let phase = status.phase;
+        let voting_status = status.voting_status;
+        let seq = status.own_seq;
+        let configs = status.configs;
         format!(
             "{name}: {} {phase:?} at {position}, voting status {voting_status:?}, own seq {seq}, {configs} configs",
             status.node

@@ -155,7 +155,8 @@ fn a_voter_stops_at_a_snapshot_of_a_newer_version() {
 #[test]
 fn a_host_stops_at_an_unknown_event_that_a_voter_signed() {
     let mut net = cluster();
-    let (node, voter) = (net.node("h1"), net.node("v1"));
+    let node = net.node("h1");
+    let voter = net.node("v1");
     net.captured = Some(Vec::new());
     net.run(seconds(1));
     let captured = net.captured.take().expect("it was set above");
@@ -171,11 +172,9 @@ fn a_host_stops_at_an_unknown_event_that_a_voter_signed() {
         index: position.index.next(),
         payload: vec![UNKNOWN_VARIANT].into(),
     };
-    let (epoch, index, chain) = (
-        position.epoch,
-        event.index,
-        event.chain_after(&position.chain),
-    );
+    let epoch = position.epoch;
+    let index = event.index;
+    let chain = event.chain_after(&position.chain);
     let signature = net.nodes["v1"]
         .keys
         .sign(&Checkpoint::digest(CLUSTER, epoch, index, &chain, voter));
@@ -191,7 +190,8 @@ fn a_host_stops_at_an_unknown_event_that_a_voter_signed() {
         events: vec![event],
         checkpoints: vec![checkpoint],
     }));
-    let (peer, source) = (net.nodes["v1"].keys.0, net.nodes["v1"].address);
+    let peer = net.nodes["v1"].keys.0;
+    let source = net.nodes["v1"].address;
     let bytes = Frame { header, message }.encode();
     net.handle(
         "h1",

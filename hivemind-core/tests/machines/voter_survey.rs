@@ -38,7 +38,8 @@ fn every_node_sees_a_failure_before_the_failure_detector_does() {
     assert_eq!(obstacles(&mut net, "h1", "v1"), [unknown, unknown, None]);
     let failed = net.node("v3");
     net.kill("v3");
-    let (node, groups) = (net.node("v2"), net.survey("v2"));
+    let node = net.node("v2");
+    let groups = net.survey("v2");
     for health in groups.values() {
         assert!(
             health.tolerated_failures() == 0 && health.stop_obstacle(node).is_some(),

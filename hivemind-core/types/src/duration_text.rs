@@ -40,7 +40,8 @@ pub enum DurationError {
 /// [`DurationError`].
 pub fn parse(text: &str) -> Result<Duration, DurationError> {
     let malformed = || DurationError::Malformed(shown(text));
-    let (mut rest, mut milliseconds) = (text.trim(), 0_u64);
+    let mut rest = text.trim();
+    let mut milliseconds = 0_u64;
     loop {
         let (quantity, after) = Quantity::split(rest).ok_or_else(malformed)?;
         if quantity.unit.is_empty() && after.is_empty() {

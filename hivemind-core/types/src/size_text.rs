@@ -39,10 +39,8 @@ pub fn format(bytes: u64) -> String {
     let Some(power) = (1..=PREFIXES.len()).rfind(|power| bytes >> (10 * power) > 0) else {
         return format!("{bytes} bytes");
     };
-    let (tenths, prefix) = (
-        (u128::from(bytes) * 10) >> (10 * power),
-        PREFIXES[power - 1],
-    );
+    let tenths = (u128::from(bytes) * 10) >> (10 * power);
+    let prefix = PREFIXES[power - 1];
     if tenths % 10 == 0 {
         format!("{} {prefix}iB", tenths / 10)
     } else {

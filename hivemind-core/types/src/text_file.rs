@@ -111,7 +111,8 @@ mod tests {
 
     #[test]
     fn a_file_has_the_same_text_in_each_encoding() {
-        let (text, marked) = ("é 😀\r\n", "\u{feff}é 😀\r\n");
+        let text = "é 😀\r\n";
+        let marked = "\u{feff}é 😀\r\n";
         let utf16 =
             |bytes: fn(u16) -> [u8; 2]| marked.encode_utf16().flat_map(bytes).collect::<Vec<u8>>();
         for file in [

@@ -64,7 +64,8 @@ impl From<SupervisorError> for ActionError {
 impl LiteNodes for Cluster {
     fn nodes(&self) -> BTreeMap<String, Vec<&'static str>> {
         let actions = |supervisor: SupervisorHandle| {
-            let (name, state) = (&supervisor.definition.name, supervisor.state());
+            let name = &supervisor.definition.name;
+            let state = supervisor.state();
             let network = if state.is_isolated { "heal" } else { "isolate" };
             let actions = match state.node_state {
                 // The console would end with this node, and could not start it again.

@@ -238,7 +238,8 @@ impl Supervisor {
         })?;
         self.shared
             .set_address(name, self.definition.node_type, node.local_addr());
-        let (handle, tasks) = (node.handle().clone(), TaskTracker::new());
+        let handle = node.handle().clone();
+        let tasks = TaskTracker::new();
         if self.serves_http() || self.definition.node_type == NodeType::Voter {
             let web_hooks = WebHookTask::start(
                 handle.clone(),
@@ -355,7 +356,8 @@ impl Supervisor {
                     .as_ref()
                     .expect("the server was just bound")
                     .applier();
-                let (server, served_zone) = (self.dns_server.clone(), self.served_zone.clone());
+                let server = self.dns_server.clone();
+                let served_zone = self.served_zone.clone();
                 let applier = ReportingApplier {
                     server,
                     applier,

@@ -134,7 +134,8 @@ const MAX_ECHOED: usize = 64;
 
 fn explain(words: &[&str], error: &clap::Error) -> String {
     let command = words[0];
-    let (known, all) = (names(), all_names());
+    let known = names();
+    let all = all_names();
     if !known.iter().any(|name| name == command) {
         if let Some(tip) = hivemind_cli::internal::tip_for(words) {
             return format!("unknown command `{command}`; {tip}");

@@ -69,7 +69,8 @@ impl Session<'_> {
     }
 
     async fn start_reading(&mut self, slow_start: Duration) -> io::Result<LineReader> {
-        let (output, for_names) = (self.cluster.output(), self.cluster.clone());
+        let output = self.cluster.output();
+        let for_names = self.cluster.clone();
         if output.is_interactive() {
             // The last line shows the progress until then.
             self.wait_until_ready(slow_start).await;

@@ -50,8 +50,8 @@ impl TerminalOutput {
     /// The threads cannot be started.
     pub fn new() -> io::Result<Self> {
         let no_colours = std::env::var_os("NO_COLOR").is_some_and(|value| !value.is_empty());
-        let (stdout_is_terminal, stderr_is_terminal) =
-            (io::stdout().is_terminal(), io::stderr().is_terminal());
+        let stdout_is_terminal = io::stdout().is_terminal();
+        let stderr_is_terminal = io::stderr().is_terminal();
         Ok(TerminalOutput {
             is_interactive: stdout_is_terminal && stderr_is_terminal && io::stdin().is_terminal(),
             stdout_has_colours: stdout_is_terminal && !no_colours,

@@ -167,10 +167,8 @@ async fn admitted(server: &ServerArgs, printer: &Printer) -> Result<(), CliError
         fetch_all(&ApiClient::new(server, printer)?, "/api/v1/admitted").await?;
     list.hosts.retain(|host| !host.member);
     let row = |host: &AdmittedHost| {
-        let (voter, token) = (
-            if host.voter { "yes" } else { "no" },
-            short_id(host.token.as_deref().unwrap_or_default()),
-        );
+        let voter = if host.voter { "yes" } else { "no" };
+        let token = short_id(host.token.as_deref().unwrap_or_default());
         vec![
             host.name.clone(),
             short_id(&host.public_key),

@@ -34,7 +34,8 @@ pub struct ConsumerReader {
 impl ConsumerReader {
     /// A reader with a chosen `id`. A later reader with the same id can settle its records.
     pub fn new(client: RegionClient, stream: StreamName, consumer: StreamName, id: &str) -> Self {
-        let (id, scan) = (id.replace('#', "-"), ConsumerScan::default());
+        let id = id.replace('#', "-");
+        let scan = ConsumerScan::default();
         ConsumerReader {
             client,
             stream,
@@ -204,10 +205,8 @@ impl ConsumerReader {
         if found.is_empty() {
             found = self.read_records(&deliveries).await?;
         }
-        let (mut records, mut found) = (
-            Vec::with_capacity(deliveries.len()),
-            found.into_iter().peekable(),
-        );
+        let mut records = Vec::with_capacity(deliveries.len());
+        let mut found = found.into_iter().peekable();
         for delivery in deliveries {
             match found.next_if(|record| record.revision == delivery.revision) {
                 Some(record) => records.push((delivery, record)),
@@ -258,7 +257,8 @@ impl ConsumerReader {
     pub async fn ready_with_next(
         &mut self,
     ) -> Result<(bool, Option<(Revision, Subject)>), ClientError> {
-        let (stream, consumer) = (self.stream.clone(), self.consumer.clone());
+        let stream = self.stream.clone();
+        let consumer = self.consumer.clone();
         let query = requests::ConsumerReady {
             stream,
             consumer,

@@ -296,7 +296,8 @@ impl Response<'_> {
     /// The response for a proxy that passes it on. Its body has no limits.
     pub fn into_http(self) -> http::Response<Incoming> {
         let mut response = http::Response::new(self.body);
-        (*response.status_mut(), *response.headers_mut()) = (self.status, self.headers);
+        *response.status_mut() = self.status;
+        *response.headers_mut() = self.headers;
         response
     }
 

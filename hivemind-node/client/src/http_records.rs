@@ -309,7 +309,8 @@ impl HttpClient {
                     next,
                 } = parse(&response)?;
                 let records = records.into_iter().map(record).collect::<Result<_, _>>()?;
-                let (through, has_more) = (Revision(revision), next.is_some());
+                let through = Revision(revision);
+                let has_more = next.is_some();
                 Ok(DatedReply {
                     reply: Reply::Page(Page {
                         records,
@@ -340,7 +341,8 @@ impl HttpClient {
                     more,
                 } = parse(&response)?;
                 let records = records.into_iter().map(record).collect::<Result<_, _>>()?;
-                let (through, has_gap) = (Revision(next), gap.is_some());
+                let through = Revision(next);
+                let has_gap = gap.is_some();
                 Ok(DatedReply {
                     reply: Reply::Page(Page {
                         records,
@@ -410,7 +412,8 @@ impl HttpClient {
         waits: bool,
         key: u128,
     ) -> Result<(Delivered, bool), ClientError> {
-        let (reader, mut has_gap) = (Some(reader.to_owned()), false);
+        let reader = Some(reader.to_owned());
+        let mut has_gap = false;
         let revisions = |wanted: Settlement| {
             settled
                 .iter()
@@ -448,7 +451,8 @@ impl HttpClient {
                 .gap;
             }
         }
-        (body.max, body.reader) = (Some(max), reader);
+        body.max = Some(max);
+        body.reader = reader;
         let path = if waits { path.waiting(WAIT) } else { path };
         let request = path.post().json(&body);
         let response = if max == 0 {

@@ -126,10 +126,8 @@ impl KeyClient<'_> {
 
     /// The query for one session, or for all.
     pub fn session_query(id: Option<SessionId>) -> EntryQuery {
-        let (table, text) = (
-            StreamName::sessions(),
-            id.map(|id| id.to_string()).unwrap_or_default(),
-        );
+        let table = StreamName::sessions();
+        let text = id.map(|id| id.to_string()).unwrap_or_default();
         EntryQuery {
             table,
             text,
@@ -156,10 +154,8 @@ impl KeyClient<'_> {
         if session.host.is_some() && !self.node.until_boot_reported(self.region.region()).await {
             return Err(ClientError::Unavailable);
         }
-        let (view, mut id) = (
-            self.node.view().ok_or(ClientError::Unavailable)?,
-            SessionId([0; 16]),
-        );
+        let view = self.node.view().ok_or(ClientError::Unavailable)?;
+        let mut id = SessionId([0; 16]);
         let member = session
             .host
             .as_ref()

@@ -484,7 +484,8 @@ impl RegionClient {
         };
         // The times of records grow with their revisions. The last earlier record is from `low` to
         // `high`.
-        let (mut low, mut high) = (Revision(0), first(ReadStart::Newest).await?.through);
+        let mut low = Revision(0);
+        let mut high = first(ReadStart::Newest).await?.through;
         while low < high {
             let middle = Revision(low.0.midpoint(high.0));
             match first(ReadStart::After(middle))
@@ -505,7 +506,8 @@ impl RegionClient {
     /// # Errors
     /// [`ClientError::Name`] and [`ClientError::Subject`].
     pub fn watch(&self, stream: &str, filter: &str) -> Result<RecordWatcher, ClientError> {
-        let (stream, filter) = (StreamName::new(stream)?, SubjectFilter::new(filter)?);
+        let stream = StreamName::new(stream)?;
+        let filter = SubjectFilter::new(filter)?;
         Ok(self.watch_from(stream, filter, ReadStart::Oldest))
     }
 

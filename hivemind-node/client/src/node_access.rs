@@ -78,7 +78,8 @@ impl NodeSide for RegionClient {
     }
 
     async fn wait_for_stream(&self, stream: &StreamName) -> Result<bool, ClientError> {
-        let (stream, filter) = (stream.clone(), SubjectFilter::all());
+        let stream = stream.clone();
+        let filter = SubjectFilter::all();
         let query = Query::Records {
             stream,
             filter,

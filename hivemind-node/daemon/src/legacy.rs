@@ -23,7 +23,8 @@ pub(crate) fn translate(document: &mut DeTable<'_>) -> Vec<Invalid> {
     let mut invalid = Vec::new();
     if let Some(http) = table(document, "http") {
         if let Some(hosts) = http.remove("hosts") {
-            let (span, key) = (hosts.span(), "allowed_hosts");
+            let span = hosts.span();
+            let key = "allowed_hosts";
             if http
                 .insert(Spanned::new(span.clone(), key.into()), hosts)
                 .is_some()

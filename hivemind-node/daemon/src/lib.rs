@@ -417,7 +417,8 @@ impl Daemon<'_> {
             }
         };
         let mut member = std::pin::pin!(member);
-        let (mut is_member, mut is_ready) = (false, false);
+        let mut is_member = false;
+        let mut is_ready = false;
         let mut member_timeout = std::pin::pin!(sleep(MEMBER_TIMEOUT));
         let mut data_folder_check = std::pin::pin!(data_folder_check::run(
             self.running.settings.data_dir.clone(),
@@ -445,7 +446,8 @@ impl Daemon<'_> {
                     self.notifier.send("STATUS=Waiting for the cluster.\nREADY=1");
                 }
                 status = &mut member, if !is_member => {
-                    (is_member, is_ready) = (true, true);
+                    is_member = true;
+                    is_ready = true;
                     tracing::info!(node = %status.machine.node, "this node is a member of the cluster");
                     self.notifier.send("STATUS=Member of the cluster.\nREADY=1");
                 }
@@ -474,7 +476,8 @@ impl Daemon<'_> {
 
     /// Announces a restart, so that the cluster keeps the node's DNS names for the grace period.
     async fn announce_restart(&self, handle: &NodeHandle) {
-        let (grace, status) = (self.running.settings.restart_grace, handle.status().machine);
+        let grace = self.running.settings.restart_grace;
+        let status = handle.status().machine;
         if grace.is_zero() || status.phase != Phase::Member {
             return;
         }

@@ -53,7 +53,8 @@ impl LogRateLimit {
             reported: 0,
         });
         if now.duration_since(counter.window_start) >= WINDOW {
-            (counter.window_start, counter.lines) = (now, 0);
+            counter.window_start = now;
+            counter.lines = 0;
         }
         counter.lines += 1;
         let is_allowed = counter.lines <= MAX_LINES;
@@ -131,7 +132,8 @@ mod tests {
 
     #[tokio::test(start_paused = true)]
     async fn lines_over_the_limit_are_dropped_and_counted() {
-        let (buffer, rate_limit) = (Buffer::default(), LogRateLimit::default());
+        let buffer = Buffer::default();
+        let rate_limit = LogRateLimit::default();
         let writer = buffer.clone();
         let lines = fmt::layer()
             .with_ansi(false)

@@ -54,7 +54,8 @@ pub(super) async fn prepare(
     former: Option<&RunningSettings>,
     notifier: &ServiceNotifier,
 ) -> Result<EffectiveSettings, DaemonError> {
-    let (mut shown, mut refused) = (String::new(), None);
+    let mut shown = String::new();
+    let mut refused = None;
     loop {
         let sources = match former {
             Some(former) => former.sources_for_next_start(),
@@ -79,7 +80,8 @@ async fn attempt(
     refused: &mut Option<Refused>,
 ) -> Result<Attempt, DaemonError> {
     let loaded = EffectiveSettings::of(&sources)?;
-    let (data_dir, token_file) = (&loaded.settings.data_dir, &loaded.token_file);
+    let data_dir = &loaded.settings.data_dir;
+    let token_file = &loaded.token_file;
     let has_token = sources.origin_of("token_file").is_some() || token_file.exists();
     let identity = hivemind_storage::read_identity(data_dir);
     // A crash may have come between the certificate and the options. A repeated join does not use

@@ -164,11 +164,9 @@ impl RunningSettings {
             .map(|value| &value.setting)
             .chain(removed)
             .filter_map(|setting| {
-                let (old, new, needs_restart) = (
-                    self.values.get(setting).cloned(),
-                    values.get(setting).cloned(),
-                    !is_reloadable(setting),
-                );
+                let old = self.values.get(setting).cloned();
+                let new = values.get(setting).cloned();
+                let needs_restart = !is_reloadable(setting);
                 let is_shown = old != new
                     && (may_need_restart || !needs_restart)
                     && has_role(&self.values, setting)
@@ -223,12 +221,13 @@ impl RunningSettings {
             format!("{error}\nthe daemon keeps its former settings")
         })?;
         self.reload_publishers(&new.settings, node).await;
-        let (reloaded, after_restart) = (self.changes(&new), self.needs_restart(&new).join(", "));
+        let reloaded = self.changes(&new);
+        let after_restart = self.needs_restart(&new).join(", ");
         new.log_warnings();
         log.set_level(new.settings.log.level);
         node.set_commands(new.settings.commands.to_commands());
-        (self.settings.log.level, self.settings.restart_grace) =
-            (new.settings.log.level, new.settings.restart_grace);
+        self.settings.log.level = new.settings.log.level;
+        self.settings.restart_grace = new.settings.restart_grace;
         self.sources = new.sources;
         self.values.extend(
             by_path(new.values)

@@ -102,10 +102,8 @@ mod tests {
 
     #[test]
     fn only_the_expected_node_with_a_valid_certificate_is_accepted() {
-        let (ours, theirs) = (
-            CertificateAuthority::new(ClusterId(1)).unwrap(),
-            CertificateAuthority::new(ClusterId(1)).unwrap(),
-        );
+        let ours = CertificateAuthority::new(ClusterId(1)).unwrap();
+        let theirs = CertificateAuthority::new(ClusterId(1)).unwrap();
         let node = |name: &str| ExpectedNode::Name(name.to_owned());
         let at = |address: &str| ExpectedNode::Address(address.parse().unwrap());
         let soon = Duration::ZERO;

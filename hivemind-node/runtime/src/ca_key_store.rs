@@ -253,7 +253,8 @@ mod tests {
         assert!(open().find(two.digest()).is_some());
 
         // The process ended after it replaced the key, and before it replaced the certificate.
-        let (from, to) = (folder.join(FOLDER).join(NEXT), folder.join(FOLDER));
+        let from = folder.join(FOLDER).join(NEXT);
+        let to = folder.join(FOLDER);
         fs::copy(from.join("ca.key"), to.join("ca.key")).unwrap();
         let ca_keys = open();
         assert_eq!(digest(ca_keys.current()), Some(two.digest()));

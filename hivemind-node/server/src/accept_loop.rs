@@ -95,7 +95,8 @@ pub(super) async fn accept_connections(mut listener: Listener, app: Arc<AppState
         (Listener::Tcp(_, None) | Listener::Unix(_), _) => None,
     };
     let limiter = ConnectionLimiter::new(&app, per_network);
-    let (mut connections, mut shutdown) = (JoinSet::new(), app.shutdown.clone());
+    let mut connections = JoinSet::new();
+    let mut shutdown = app.shutdown.clone();
     let mut supervisor = app.handle.supervisor("accepts HTTP connections");
     while supervisor
         .must_restart(
@@ -115,7 +116,8 @@ async fn accept_until_stop(
     limiter: &Arc<ConnectionLimiter>,
     connections: &mut JoinSet<()>,
 ) {
-    let (mut shutdown, mut socket_check) = (app.shutdown.clone(), interval(SOCKET_CHECK_INTERVAL));
+    let mut shutdown = app.shutdown.clone();
+    let mut socket_check = interval(SOCKET_CHECK_INTERVAL);
     let is_socket = matches!(listener, Listener::Unix(_));
     socket_check.set_missed_tick_behavior(MissedTickBehavior::Delay);
     loop {

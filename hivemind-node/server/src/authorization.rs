@@ -162,7 +162,8 @@ pub(super) fn check(
     needed: NeededRight,
 ) -> Result<Option<AuthorizedCredential>, ApiError> {
     let mut headers_found = headers.get_all(header::AUTHORIZATION).iter();
-    let (first, second) = (headers_found.next(), headers_found.next());
+    let first = headers_found.next();
+    let second = headers_found.next();
     let unauthorized = |detail: String| Err(ApiError::new(ApiErrorKind::Unauthorized, detail));
     let right = needed.right();
     match (first, second) {

@@ -43,10 +43,8 @@ impl ConnectionLimiter {
     /// `per_network`: the connections that one client network may have, if other computers can
     /// connect.
     pub(super) fn new(app: &AppState, per_network: Option<usize>) -> Arc<Self> {
-        let (max, connections) = (
-            app.settings.limits.connections.max(1),
-            Arc::clone(&app.connections),
-        );
+        let max = app.settings.limits.connections.max(1);
+        let connections = Arc::clone(&app.connections);
         let by_network = per_network.map(|share| FairSlotPool::new(max, share));
         Arc::new(ConnectionLimiter {
             listener: connections.add_listener(),

@@ -47,7 +47,8 @@ impl Tags {
             return Some(Tags::Any);
         }
         let is_separator = |c| matches!(c, ',' | ' ' | '\t');
-        let (mut rest, mut revisions) = (text.trim_start_matches(is_separator), Vec::new());
+        let mut rest = text.trim_start_matches(is_separator);
+        let mut revisions = Vec::new();
         loop {
             let (is_weak, tag) = rest
                 .strip_prefix("W/")

@@ -382,7 +382,8 @@ fn passed_on(mut headers: HeaderMap) -> HeaderMap {
 fn relay(response: Response<Incoming>) -> Response {
     let (head, body) = response.into_parts();
     let mut response = Response::new(Body::new(body));
-    (*response.status_mut(), *response.headers_mut()) = (head.status, passed_on(head.headers));
+    *response.status_mut() = head.status;
+    *response.headers_mut() = passed_on(head.headers);
     response
 }
 

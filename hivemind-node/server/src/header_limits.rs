@@ -18,7 +18,8 @@ const HEADER_OVERHEAD: usize = 4;
 /// Rejects a request that is over the limits.
 pub(super) fn check<T>(request: &Request<T>, limits: &HttpLimits) -> Result<(), ApiError> {
     let max = limits.header_bytes;
-    let (path, query) = (request.uri().path(), request.uri().query());
+    let path = request.uri().path();
+    let query = request.uri().query();
     let line = path.len() + query.map_or(0, |query| query.len() + 1);
     if line > max {
         return Err(ApiError::new(

@@ -142,7 +142,8 @@ impl OpenConnections {
             is_blocked: false,
             since: Instant::now(),
         });
-        let (reserved, is_closing) = (AtomicUsize::new(0), watch::Sender::new(false));
+        let reserved = AtomicUsize::new(0);
+        let is_closing = watch::Sender::new(false);
         let connection = Arc::new(OpenConnection {
             listener,
             network,

@@ -72,7 +72,8 @@ mod tests {
     #[test]
     fn a_burst_is_allowed_and_then_the_average_rate() {
         let mut rates = RateLimiter::new(2, 3);
-        let (client, now) = (IpAddr::from([10, 0, 0, 1]), Instant::now());
+        let client = IpAddr::from([10, 0, 0, 1]);
+        let now = Instant::now();
         assert!((0..3).all(|_| rates.take(client, now).is_ok()));
         assert_eq!(rates.take(client, now), Err(Duration::from_millis(500)));
         assert!(rates.take(IpAddr::from([10, 0, 0, 2]), now).is_ok());

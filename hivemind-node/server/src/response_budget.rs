@@ -273,7 +273,8 @@ impl Reservation {
     /// Frees its bytes, and waits for room for `size` bytes. Cancel safe.
     pub(super) async fn wait_for(&self, size: usize) {
         self.set(0);
-        let (budget, bytes) = (&*self.budget, counted(size));
+        let budget = &*self.budget;
+        let bytes = counted(size);
         let place = Place::new(budget, self.arrival.load(Ordering::Relaxed), bytes);
         loop {
             let is_newest = {

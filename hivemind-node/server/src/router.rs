@@ -315,8 +315,8 @@ async fn call_within_budget(
         }
         // The first call has waited for a change already.
         request.options.wait = Duration::ZERO;
-        (request.deadline, request.stale_since) =
-            (Instant::now() + limits.request_timeout, OnceLock::new());
+        request.deadline = Instant::now() + limits.request_timeout;
+        request.stale_since = OnceLock::new();
     }
 }
 

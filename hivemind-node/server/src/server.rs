@@ -246,7 +246,8 @@ impl HttpListener {
     /// Serves a node until the server is stopped or dropped. If the node stops first, the server
     /// reports that. The server tells `web_hooks` of new hooks, and reports its metrics.
     pub fn serve(self, handle: NodeHandle, web_hooks: WebHookDeliveries) -> HttpServer {
-        let (address, tasks) = (self.settings.listen, TaskTracker::new());
+        let address = self.settings.listen;
+        let tasks = TaskTracker::new();
         let (stop, shutdown) = watch::channel(false);
         let mut app = AppState::new(
             handle.clone(),

@@ -86,7 +86,8 @@ impl DataFolder {
 /// Another user could place links in the folder, and root would overwrite the files behind them.
 fn refuse_folder_of_other_user(path: &Path) -> Result<(), OpenError> {
     let metadata = fs::metadata(path).map_err(|error| OpenError::io(path, error))?;
-    let (owner, group) = (metadata.uid(), metadata.gid());
+    let owner = metadata.uid();
+    let group = metadata.gid();
     if owner != 0 && rustix::process::geteuid().is_root() {
         Err(OpenError::OtherOwner {
             path: path.to_path_buf(),

@@ -274,7 +274,8 @@ impl<F: FileSystem> Write for FailStopWriter<F> {
             written,
             allocated,
         } = self;
-        let (is_header, end) = (*position == 0, *position + bytes.len());
+        let is_header = *position == 0;
+        let end = *position + bytes.len();
         // The zeros come first, so that a write that fails leaves no complete record.
         if !is_header && bytes.len() <= MAX_SMALL_RECORD && (*written..*allocated).contains(&end) {
             *written =
@@ -313,7 +314,8 @@ impl<F: FileSystem> Seek for FailStopWriter<F> {
 
 impl<F: FileSystem> WriteExt for FailStopWriter<F> {
     fn truncate(&mut self, offset: usize) -> io::Result<()> {
-        (self.written, self.allocated) = (offset, offset);
+        self.written = offset;
+        self.allocated = offset;
         let FailStopWriter { inner, handle, .. } = self;
         handle.unless_failed(|| inner.truncate(offset))
     }

@@ -593,7 +593,9 @@ impl<F: FileSystem + 'static> RaftLog<F> {
         else {
             return Ok(());
         };
-        let (hard_state, snapshot_id, floor) = (hard_state.clone(), *snapshot_id, *floor);
+        let hard_state = hard_state.clone();
+        let snapshot_id = *snapshot_id;
+        let floor = *floor;
         if let Some(hard_state) = hard_state {
             self.put(group, HARD_STATE_KEY, hard_state.to_vec())?;
         }
@@ -828,9 +830,8 @@ mod tests {
     fn an_idle_group_does_not_keep_the_files_of_a_busy_one() {
         let folder = tempfile::tempdir().unwrap();
         let file_bytes = 16 << 10;
-        let (path, file_system) = (folder.path().join("raft"), || {
-            raft_engine::env::DefaultFileSystem
-        });
+        let path = folder.path().join("raft");
+        let file_system = || raft_engine::env::DefaultFileSystem;
         let owner = LogOwner {
             cluster: hivemind_core::ids::ClusterId(1),
             node: hivemind_core::ids::NodeId::new(1, 1),
@@ -849,7 +850,9 @@ mod tests {
             .and_then(|()| log.commit())
             .unwrap();
         };
-        let (idle, busy, mut most_files) = (GroupId(1), GroupId(2), 0);
+        let idle = GroupId(1);
+        let busy = GroupId(2);
+        let mut most_files = 0;
         (1..=100).for_each(|index| append(&mut log, idle, index, 10));
         for index in 1..=100 {
             append(&mut log, busy, index, 16 << 10);

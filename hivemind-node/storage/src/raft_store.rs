@@ -206,10 +206,8 @@ impl RaftStore {
     pub(super) fn discard(&mut self) -> Result<(), WriteError> {
         self.set_log(None);
         if self.has_region_data() {
-            let (folder, why) = (
-                self.folders.data_folder(),
-                "the node gives up its id, and could not read its copy of a region",
-            );
+            let folder = self.folders.data_folder();
+            let why = "the node gives up its id, and could not read its copy of a region";
             set_aside(folder, &self.folders.all(), why)
                 .map_err(|error| WriteError::io(folder, std::io::Error::other(error)))?;
         }

@@ -149,7 +149,8 @@ pub(super) fn parse_name(name: &str) -> Option<FileId> {
 impl RecordFiles {
     /// Lists the files, and removes unfinished ones. The folder is created with the first file.
     pub(super) fn open(data_folder: &Path, budget: DiskBudget) -> Result<Self, OpenError> {
-        let (path, room) = (data_folder.join(FOLDER), AtomicI64::new(i64::MAX / 2));
+        let path = data_folder.join(FOLDER);
+        let room = AtomicI64::new(i64::MAX / 2);
         let folder = Folder {
             path,
             files: Mutex::default(),
@@ -522,7 +523,8 @@ mod tests {
             fs::write(files.0.path_of(file.id()), content).unwrap();
             file.read_checked(0, 7, |bytes| bytes == b"content")
         };
-        let (damage, intact) = (FileError::Damaged(file.id()), Ok(Bytes::from("content")));
+        let damage = FileError::Damaged(file.id());
+        let intact = Ok(Bytes::from("content"));
         assert_eq!(
             ["CONTENT", "content", "CONTENT"].map(read_after_writing),
             [Err(damage.clone()), intact.clone(), intact]

@@ -51,7 +51,8 @@ impl AnswerCheck {
         } else {
             None
         };
-        (self.checked_at, self.received) = (now, received);
+        self.checked_at = now;
+        self.received = received;
         // After a single check, the answer may still wait in the socket, for example because this
         // process was suspended.
         before.is_some()

@@ -158,7 +158,8 @@ pub(super) async fn exchange_hellos(
 }
 
 fn log_version_mismatch(connection: &Connection, own: WireVersions, peer: WireVersions) {
-    let (address, outdated_node) = (connection.remote_address(), own.outdated_node(peer));
+    let address = connection.remote_address();
+    let outdated_node = own.outdated_node(peer);
     tracing::warn!(%address, "no common wire version: this node supports {own}, the peer {peer}; upgrade {outdated_node}");
 }
 

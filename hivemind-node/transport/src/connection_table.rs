@@ -221,7 +221,9 @@ pub(super) struct ConnectionTable {
 
 impl ConnectionTable {
     pub(super) fn new(own_key: PublicKey) -> Self {
-        let (peers, dialing, backoffs) = (HashMap::new(), HashMap::new(), HashMap::new());
+        let peers = HashMap::new();
+        let dialing = HashMap::new();
+        let backoffs = HashMap::new();
         ConnectionTable {
             own_key,
             peers,
@@ -676,7 +678,8 @@ mod tests {
     #[test]
     fn an_address_is_known_after_a_dial_by_key() {
         let mut connection_table = ConnectionTable::new(PublicKey([1; 32]));
-        let (peer, seed) = (to(Some(2), &["127.0.0.1:1"]), to(None, &["127.0.0.1:2"]));
+        let peer = to(Some(2), &["127.0.0.1:1"]);
+        let seed = to(None, &["127.0.0.1:2"]);
         route(&mut connection_table, &peer);
         route(&mut connection_table, &seed);
         assert!(

@@ -87,7 +87,8 @@ pub(super) async fn write_ordered(
         .iter()
         .map(|frame| size_of::<u32>() + if is_small(frame) { frame.len() } else { 0 })
         .sum();
-    let (mut chunks, mut joined) = (Vec::new(), BytesMut::with_capacity(size));
+    let mut chunks = Vec::new();
+    let mut joined = BytesMut::with_capacity(size);
     for frame in frames {
         joined.extend_from_slice(
             &u32::try_from(frame.len())

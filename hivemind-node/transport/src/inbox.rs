@@ -172,7 +172,8 @@ mod tests {
     const PEER: PublicKey = PublicKey([1; 32]);
 
     fn frame(length: usize) -> TransportEvent {
-        let (source, bytes) = ("127.0.0.1:1".parse().unwrap(), Bytes::from(vec![0; length]));
+        let source = "127.0.0.1:1".parse().unwrap();
+        let bytes = Bytes::from(vec![0; length]);
         TransportEvent::Frame {
             peer: PEER,
             source,

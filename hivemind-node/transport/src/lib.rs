@@ -602,10 +602,8 @@ mod tests {
             };
             transport.send(&to, Channel::Ordered, Bytes::from_static(b"x"));
             incoming.recv().await.unwrap();
-            let (shared, socket) = (
-                Arc::downgrade(&transport.shared),
-                Arc::downgrade(&transport.shared.socket),
-            );
+            let shared = Arc::downgrade(&transport.shared);
+            let socket = Arc::downgrade(&transport.shared.socket);
             if is_crash {
                 transport.abort().await
             } else {

@@ -274,7 +274,8 @@ mod tests {
         let open_socket = || {
             Arc::new(ClosableSocket::new(open((Ipv4Addr::LOCALHOST, 0).into()).unwrap()).unwrap())
         };
-        let (sender, receiver) = (open_socket(), open_socket());
+        let sender = open_socket();
+        let receiver = open_socket();
         let contents = [7; DATAGRAMS * SIZE];
         let transmit = Transmit {
             destination: receiver.local_addr().unwrap(),

@@ -61,7 +61,8 @@ impl LastValidStore {
         if last_valid_sections == self.stored {
             return;
         }
-        let (path, bytes) = (self.path.clone(), encode(&last_valid_sections));
+        let path = self.path.clone();
+        let bytes = encode(&last_valid_sections);
         let written = tokio::task::spawn_blocking(move || match bytes {
             Some(bytes) => atomic_file::replace(&path, &bytes),
             None => atomic_file::remove(&path),

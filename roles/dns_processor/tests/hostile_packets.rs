@@ -68,8 +68,12 @@ fn corrupt(packet: &mut Vec<u8>, rng: &mut Rng) {
 
 #[test]
 fn corrupt_queries_get_no_response_or_a_valid_one_within_the_limit() {
-    let (zone, valid_queries, mut rng) = (example(), valid_queries(), Rng::new(SEED));
-    let (mut silent, mut responses, mut out) = (0, 0, Vec::new());
+    let zone = example();
+    let valid_queries = valid_queries();
+    let mut rng = Rng::new(SEED);
+    let mut silent = 0;
+    let mut responses = 0;
+    let mut out = Vec::new();
     for number in 0..PACKET_COUNT {
         let mut packet = valid_queries[rng.below(valid_queries.len() as u64) as usize].clone();
         corrupt(&mut packet, &mut rng);
@@ -103,7 +107,9 @@ fn corrupt_queries_get_no_response_or_a_valid_one_within_the_limit() {
 
 #[test]
 fn random_bytes_get_no_response_or_a_valid_one() {
-    let (zone, mut rng, mut out) = (example(), Rng::new(SEED + 1), Vec::new());
+    let zone = example();
+    let mut rng = Rng::new(SEED + 1);
+    let mut out = Vec::new();
     for _ in 0..50_000 {
         let packet: Vec<u8> = (0..rng.below(80)).map(|_| rng.next() as u8).collect();
         out.clear();

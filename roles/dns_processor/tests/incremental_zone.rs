@@ -180,7 +180,8 @@ proptest! {
         batch in 1..5usize,
     ) {
         let mut zone = Zone::new(settings());
-        let (mut histories, mut servers) = (Histories::new(), BTreeMap::new());
+        let mut histories = Histories::new();
+        let mut servers = BTreeMap::new();
         let mut seq = 0;
         for changes in changes.chunks(batch) {
             let mut edit = zone.edit();
@@ -249,7 +250,10 @@ fn a_restarting_host_is_in_the_answers_only_while_no_other_is_up() {
         zone = Some(desired);
         count
     };
-    let (leave, reach, restart, publish) = (0, 1, 3, 4);
+    let leave = 0;
+    let reach = 1;
+    let restart = 3;
+    let publish = 4;
     assert_eq!(served(1, true, publish), 1);
     assert_eq!(served(1, true, restart), 1, "there is no other instance");
     assert_eq!(served(1, false, reach), 1);
@@ -278,7 +282,9 @@ fn a_registered_service_is_answered_like_a_published_one() {
         services: vec![service("web", port, &["v1"])],
         ..Host::default()
     };
-    let (register, register_outside, publish) = (5, 6, 4);
+    let register = 5;
+    let register_outside = 6;
+    let publish = 4;
     let mut zone = None;
     let mut count = |number: u64, host: &Host, kind: u8, name: &str, rtype: Rtype| {
         let changed = test_view.change_host(number, host, true, kind);
@@ -346,7 +352,9 @@ fn a_registered_service_is_answered_like_a_published_one() {
 fn registered_services_are_merged_and_do_not_depend_on_the_limits_of_sections() {
     let role = DnsProcessor::new(settings());
     let mut test_view = TestView::new(&role);
-    let (register, register_outside, publish) = (5, 6, 4);
+    let register = 5;
+    let register_outside = 6;
+    let publish = 4;
     let many = (1..=300).map(|port| service("many", port, &[]));
     let services = many
         .chain([service("twice", 80, &["a"]), service("twice", 80, &["b"])])

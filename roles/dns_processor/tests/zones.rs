@@ -131,14 +131,12 @@ fn stored_last_valid_sections_are_active_again_after_a_restart() {
         records: vec![txt("x.hive.", "a")],
     };
     let mut wrong = host.published("a", 10);
-    (wrong.seq, wrong.sections) = (
-        Seq(2),
-        [
-            (ServiceSection::kind(), vec![0xff; 9].into()),
-            (DnsSection::kind(), vec![0xff].into()),
-        ]
-        .into(),
-    );
+    wrong.seq = Seq(2);
+    wrong.sections = [
+        (ServiceSection::kind(), vec![0xff; 9].into()),
+        (DnsSection::kind(), vec![0xff].into()),
+    ]
+    .into();
     let before = with_host(
         &zone(&[("a", host.clone()), ("b", host.clone())]),
         10,

@@ -78,7 +78,8 @@ pub fn check_merged(paths: &[PathBuf], name: &NodeName, rules: &HostFileRules) -
 
 /// Reads files and the host files of folders. Returns an error for each folder without host files.
 fn read_all(paths: &[PathBuf]) -> (BTreeMap<PathBuf, FileContent>, Vec<HostFileError>) {
-    let (mut contents, mut errors) = (BTreeMap::new(), Vec::new());
+    let mut contents = BTreeMap::new();
+    let mut errors = Vec::new();
     for path in paths {
         match host_files(path) {
             Ok(files) if files.is_empty() => {

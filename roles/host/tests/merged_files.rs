@@ -427,7 +427,8 @@ proptest! {
     fn incremental_updates_lead_to_the_same_host_as_a_new_start(
         edits in proptest::collection::vec((0_u8..3, proptest::option::of(proptest::option::of(1_u8..4))), 1..30)
     ) {
-        let (mut host, mut files) = (new_host(), BTreeMap::new());
+        let mut host = new_host();
+        let mut files = BTreeMap::new();
         let mut published: Option<HostFile> = None;
         // Each edit removes one of three files, makes it invalid, or gives it a service on one of a
         // few ports.

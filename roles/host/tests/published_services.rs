@@ -185,10 +185,8 @@ async fn registered_and_drained_services_survive_a_restart() {
 #[tokio::test]
 async fn a_drained_service_that_was_removed_returns_undrained() {
     let root = folder(&[("db.toml", DB)]);
-    let (file, state) = (
-        root.path().join("hosts.d/db.toml"),
-        root.path().join("var/host-state.toml"),
-    );
+    let file = root.path().join("hosts.d/db.toml");
+    let state = root.path().join("var/host-state.toml");
     let mut host = Host::start(root.path()).await;
     host.next().await;
     host.request(ServiceChange::Drain("db".parse().expect("a name"), None))

@@ -185,7 +185,8 @@ impl Certificates {
         let with_expiry = copies.filter_map(|file| {
             let stem = file.strip_suffix(".pem")?;
             let copy = self.copy_with(stem);
-            let (certificate, key) = (fs::read(&copy.certificate).ok()?, fs::read(&copy.key).ok()?);
+            let certificate = fs::read(&copy.certificate).ok()?;
+            let key = fs::read(&copy.key).ok()?;
             let is_usable = file_stem(name, &certificate, &key) == stem
                 && !self.refused.contains_key(&copy.certificate);
             is_usable.then_some((read_validity(&certificate).ok()?.1, copy))
@@ -259,10 +260,8 @@ fn file_stem(name: &str, certificate: &[u8], key: &[u8]) -> String {
 /// Says when a certificate expires, if that is soon or has happened.
 fn expiry_problem(source: &Source) -> Option<String> {
     let (begin, end) = read_validity(&source.certificate).ok()?;
-    let (lifetime, rest) = (
-        end.timestamp() - begin.timestamp(),
-        end.timestamp() - ASN1Time::now().timestamp(),
-    );
+    let lifetime = end.timestamp() - begin.timestamp();
+    let rest = end.timestamp() - ASN1Time::now().timestamp();
     let verb = match rest {
         ..=0 => "has expired",
         _ if rest < EXPIRY_WARNING.min(lifetime / 4) => "expires",

@@ -149,7 +149,8 @@ fn create(settings: &RoleSettings) -> Result<InstalledRole, SettingError> {
         longest: delay("longest_delay", Duration::from_secs(600))?,
         check: CHECK_INTERVAL,
     };
-    let (files, content) = (install_files(settings)?, config_settings(settings)?);
+    let files = install_files(settings)?;
+    let content = config_settings(settings)?;
     let clients = ClientSettings {
         trusted_proxies: settings.get("trusted_proxies", |value| {
             value.texts()?.iter().map(|text| text.parse()).collect()

@@ -82,7 +82,8 @@ impl IncrementalRenderer {
     /// [`RenderError`] if the configuration is too large for a template.
     pub fn render(&mut self, config: &ProxyConfig) -> Result<ConfigText, RenderError> {
         let mut settings = config.clone();
-        (settings.services, settings.servers) = (Vec::new().into(), Vec::new().into());
+        settings.services = Vec::new().into();
+        settings.servers = Vec::new().into();
         if self.settings.as_ref() != Some(&settings) {
             self.services.texts.clear();
             self.servers.texts.clear();

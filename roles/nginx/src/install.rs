@@ -494,10 +494,12 @@ impl Installer {
             .parse()
             .ok()
             .filter(|_| before.ends_with(&self.files.config.display().to_string()))?;
-        let (mut name, mut path) = (None, None);
+        let mut name = None;
+        let mut path = None;
         for line in rendered.text.text.lines().take(line).map(str::trim) {
             if line.starts_with("server {") {
-                (name, path) = (None, None);
+                name = None;
+                path = None;
             } else if let Some(value) = line.strip_prefix("server_name ") {
                 name = Some(value.trim_matches([';', '"']));
             } else if let Some(value) = line.strip_prefix("location ") {

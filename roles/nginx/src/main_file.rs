@@ -101,10 +101,8 @@ impl MainFile {
             )
         });
         let includes: Vec<String> = lines.collect();
-        let (before, after) = (
-            &self.text[..include.range.start],
-            &self.text[include.range.end..],
-        );
+        let before = &self.text[..include.range.start];
+        let after = &self.text[include.range.end..];
         Ok(Some(format!("{before}{}{after}", includes.join(" "))))
     }
 
@@ -121,7 +119,9 @@ fn read(path: &Path) -> io::Result<String> {
 /// The simple directives of a configuration file. Directives that open a block are left out.
 fn directives(text: &str) -> Vec<Directive> {
     let mut found = Vec::new();
-    let (mut words, mut word, mut start) = (Vec::new(), None::<String>, 0);
+    let mut words = Vec::new();
+    let mut word = None::<String>;
+    let mut start = 0;
     let mut quote = None;
     let mut chars = text.char_indices().peekable();
     while let Some((position, char)) = chars.next() {

@@ -57,11 +57,10 @@ impl PrivateNginx {
             vec![listen],
             vec![TcpListener::bind((listen.ip(), 0))?.local_addr()?],
         );
-        let (config, certificates) = (
-            folder.join("conf.d/hivemind.conf"),
-            folder.join("certificates"),
-        );
-        let (program, webroot) = (program.to_owned(), folder.join("webroot"));
+        let config = folder.join("conf.d/hivemind.conf");
+        let certificates = folder.join("certificates");
+        let program = program.to_owned();
+        let webroot = folder.join("webroot");
         let files = InstallFiles {
             program,
             main_file,

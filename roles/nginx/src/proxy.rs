@@ -134,8 +134,8 @@ impl Apply<ProxyState> for Proxy {
             counters: Arc::clone(&self.counters),
         };
         let task = tokio::spawn(async move {
-            let (mut supervisor, mut states) =
-                (sources.supervisor("configures nginx"), task.states.clone());
+            let mut supervisor = sources.supervisor("configures nginx");
+            let mut states = task.states.clone();
             while supervisor
                 .must_restart(task.run(), async {
                     while states.changed().await.is_ok() {}
@@ -374,7 +374,8 @@ impl Task {
     async fn run(&mut self) {
         // `None` until nginx has a configuration with the current settings.
         let mut installed: Option<Routing> = None;
-        let (mut retry, mut backoff) = (None::<Duration>, RETRIES);
+        let mut retry = None::<Duration>;
+        let mut backoff = RETRIES;
         let mut next_attempt = Instant::now() + self.delays.check;
         let mut publishers = self.handle.publishers.subscribe();
         // The settings may have been reloaded before this task ran.
@@ -408,8 +409,8 @@ impl Task {
             retry = match result {
                 Ok(result) => {
                     if result.is_reloaded {
-                        let (server_names, instances) =
-                            (result.server_names, routing.data.instances.len());
+                        let server_names = result.server_names;
+                        let instances = routing.data.instances.len();
                         tracing::info!(server_names, instances, "nginx uses a new configuration");
                         self.count(|counters| {
                             (counters.reloads, counters.loaded) =

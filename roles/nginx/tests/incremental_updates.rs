@@ -91,7 +91,8 @@ fn sections(random: &mut Random) -> Vec<Section> {
 
 #[test]
 fn equal_views_give_equal_bytes_whatever_came_before() {
-    let (mut view, mut random) = (view(), Random(1));
+    let mut view = view();
+    let mut random = Random(1);
     let mut settings = ConfigSettings::new(
         vec!["0.0.0.0:80".parse().unwrap()],
         vec!["0.0.0.0:443".parse().unwrap()],
@@ -104,11 +105,9 @@ fn equal_views_give_equal_bytes_whatever_came_before() {
         certificates: BTreeMap::from([("site".to_owned(), Ok(certificate))]),
         ..Exclusions::default()
     };
-    let (mut state, mut renderer, template) = (
-        Nginx.desired(&view),
-        IncrementalRenderer::default(),
-        load_template(None).unwrap(),
-    );
+    let mut state = Nginx.desired(&view);
+    let mut renderer = IncrementalRenderer::default();
+    let template = load_template(None).unwrap();
     let mut generations = BTreeSet::new();
     for seq in 1..=400 {
         let node = member(random.below(HOSTS)).node;
@@ -162,7 +161,8 @@ fn equal_views_give_equal_bytes_whatever_came_before() {
 
 #[test]
 fn services_that_cannot_get_requests_are_a_problem_until_their_host_corrects_them() {
-    let (mut view, node) = (view(), member(1).node);
+    let mut view = view();
+    let node = member(1).node;
     let mut state = Nginx.desired(&view);
     for (addresses, port, problems) in [(0, 80, 1), (1, 0, 1), (1, 80, 0)] {
         let host = HostSection {

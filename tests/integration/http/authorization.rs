@@ -30,10 +30,8 @@ async fn problems(cluster: &Cluster, credential: Option<&str>) -> Vec<Option<Api
 
 #[tokio::test]
 async fn anonymous_access_follows_the_settings() {
-    let (unauthorized, not_found) = (
-        Some(ApiErrorKind::Unauthorized),
-        Some(ApiErrorKind::NotFound),
-    );
+    let unauthorized = Some(ApiErrorKind::Unauthorized);
+    let not_found = Some(ApiErrorKind::NotFound);
     for (anonymous, expected) in [
         (
             Anonymous::None,
@@ -63,10 +61,8 @@ async fn a_credential_allows_its_right_and_an_invalid_one_nothing() {
         ..loopback()
     })
     .await;
-    let (unauthorized, forbidden) = (
-        Some(ApiErrorKind::Unauthorized),
-        Some(ApiErrorKind::Forbidden),
-    );
+    let unauthorized = Some(ApiErrorKind::Unauthorized);
+    let forbidden = Some(ApiErrorKind::Forbidden);
     assert_eq!(
         problems(&cluster, Some("Bearer reader")).await,
         [None, None, forbidden, forbidden]

@@ -65,7 +65,8 @@ async fn each_resource_with_a_revision_obeys_lists_of_tags() {
             ("If-Match", &tag),
             ("Idempotency-Key", "k"),
         ];
-        let (first, again) = (send("PUT", &headers).await, send("PUT", &headers).await);
+        let first = send("PUT", &headers).await;
+        let again = send("PUT", &headers).await;
         assert_eq!(
             (again.status, again.header("etag")),
             (200, first.header("etag"))

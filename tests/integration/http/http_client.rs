@@ -172,7 +172,9 @@ async fn a_watcher_and_a_consumer_continue_at_another_node() {
     )
     .await
     .unwrap();
-    let (stream, consumer, config) = (name("jobs"), name("workers"), ConsumerConfig::default());
+    let stream = name("jobs");
+    let consumer = name("workers");
+    let config = ConsumerConfig::default();
     within(
         "a consumer",
         region.change(&RegionCommand::ConfigureConsumer {
@@ -187,7 +189,8 @@ async fn a_watcher_and_a_consumer_continue_at_another_node() {
 
     let mut watcher = region.watch("jobs", ">").unwrap();
     let mut reader = region.consumer(name("jobs"), name("workers"));
-    let (mut watched, mut processed) = (Vec::new(), BTreeSet::new());
+    let mut watched = Vec::new();
+    let mut processed = BTreeSet::new();
     let mut first_server = Some(cluster.http);
     for number in 0..20 {
         if let Some(server) = first_server.take_if(|_| number == 10) {
@@ -273,17 +276,17 @@ async fn a_wrong_address_or_certificate_is_an_error_that_says_what_to_do() {
 
 /// Forwards connections to a server. Returns its own address, and all that clients have sent.
 async fn recording_proxy(server: SocketAddr) -> (SocketAddr, Arc<Mutex<String>>) {
-    let (listener, sent) = (
-        TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).await.unwrap(),
-        Arc::new(Mutex::new(String::new())),
-    );
-    let (at, recorded) = (listener.local_addr().unwrap(), Arc::clone(&sent));
+    let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).await.unwrap();
+    let sent = Arc::new(Mutex::new(String::new()));
+    let at = listener.local_addr().unwrap();
+    let recorded = Arc::clone(&sent);
     tokio::spawn(async move {
         while let Ok((client, _)) = listener.accept().await {
             let (mut requests, mut to_client) = client.into_split();
             let (mut responses, mut to_server) =
                 TcpStream::connect(server).await.unwrap().into_split();
-            let (sent, mut buffer) = (Arc::clone(&sent), [0; 4096]);
+            let sent = Arc::clone(&sent);
+            let mut buffer = [0; 4096];
             tokio::spawn(async move { tokio::io::copy(&mut responses, &mut to_client).await });
             tokio::spawn(async move {
                 while let Ok(length @ 1..) = requests.read(&mut buffer).await {
@@ -313,7 +316,9 @@ async fn a_fetch_is_one_request_that_acknowledges_and_returns_the_bodies() {
     )
     .await
     .unwrap();
-    let (stream, consumer, config) = (name("jobs"), name("workers"), ConsumerConfig::default());
+    let stream = name("jobs");
+    let consumer = name("workers");
+    let config = ConsumerConfig::default();
     within(
         "a consumer",
         region.change(&RegionCommand::ConfigureConsumer {

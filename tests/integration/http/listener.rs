@@ -170,10 +170,8 @@ async fn a_client_that_does_not_read_makes_room_for_the_next_tls_connection_of_i
     )
     .await;
     let send = async |path: &str| {
-        let (name, stream) = (
-            ServerName::try_from("box.example").unwrap(),
-            TcpStream::connect(cluster.at).await?,
-        );
+        let name = ServerName::try_from("box.example").unwrap();
+        let stream = TcpStream::connect(cluster.at).await?;
         let mut stream = TlsConnector::from(client.clone())
             .connect(name, stream)
             .await?;

@@ -58,11 +58,9 @@ async fn every_operation_matches_the_openapi_document() {
         send_request(cluster.at, "POST", path, &[admin[0], JSON], body).await
     };
     let recovery_key = format!(r#"{{"public_key":"{}"}}"#, "07".repeat(32));
-    let (key, targets, runs) = (
-        SigningKey::generate(),
-        vec![NodeName::new("web1").unwrap()],
-        cluster.voter.handle().runs(),
-    );
+    let key = SigningKey::generate();
+    let targets = vec![NodeName::new("web1").unwrap()];
+    let runs = cluster.voter.handle().runs();
     let run = runs
         .start(RunSpec::program(["true"]), targets, &key)
         .await

@@ -66,7 +66,8 @@ async fn services_are_paged_correctly_with_the_longest_names_and_an_invalid_conf
         )
         .await;
 
-    let (mut seen, mut after) = (0, String::new());
+    let mut seen = 0;
+    let mut after = String::new();
     loop {
         let page: Services = get(cluster.at, &format!("/api/v1/services?limit=100{after}"))
             .await

@@ -40,7 +40,8 @@ fn record(name: &str, subject: &str, text: Option<&str>) -> (String, String, Opt
 #[tokio::test]
 async fn a_key_has_a_revision_that_conditions_compare() {
     let cluster = Cluster::open_for_writes().await;
-    let (at, path) = (cluster.at, "/api/v1/kv/settings/colour");
+    let at = cluster.at;
+    let path = "/api/v1/kv/settings/colour";
     assert_eq!(get(at, path).await.problem(), ApiErrorKind::NotFound);
     let writer = [("Authorization", "Bearer writer"), ("If-None-Match", "*")];
     let first: Written = send_request(at, "PUT", path, &writer, "blue").await.json();
@@ -266,10 +267,8 @@ async fn readers_of_a_stream_learn_which_records_are_missing() {
     assert_eq!(next(&mut stream).await.name, "gap");
     assert_eq!(summary(&next(&mut stream).await).1, "us.created");
     assert_eq!(summary(&next(&mut stream).await).1, "eu.paid");
-    let (waiting, subject) = (
-        format!("{path}?from=new&wait=1s"),
-        format!("{path}/eu.shipped"),
-    );
+    let waiting = format!("{path}?from=new&wait=1s");
+    let subject = format!("{path}/eu.shipped");
     let (page, appended) = tokio::join!(get(at, &waiting), post(&cluster, &subject, "{}"));
     let appended: Written = appended.json();
     // The request may have arrived after the record.

@@ -440,7 +440,8 @@ async fn a_service_has_its_hosts_until_their_lifetimes_end() {
     put(&cluster, "/srv/dm/host2?ttl=1ms", &host("host2")).await;
     put(&cluster, "/srv/other/host1", &host("host1")).await;
     // The answer to each request has a change that the client does not know.
-    let (mut known, mut hosts) = (first, Vec::new());
+    let mut known = first;
+    let mut hosts = Vec::new();
     while hosts != ["host1"] {
         let response = get(at, &format!("/srv/dm?after={known}&wait=1m")).await;
         hosts = response
@@ -613,10 +614,8 @@ async fn a_service_has_one_leader_at_a_time() {
             .problem(),
         ApiErrorKind::Changed
     );
-    let (wait, tag) = (
-        format!("/srv/dm/leader?after={token}&wait=1m"),
-        [("If-Match", token.as_str())],
-    );
+    let wait = format!("/srv/dm/leader?after={token}&wait=1m");
+    let tag = [("If-Match", token.as_str())];
     let (next, ended) = tokio::join!(
         get(at, &wait),
         send_request(at, "DELETE", "/srv/dm/leader", &tag, "")
@@ -742,10 +741,8 @@ async fn clients_of_plain_http_read_unless_the_settings_let_them_write() {
     .unwrap();
     let at = listener.plaintext_addrs()[0];
     let server = listener.serve(cluster.voter.handle().clone());
-    let (body, writer) = (
-        r#"{"name":"dm","config":{}}"#,
-        [("Authorization", "Bearer writer")],
-    );
+    let body = r#"{"name":"dm","config":{}}"#;
+    let writer = [("Authorization", "Bearer writer")];
     let refused = send_request(at, "PUT", "/app/dm", &[], body).await;
     assert!(
         refused.problem() == ApiErrorKind::Unauthorized

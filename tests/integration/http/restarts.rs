@@ -105,11 +105,9 @@ async fn event_and_member_histories_survive_restarts() {
         .await
         .unwrap();
     wait_until_member(&web1).await;
-    let (node, at, own_at) = (
-        web1.handle().status().machine.node,
-        voter.local_addr(),
-        web1.local_addr(),
-    );
+    let node = web1.handle().status().machine.node;
+    let at = voter.local_addr();
+    let own_at = web1.local_addr();
     // More events than the node stores between two full writes of the cluster state. In the middle,
     // a new epoch begins.
     for round in 0..40 {
@@ -155,7 +153,8 @@ async fn event_and_member_histories_survive_restarts() {
         .iter()
         .map(|event| event.position.as_str())
         .collect();
-    let (from, to) = (positions.first().unwrap(), positions.last().unwrap());
+    let from = positions.first().unwrap();
+    let to = positions.last().unwrap();
     assert!(page.events.len() >= 78, "{from} to {to}, {:?}", page.gap);
     assert_eq!(
         positions.first(),

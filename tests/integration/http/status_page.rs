@@ -33,10 +33,8 @@ fn failing_sections() -> Vec<Section> {
 #[tokio::test]
 async fn the_status_page_shows_that_failing_instances_are_used_if_all_fail() {
     let cluster = Cluster::bootstrap(loopback()).await;
-    let (web1, web2) = (
-        cluster.host("web1", 80).await,
-        cluster.host("web2", 80).await,
-    );
+    let web1 = cluster.host("web1", 80).await;
+    let web2 = cluster.host("web2", 80).await;
     let notes = async || {
         get(cluster.at, "/")
             .await

@@ -213,7 +213,8 @@ async fn the_certificate_is_valid_for_the_nodes_name_and_its_advertised_address(
 
 #[tokio::test]
 async fn clients_reject_another_ca_and_expired_certificates() {
-    let (ours, theirs) = (authority(), authority());
+    let ours = authority();
+    let theirs = authority();
     let server = Server::of(&ours, limits()).await;
     let refused = server
         .connect(&TlsClient::of(&theirs), "voter1")

@@ -254,10 +254,8 @@ async fn a_receiver_that_was_off_for_too_long_learns_that_it_must_read_the_entry
     .await;
     assert_eq!(response.status, 200, "{response:?}");
     for name in ["host1", "host2", "host3"] {
-        let (path, body) = (
-            format!("/srv/dm/{name}"),
-            format!(r#"{{"name":"{name}","endpoints":{{}}}}"#),
-        );
+        let path = format!("/srv/dm/{name}");
+        let body = format!(r#"{{"name":"{name}","endpoints":{{}}}}"#);
         assert_eq!(
             send_request(cluster.at, "PUT", &path, &[], &body)
                 .await
@@ -336,10 +334,8 @@ async fn a_hook_does_not_continue_without_its_lost_secret() {
     let consumers: Value = get(cluster.at, "/api/v1/streams/registry/consumers")
         .await
         .json();
-    let (stream, consumer) = (
-        StreamName::new("registry").unwrap(),
-        StreamName::new(consumers["consumers"][0]["name"].as_str().unwrap()).unwrap(),
-    );
+    let stream = StreamName::new("registry").unwrap();
+    let consumer = StreamName::new(consumers["consumers"][0]["name"].as_str().unwrap()).unwrap();
     for (method, end) in [("DELETE", ""), ("PUT", ""), ("POST", "/fetch")] {
         let refused = send_request(
             cluster.at,
@@ -413,10 +409,8 @@ async fn a_hook_cannot_write_through_the_api_of_another_node() {
 #[tokio::test]
 async fn receivers_that_never_answer_do_not_delay_another_one() {
     let cluster = Cluster::open_for_writes().await;
-    let (mut silent, mut working) = (
-        Receiver::start(|_| None).await,
-        Receiver::start(|_| Some(OK.to_owned())).await,
-    );
+    let mut silent = Receiver::start(|_| None).await;
+    let mut working = Receiver::start(|_| Some(OK.to_owned())).await;
     // More than a node has connections for receivers that answer at once.
     const SILENT: usize = 140;
     for number in 0..SILENT {
@@ -506,10 +500,8 @@ async fn a_hook_above_the_limit_of_consumers_is_refused_and_leaves_nothing() {
     // Each hook is a consumer of the registry. Plain consumers take the other places faster.
     let create_consumer = |number: usize| {
         let region = cluster.voter.handle().region("global");
-        let (stream, consumer) = (
-            StreamName::new("registry").unwrap(),
-            StreamName::new(&format!("c{number}")).unwrap(),
-        );
+        let stream = StreamName::new("registry").unwrap();
+        let consumer = StreamName::new(&format!("c{number}")).unwrap();
         let command = RegionCommand::ConfigureConsumer {
             stream,
             consumer,

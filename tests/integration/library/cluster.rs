@@ -173,7 +173,8 @@ async fn voters_without_data_folders_copy_a_region_that_uses_files() {
             .seeds([first.local_addr()])
             .start()
     };
-    let (second, _third) = (join("voter2").await.unwrap(), join("voter3").await.unwrap());
+    let second = join("voter2").await.unwrap();
+    let _third = join("voter3").await.unwrap();
     let has_copy = async {
         while second
             .handle()
@@ -412,11 +413,10 @@ async fn restarted_nodes_keep_their_member_ids_and_keys() {
         .await
         .unwrap();
     wait_until_member(&second).await;
-    let (first_address, second_address) = (first.local_addr(), second.local_addr());
-    let (first_id, second_id) = (
-        first.handle().status().machine.node,
-        second.handle().status().machine.node,
-    );
+    let first_address = first.local_addr();
+    let second_address = second.local_addr();
+    let first_id = first.handle().status().machine.node;
+    let second_id = second.handle().status().machine.node;
     let seq = within(
         "the config is stored",
         second.handle().publish(vec![section(b"a")]),

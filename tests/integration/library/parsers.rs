@@ -15,8 +15,10 @@ fn changed(examples: &[&[u8]], rng: &mut Rng) -> Vec<u8> {
     let mut below = |limit: usize| rng.below(limit as u64) as usize;
     let mut input = examples[below(examples.len())].to_vec();
     for _ in 0..below(4) {
-        let (start, other) = (below(input.len() + 1), examples[below(examples.len())]);
-        let (end, from) = (input.len().min(start + below(3)), below(other.len()));
+        let start = below(input.len() + 1);
+        let other = examples[below(examples.len())];
+        let end = input.len().min(start + below(3));
+        let from = below(other.len());
         let new = if below(4) == 0 {
             vec![below(256) as u8]
         } else {

@@ -224,7 +224,8 @@ fn region(cluster: &TestCluster, node: &str) -> RegionClient {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn every_node_reads_and_writes_and_watchers_survive_the_loss_of_a_voter() {
     let mut cluster = TestCluster::start(4).await.unwrap();
-    let (voter, other) = (region(&cluster, "node1"), region(&cluster, "node4"));
+    let voter = region(&cluster, "node1");
+    let other = region(&cluster, "node4");
     let first = within(
         "a write through a node that does not vote",
         other.put("settings/colour", "blue"),
@@ -350,7 +351,8 @@ async fn a_watcher_of_a_table_gets_all_keys_after_a_gap() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_watcher_on_a_host_with_a_copy_of_the_table_sees_every_change() {
     let cluster = TestCluster::start(4).await.unwrap();
-    let (voter, host) = (region(&cluster, "node1"), region(&cluster, "node4"));
+    let voter = region(&cluster, "node1");
+    let host = region(&cluster, "node4");
     let mut expected = vec![
         within("a write", voter.put("a", "1")).await.unwrap(),
         voter.put("gone", "1").await.unwrap(),
@@ -411,7 +413,9 @@ async fn two_readers_share_a_consumer() {
             stream: name("orders")
         }))
     );
-    let (stream, consumer, config) = (name("orders"), name("billing"), ConsumerConfig::default());
+    let stream = name("orders");
+    let consumer = name("billing");
+    let config = ConsumerConfig::default();
     let create = RegionCommand::ConfigureConsumer {
         stream,
         consumer,
@@ -478,10 +482,8 @@ async fn two_readers_share_a_consumer() {
 
 /// Creates a credential with one grant. Returns its secret.
 async fn create_credential(cluster: &TestCluster, grant: &str) -> String {
-    let (label, grants) = (
-        Label::new("reader").unwrap(),
-        Grants::new([grant.parse().unwrap()]).unwrap(),
-    );
+    let label = Label::new("reader").unwrap();
+    let grants = Grants::new([grant.parse().unwrap()]).unwrap();
     let created = cluster
         .node("node1")
         .unwrap()
@@ -494,7 +496,8 @@ async fn create_credential(cluster: &TestCluster, grant: &str) -> String {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_node_answers_from_its_copy_while_no_voter_answers() {
     let mut cluster = TestCluster::start(4).await.unwrap();
-    let (kv, other) = (name("kv"), region(&cluster, "node4"));
+    let kv = name("kv");
+    let other = region(&cluster, "node4");
     // More keys than one answer has.
     for numbers in [0..750, 750..1_500] {
         let records = numbers
@@ -734,7 +737,9 @@ async fn a_fetch_is_one_round_trip_that_acknowledges_and_returns_the_bodies() {
     }
     // The leader, two followers, and a node that does not vote.
     for node in ["node1", "node2", "node3", "node4"] {
-        let (stream, consumer, config) = (name("orders"), name(node), ConsumerConfig::default());
+        let stream = name("orders");
+        let consumer = name(node);
+        let config = ConsumerConfig::default();
         within(
             "a consumer",
             client.change(&RegionCommand::ConfigureConsumer {

@@ -129,7 +129,8 @@ async fn send_until_received(from: &Peer, to: &mut Peer, bytes: &'static [u8]) {
 #[tokio::test]
 async fn frames_arrive_on_every_channel_in_both_directions() {
     let ca = ca();
-    let (mut a, mut b) = (start(&ca), start(&ca));
+    let mut a = start(&ca);
+    let mut b = start(&ca);
     for channel in [Channel::Ordered, Channel::Datagram, Channel::Bulk] {
         a.send(&b, channel, &b"to b"[..]);
         assert_eq!(
@@ -153,7 +154,8 @@ async fn frames_arrive_on_every_channel_in_both_directions() {
 #[tokio::test]
 async fn the_ordered_channel_keeps_the_order_and_accepts_the_largest_frames() {
     let ca = ca();
-    let (a, mut b) = (start(&ca), start(&ca));
+    let a = start(&ca);
+    let mut b = start(&ca);
     for number in 0..50u8 {
         a.send(
             &b,
@@ -266,7 +268,8 @@ async fn a_transfer_that_a_living_peer_does_not_read_is_reported_as_stalled() {
 #[tokio::test]
 async fn a_datagram_too_large_for_the_path_is_sent_on_a_stream() {
     let ca = ca();
-    let (a, mut b) = (start(&ca), start(&ca));
+    let a = start(&ca);
+    let mut b = start(&ca);
     a.send(&b, Channel::Datagram, vec![1; 60_000]);
     assert_eq!(b.frame().await.2.len(), 60_000);
     assert_eq!(a.transport.stats().datagrams_by_stream, 1);
@@ -320,7 +323,8 @@ async fn a_peer_is_reached_by_address_without_its_key_over_ipv4_and_ipv6() {
 async fn simultaneous_dials_end_with_one_connection() {
     let ca = ca();
     for _ in 0..3 {
-        let (mut a, mut b) = (start(&ca), start(&ca));
+        let mut a = start(&ca);
+        let mut b = start(&ca);
         a.send(&b, Channel::Ordered, &b"one"[..]);
         b.send(&a, Channel::Ordered, &b"two"[..]);
         assert_eq!(b.frame().await.2, Bytes::from_static(b"one"));
@@ -337,7 +341,8 @@ async fn simultaneous_dials_end_with_one_connection() {
 #[tokio::test]
 async fn a_peer_with_a_certificate_of_another_ca_is_refused() {
     let ours = ca();
-    let (a, mut b) = (start(&ours), start(&ours));
+    let a = start(&ours);
+    let mut b = start(&ours);
     let other_ca_peer = start(&ca());
     other_ca_peer.send(&b, Channel::Ordered, &b"let me in"[..]);
     b.wait_for_stats(|stats| stats.refused.contains_key(&ConnectionRefusal::OtherCa))
@@ -353,7 +358,8 @@ async fn a_peer_with_a_certificate_of_another_ca_is_refused() {
 #[tokio::test]
 async fn a_peer_with_an_unexpected_key_gets_no_frames() {
     let ca = ca();
-    let (mut a, b) = (start(&ca), start(&ca));
+    let mut a = start(&ca);
+    let b = start(&ca);
     let unknown_key = PublicKey([9; 32]);
     let to = Destination {
         key: Some(unknown_key),
@@ -419,7 +425,8 @@ async fn a_restarted_peer_at_the_same_address_gets_frames_again() {
 #[tokio::test]
 async fn a_connection_without_answers_is_given_up_long_before_its_idle_timeout() {
     let ca = ca();
-    let (mut a, mut b) = (start(&ca), start(&ca));
+    let mut a = start(&ca);
+    let mut b = start(&ca);
     send_until_received(&a, &mut b, b"x").await;
     let to = b.destination();
     b.transport.abort().await;
@@ -561,10 +568,12 @@ async fn a_connection_from_a_restarted_peer_replaces_the_old_one() {
 #[tokio::test]
 async fn a_closed_transport_notifies_its_peers_and_frees_its_port() {
     let ca = ca();
-    let (mut a, mut b) = (start(&ca), start(&ca));
+    let mut a = start(&ca);
+    let mut b = start(&ca);
     a.send(&b, Channel::Ordered, &b"hello"[..]);
     b.frame().await;
-    let (address, key) = (b.transport.local_addr(), b.transport.public());
+    let address = b.transport.local_addr();
+    let key = b.transport.public();
     b.transport.close().await;
     assert_eq!(a.next().await, TransportEvent::Disconnected { peer: key });
     start_at(address, &identity(&ca), TransportSettings::default());
@@ -593,10 +602,12 @@ async fn a_flood_of_frames_uses_bounded_memory_on_both_sides() {
         ..TransportSettings::default()
     };
     let mut victim = start_at(loopback_address(), &identity(&ca), settings);
-    let (flood, quiet) = (start(&ca), start(&ca));
+    let flood = start(&ca);
+    let quiet = start(&ca);
     flood.send(&victim, Channel::Ordered, &b"first"[..]);
     victim.frame().await;
-    let (frame, sent) = (Bytes::from(vec![1; 64 << 10]), 1000);
+    let frame = Bytes::from(vec![1; 64 << 10]);
+    let sent = 1000;
     for _ in 0..sent {
         flood.send(&victim, Channel::Ordered, frame.clone());
         flood.send(&victim, Channel::Bulk, frame.clone());
@@ -635,7 +646,8 @@ async fn the_inbox_is_limited_in_bytes_and_no_ordered_frame_is_lost() {
     let flood = start(&ca);
     flood.send(&victim, Channel::Ordered, &b"first"[..]);
     victim.frame().await;
-    let (frame, sent) = (Bytes::from(vec![1; 256 << 10]), 24);
+    let frame = Bytes::from(vec![1; 256 << 10]);
+    let sent = 24;
     for _ in 0..sent {
         flood.send(&victim, Channel::Ordered, frame.clone());
     }
@@ -655,7 +667,9 @@ async fn the_inbox_is_limited_in_bytes_and_no_ordered_frame_is_lost() {
 #[tokio::test]
 async fn blocked_peers_get_no_frames_until_the_filter_is_healed() {
     let ca = ca();
-    let (a, mut b, mut c) = (start(&ca), start(&ca), start(&ca));
+    let a = start(&ca);
+    let mut b = start(&ca);
+    let mut c = start(&ca);
     a.send(&b, Channel::Ordered, &b"before"[..]);
     b.frame().await;
     a.transport.filter().isolate([c.transport.public()]);

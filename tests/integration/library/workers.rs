@@ -74,7 +74,8 @@ async fn cluster() -> TestCluster {
     reason = "only the thread of the group waits for it"
 )]
 async fn a_group_that_waits_for_its_disk_delays_neither_membership_nor_other_groups() {
-    let (mut cluster, disk) = (cluster().await, DISK.write().unwrap());
+    let mut cluster = cluster().await;
+    let disk = DISK.write().unwrap();
     let voter = cluster.node("node1").unwrap().clone();
     let proposer = voter.clone();
     tokio::spawn(async move { proposer.propose_to_group(GROUP, b"wait".to_vec()).await });

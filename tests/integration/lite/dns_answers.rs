@@ -213,7 +213,8 @@ fn a_restart_with_a_data_folder_keeps_the_members_and_config_versions() {
     let mut lite = start(&hosts, &with_data);
     hosts.write("web1.toml", "addresses = ['10.0.0.50']\n");
     resolve_until(lite.dns("dns1"), "web1.node.hive A", &["10.0.0.50"]);
-    let (members, version) = (ids(&mut lite), seq(&mut lite));
+    let members = ids(&mut lite);
+    let version = seq(&mut lite);
     lite.quit();
 
     hosts.write("web2.toml", "addresses = ['10.0.0.60']\n");

@@ -39,10 +39,8 @@ fn start(hosts: &Hosts, runtime: &Path) -> Lite {
 
 #[test]
 fn the_tool_finds_a_lite_and_only_its_key_runs_commands() {
-    let (hosts, runtime) = (
-        Hosts::new(&[("web1.toml", "addresses = ['10.0.0.11']")]),
-        private_folder(),
-    );
+    let hosts = Hosts::new(&[("web1.toml", "addresses = ['10.0.0.11']")]);
+    let runtime = private_folder();
     let mut lite = start(&hosts, runtime.path());
     let tool = |arguments: &[&str]| {
         let mut command = Command::new(program("hivemind"));
@@ -75,7 +73,8 @@ fn the_tool_finds_a_lite_and_only_its_key_runs_commands() {
     assert!(tool(&["doctor"]).stderr.contains("your hivemind-lite"));
     lite.type_and_expect("help kv", "rollback");
 
-    let (endpoint, marker) = (format!("http://{}", lite.http()), hosts.path("marker"));
+    let endpoint = format!("http://{}", lite.http());
+    let marker = hosts.path("marker");
     tool(&["signing-key"]).success();
     let anonymous = tool(&[
         "run",
@@ -99,7 +98,8 @@ fn the_tool_finds_a_lite_and_only_its_key_runs_commands() {
 
 #[test]
 fn a_folder_that_others_can_open_is_not_used() {
-    let (hosts, runtime) = (Hosts::new(&[]), private_folder());
+    let hosts = Hosts::new(&[]);
+    let runtime = private_folder();
     let shared = runtime.path().join("hivemind");
     fs::create_dir(&shared).unwrap();
     fs::set_permissions(&shared, Permissions::from_mode(0o777)).unwrap();

@@ -97,7 +97,8 @@ fn an_evicted_host_cannot_come_back_with_its_join_token_unless_the_operator_keep
     let (voter, _daemon) = Host::first_voter();
     for (keep, returns) in [(&["--keep-token"][..], true), (&[], false)] {
         let token = voter.create_token(&["--uses", "5"]);
-        let (web, other) = (Host::new(), Host::new());
+        let web = Host::new();
+        let other = Host::new();
         let (name, other_name) = if returns {
             ("web1", "web2")
         } else {

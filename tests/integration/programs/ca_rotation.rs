@@ -8,7 +8,8 @@ use crate::backup_files::tool;
 
 #[test]
 fn clients_with_the_old_ca_certificate_stay_connected_until_it_is_retired() {
-    let (voter, port) = (Host::new(), free_port());
+    let voter = Host::new();
+    let port = free_port();
     voter.init_with_http(&format!("0.0.0.0:{port}")).success();
     let _daemon = voter.start_daemon();
     let ca_status = || voter.hivemind(&["ca", "show", "--json"]).json::<CaStatus>();
@@ -53,10 +54,8 @@ fn clients_with_the_old_ca_certificate_stay_connected_until_it_is_retired() {
             .success(),
     )
     .unwrap();
-    let (ca_file, credential_file) = (
-        ca_file.display().to_string(),
-        credential_file.display().to_string(),
-    );
+    let ca_file = ca_file.display().to_string();
+    let credential_file = credential_file.display().to_string();
     let status_with_old_ca = [
         "status",
         "--json",

@@ -52,10 +52,8 @@ fn a_second_daemon_names_the_process_that_uses_the_folder() {
 #[test]
 fn the_folder_is_locked_before_any_port_is_bound() {
     let host = Host::new();
-    let (peers, dns) = (
-        format!("127.0.0.1:{}", free_port()),
-        format!("127.0.0.1:{}", free_port()),
-    );
+    let peers = format!("127.0.0.1:{}", free_port());
+    let dns = format!("127.0.0.1:{}", free_port());
     let node_args = [
         "--listen",
         &peers,

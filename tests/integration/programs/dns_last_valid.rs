@@ -18,7 +18,8 @@ fn wait_until(description: &str, condition: impl Fn() -> bool) {
 fn the_last_valid_records_are_served_after_a_restart() {
     let (voter, _daemon) = Host::first_voter();
     let token = voter.create_token(&["--roles", "host,dns_processor", "--uses", "2"]);
-    let (dns, port) = (Host::new(), free_port());
+    let dns = Host::new();
+    let port = free_port();
     dns.join(
         &[
             &token,

@@ -11,7 +11,8 @@ fn address_in(line: &str) -> Option<&str> {
 }
 
 fn web(voter: &Host, name: &str, address: &str) -> (Host, Process) {
-    let (host, token) = (Host::new(), voter.create_token(&[]));
+    let host = Host::new();
+    let token = voter.create_token(&[]);
     host.join(&[&token], name).success();
     let file = format!("addresses = [\"{address}\"]\n\n[[service]]\nname = \"shop\"\nport = 80\n");
     let file =

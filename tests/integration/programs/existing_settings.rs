@@ -14,7 +14,8 @@ fn member(host: &Host, name: &str) -> Member {
 
 /// The settings of a node on loopback, in the folder of its host.
 fn settings(host: &Host, name: &str, more: &str) -> String {
-    let (port, data) = (free_port(), host.data_dir());
+    let port = free_port();
+    let data = host.data_dir();
     let http = "[http]\nlisten = \"127.0.0.1:0\"";
     format!(
         "# by hand\nname = \"{name}\"\nlisten = \"127.0.0.1:{port}\"\ndata_dir = \"{data}\"\n{more}\n{http}\n"

@@ -143,7 +143,8 @@ fn the_formats_stay_until_a_held_feature_is_released_and_enabled() {
             .stderr
             .contains("needs the feature records-2")
     );
-    let (long, deep) = ("k".repeat(513), ["a"; 33].join("/"));
+    let long = "k".repeat(513);
+    let deep = ["a"; 33].join("/");
     let with_long_keys = [
         &["kv", "set", &long, "1"][..],
         &["kv", "set", &deep, "1"],

@@ -47,10 +47,8 @@ fn is_member(members: &Value, name: &str) -> bool {
 fn a_daemon_waits_for_a_valid_token_and_then_joins_by_itself() {
     let (voter, _daemon) = Host::first_voter();
     let host = machine("web1", SHARED);
-    let (file, expired) = (
-        host.path("join-token"),
-        voter.create_token(&["--ttl", "1s"]),
-    );
+    let file = host.path("join-token");
+    let expired = voter.create_token(&["--ttl", "1s"]);
     let list = || voter.hivemind(&["token", "list"]).success();
     until(list, || (!list().contains(" min")).then_some(()));
     fs::write(&file, "nonsense").unwrap();

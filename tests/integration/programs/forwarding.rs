@@ -36,7 +36,8 @@ fn credential(voter: &Host, right: &str) -> String {
 fn a_plain_host_does_what_only_voters_can_if_it_has_a_credential() {
     let (voter, daemon) = Host::first_voter();
     let (host, _host_daemon) = plain_host(&voter, "web1");
-    let (admin, read) = (credential(&voter, "admin"), credential(&voter, "read"));
+    let admin = credential(&voter, "admin");
+    let read = credential(&voter, "read");
     let with = |file: &str, arguments: &[&str]| {
         host.hivemind(&[arguments, &["--credential-file", file]].concat())
     };
@@ -215,8 +216,8 @@ fn a_member_that_lies_gains_no_right() {
 #[test]
 fn tables_show_a_failed_host_and_json_only_on_request() {
     let (voter, _daemon) = Host::first_voter();
-    let ((host, _host_daemon), (failing, failing_daemon)) =
-        (plain_host(&voter, "web1"), plain_host(&voter, "web2"));
+    let (host, _host_daemon) = plain_host(&voter, "web1");
+    let (failing, failing_daemon) = plain_host(&voter, "web2");
     fs::write(
         failing.path("hosts.d/web.toml"),
         "addresses = ['10.0.0.2']\n[[service]]\nname = 'web'\nport = 80\n",

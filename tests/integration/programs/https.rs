@@ -165,7 +165,8 @@ fn https_needs_the_ca_certificate_the_expected_node_and_a_credential() {
 
 #[test]
 fn clients_get_the_operators_certificate_by_its_name_and_the_tool_that_of_the_node() {
-    let (voter, port) = (Host::new(), free_port());
+    let voter = Host::new();
+    let port = free_port();
     let [file, ca_file] = ["own.pem", "ca.pem"].map(|name| voter.path(name).display().to_string());
     voter
         .set_up(&[

@@ -103,7 +103,8 @@ fn an_interrupted_backup_continues_and_restores_all_records() {
     let daemon = host.start_daemon();
     assert_has_all(&host, &[]);
 
-    let (path, partial) = (host.path("backup"), host.path("backup.partial"));
+    let path = host.path("backup");
+    let partial = host.path("backup.partial");
     // Only complete files are kept, and the last one is cut below. After a crash, the records of
     // the newest files are in memory for a while.
     let back_up = || {

@@ -33,12 +33,11 @@ fn a_host_without_ipv6_joins_and_runs() {
     let (voter, _daemon) = Host::first_voter();
     let token = voter.create_token(&["--roles", "dns_processor"]);
     let dns = Host::new();
-    let (peer_port, dns_port) = (free_port(), free_port());
-    let (listen, address, data_dir) = (
-        format!("[::]:{peer_port}"),
-        format!("127.0.0.1:{peer_port}"),
-        dns.data_dir(),
-    );
+    let peer_port = free_port();
+    let dns_port = free_port();
+    let listen = format!("[::]:{peer_port}");
+    let address = format!("127.0.0.1:{peer_port}");
+    let data_dir = dns.data_dir();
     let dns_listen = format!("dns_processor.listen=127.0.0.1:{dns_port},[::1]:{dns_port}");
     let node_args = [
         "--name",

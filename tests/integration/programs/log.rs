@@ -89,7 +89,8 @@ fn private_keys(host: &Host) -> Vec<Vec<u8>> {
 
 /// An initialized first voter with a known HTTP port. Its daemon is not running.
 fn new_voter() -> (Host, u16) {
-    let (voter, port) = (Host::new(), free_port());
+    let voter = Host::new();
+    let port = free_port();
     voter.init_with_http(&format!("127.0.0.1:{port}")).success();
     (voter, port)
 }

@@ -454,7 +454,8 @@ fn many_keys_are_imported_listed_exported_and_deleted() {
 
 #[test]
 fn more_programs_can_wait_than_a_listener_has_connections() {
-    let (host, address) = (Host::new(), format!("127.0.0.1:{}", free_port()));
+    let host = Host::new();
+    let address = format!("127.0.0.1:{}", free_port());
     host.init_with_http(&address).success();
     let _daemon = host.start_daemon();
     let watch = |number| {

@@ -16,7 +16,8 @@ fn dns_servers_answer_with_registered_services_after_all_voters_are_gone() {
         "addresses = [\"10.0.0.1\"]\n",
     )
     .unwrap();
-    let (dns, port) = (Host::new(), free_port());
+    let dns = Host::new();
+    let port = free_port();
     let token = voter.create_token(&["--roles", "host,dns_processor,observer"]);
     let setting = format!("dns_processor.listen=127.0.0.1:{port}");
     dns.join(
@@ -116,7 +117,8 @@ fn dns_servers_answer_with_registered_services_after_all_voters_are_gone() {
 
 /// A new cluster whose only voter is a DNS server at the returned port.
 fn dns_voter() -> (Host, Process, u16) {
-    let (voter, port) = (Host::new(), free_port());
+    let voter = Host::new();
+    let port = free_port();
     let dns = format!("dns_processor.listen=127.0.0.1:{port}");
     voter
         .init_with(&["--roles", "host,dns_processor", "--set", &dns])
@@ -207,7 +209,8 @@ fn a_host_that_may_not_read_the_registry_has_a_problem_until_it_may() {
         "/srv/dm/host1",
         &instance("host1", "http://192.0.2.9/"),
     );
-    let (dns, port) = (Host::new(), free_port());
+    let dns = Host::new();
+    let port = free_port();
     let token = voter.create_token(&["--roles", "dns_processor", "--grant", "read global/other"]);
     dns.join(
         &[

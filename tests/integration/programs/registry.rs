@@ -388,7 +388,8 @@ fn each_signal_reaches_the_command_and_then_the_lock_is_free() {
 #[test]
 fn ctrl_c_ends_the_loop_of_a_shell_and_a_signal_ends_the_tool_on_a_terminal_that_is_not_read() {
     let (host, _daemon) = Host::first_voter();
-    let (mut terminal, mut shell) = (Terminal::new(), Command::new("setsid"));
+    let mut terminal = Terminal::new();
+    let mut shell = Command::new("setsid");
     let script =
         r#"for round in 1 2; do "$@" lock backup -- sh -c 'echo started; exec sleep 600'; done"#;
     shell

@@ -14,7 +14,8 @@ use crate::registered_services::wait_for_problem;
 
 #[test]
 fn sockets_and_generated_files_come_back_and_lost_data_is_a_problem() {
-    let (host, at) = (Host::new(), format!("127.0.0.1:{}", free_port()));
+    let host = Host::new();
+    let at = format!("127.0.0.1:{}", free_port());
     let hosts_file = format!("hosts_file.path={}", host.path("hosts").display());
     host.set_up(&[
         "init",

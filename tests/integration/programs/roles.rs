@@ -33,7 +33,8 @@ fn a_missing_role_is_reported_until_a_host_has_it_and_then_its_data_is_applied()
         "{doctor}"
     );
 
-    let (web, token) = (Host::new(), voter.create_token(&[]));
+    let web = Host::new();
+    let token = voter.create_token(&[]);
     web.join(&[&token], "web1").success();
     std::fs::write(
         web.path("hosts.d/web1.toml"),
@@ -77,7 +78,9 @@ fn a_missing_role_is_reported_until_a_host_has_it_and_then_its_data_is_applied()
 #[test]
 fn a_new_role_is_performed_as_soon_as_the_host_is_admitted_for_it() {
     let (voter, _voter_daemon) = Host::first_voter();
-    let (web, token, port) = (Host::new(), voter.create_token(&[]), free_port());
+    let web = Host::new();
+    let token = voter.create_token(&[]);
+    let port = free_port();
     web.join(&[&token], "web1").success();
     // This kills the daemon.
     drop(web.start_daemon());
@@ -165,7 +168,8 @@ fn an_invalid_role_or_setting_is_refused_before_anything_is_written() {
 
 #[test]
 fn a_node_runs_without_a_role_that_cannot_start_until_it_can() {
-    let (host, port) = (Host::new(), free_port());
+    let host = Host::new();
+    let port = free_port();
     let dns = format!("dns_processor.listen=127.0.0.1:{port}");
     host.init_with(&["--roles", "dns_processor", "--set", &dns])
         .success();

@@ -110,7 +110,8 @@ impl Cluster {
     /// A script that counts its starts in a file, says that it runs, and ends when the file `go`
     /// exists.
     pub(crate) fn gated_script(&self) -> String {
-        let (starts, go) = (self.voter.path("starts"), self.voter.path("go"));
+        let starts = self.voter.path("starts");
+        let go = self.voter.path("go");
         format!(
             "echo $HIVEMIND_SUBJECT >> {}; echo begin; until [ -e {} ]; do sleep 0.05; done; echo end",
             starts.display(),
@@ -154,7 +155,8 @@ pub(crate) fn assert_fails(output: &CommandOutput, status: i32, message: &str) {
 #[test]
 fn a_run_prints_the_output_of_each_host_and_every_node_knows_its_result() {
     let cluster = Cluster::new();
-    let ((web1, _one), (_web2, _two)) = (cluster.start("web1"), cluster.start("web2"));
+    let (web1, _one) = cluster.start("web1");
+    let (_web2, _two) = cluster.start("web2");
     let output = cluster.run_at(
         &cluster.voter,
         "--on web* --env A=b",
@@ -399,10 +401,8 @@ fn a_host_that_is_off_takes_its_commands_when_it_returns_unless_they_have_ended(
         ),
         &script,
     );
-    let (expired, cancelled) = (
-        cluster.detach("--on edge1 --expires 100ms", &script),
-        cluster.detach("--on edge1", &script),
-    );
+    let expired = cluster.detach("--on edge1 --expires 100ms", &script);
+    let cancelled = cluster.detach("--on edge1", &script);
     cluster
         .voter
         .hivemind(&["credential", "revoke", "ci"])
@@ -485,10 +485,8 @@ fn a_new_host_does_not_take_the_runs_of_an_evicted_one_with_its_name() {
 #[test]
 fn an_executable_in_the_folder_is_a_method() {
     let cluster = Cluster::new();
-    let (folder, script) = (
-        cluster.voter.path("methods"),
-        cluster.voter.path("methods/backup"),
-    );
+    let folder = cluster.voter.path("methods");
+    let script = cluster.voter.path("methods/backup");
     fs::create_dir(&folder).unwrap();
     fs::write(&script, "#!/bin/sh\n# Saves a database\necho saved $1\n").unwrap();
     fs::set_permissions(&script, fs::Permissions::from_mode(0o755)).unwrap();
@@ -532,10 +530,8 @@ fn an_executable_in_the_folder_is_a_method() {
 #[test]
 fn a_command_of_the_root_service_survives_a_crash_of_the_daemon() {
     let cluster = Cluster::new();
-    let (socket, settings) = (
-        cluster.voter.path("service.sock"),
-        cluster.voter.path("commands.toml"),
-    );
+    let socket = cluster.voter.path("service.sock");
+    let settings = cluster.voter.path("commands.toml");
     fs::write(
         &settings,
         format!(

@@ -18,7 +18,8 @@ pub(crate) fn saved_on_windows(text: &str) -> [Vec<u8>; 2] {
 
 #[test]
 fn each_reader_skips_a_byte_order_mark() {
-    let (host, at) = (Host::new(), format!("127.0.0.1:{}", free_port()));
+    let host = Host::new();
+    let at = format!("127.0.0.1:{}", free_port());
     host.init_with_http(&at).success();
     let _daemon = host.start_daemon();
     let [file, key] = ["file", "key"].map(|name| host.path(name).display().to_string());

@@ -35,7 +35,8 @@ pub(crate) fn credential(voter: &Host, name: &str, options: &[&str]) -> String {
 
 #[test]
 fn a_session_outlives_a_crash_of_the_voter_and_ends_with_its_host() {
-    let ((voter, daemon), web) = (Host::first_voter(), Host::new());
+    let (voter, daemon) = Host::first_voter();
+    let web = Host::new();
     web.join(&[&voter.create_token(&[])], "web1").success();
     let web_daemon = web.start_daemon();
     let create = |options: &str| {
@@ -44,10 +45,8 @@ fn a_session_outlives_a_crash_of_the_voter_and_ends_with_its_host() {
             .trim()
             .to_owned()
     };
-    let (tied, other) = (
-        create("tied --host web1 --delete-keys"),
-        create("other --ttl 1h"),
-    );
+    let tied = create("tied --host web1 --delete-keys");
+    let other = create("other --ttl 1h");
     let acquire = |session| {
         transact(
             &voter,
@@ -165,7 +164,8 @@ fn only_its_owner_and_those_with_all_its_grants_use_a_session_until_the_owner_is
 
 #[test]
 fn a_protected_key_is_in_no_answer_without_a_grant_on_its_path() {
-    let ((voter, _daemon), web) = (Host::first_voter(), Host::new());
+    let (voter, _daemon) = Host::first_voter();
+    let web = Host::new();
     web.join(&[&voter.create_token(&[])], "web1").success();
     let _web_daemon = web.start_daemon();
     let local = |path: &str| {
@@ -189,10 +189,8 @@ fn a_protected_key_is_in_no_answer_without_a_grant_on_its_path() {
         || (local("kv/db/password?").0 == 403).then_some(()),
     );
 
-    let (owner, admin) = (
-        credential(&voter, "owner", &["--grant", "write global/kv/db"]),
-        credential(&voter, "root", &["--right", "admin"]),
-    );
+    let owner = credential(&voter, "owner", &["--grant", "write global/kv/db"]);
+    let admin = credential(&voter, "root", &["--right", "admin"]);
     run(&voter, &format!("kv set db/password hunter3 {owner}")).success();
     web.poll(&["kv", "list"], |page: &Value| {
         page["records"]
@@ -266,10 +264,8 @@ fn a_protected_key_is_in_no_answer_without_a_grant_on_its_path() {
 
 #[test]
 fn an_instance_with_an_id_is_served_while_all_its_checks_pass_also_after_a_crash() {
-    let (host, [dns, consul]) = (
-        Host::new(),
-        [(); 2].map(|()| std::net::SocketAddr::from(([127, 0, 0, 1], free_port()))),
-    );
+    let host = Host::new();
+    let [dns, consul] = [(); 2].map(|()| std::net::SocketAddr::from(([127, 0, 0, 1], free_port())));
     let settings = format!(
         "--set dns_processor.listen={dns} --set dns_processor.zones=hive.,consul. --set consul_api.listen={consul}"
     );

@@ -28,7 +28,8 @@ fn errors_in_the_settings_file_have_status_2_and_a_line_number() {
 
 #[test]
 fn the_rate_limit_of_the_http_api_is_a_setting() {
-    let (host, at) = (Host::new(), format!("127.0.0.1:{}", free_port()));
+    let host = Host::new();
+    let at = format!("127.0.0.1:{}", free_port());
     host.init_with_http(&at).success();
     host.edit_settings("# max_rate = 200", "max_rate = 1");
     let _daemon = host.start_daemon();

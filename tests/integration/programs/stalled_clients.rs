@@ -46,7 +46,8 @@ fn peak_memory(daemon: &Process) -> u64 {
 
 #[test]
 fn clients_that_do_not_read_share_one_budget_and_others_are_served() {
-    let (host, address) = (Host::new(), format!("127.0.0.1:{}", free_port()));
+    let host = Host::new();
+    let address = format!("127.0.0.1:{}", free_port());
     host.init_with_http(&address).success();
     let daemon = host.start_daemon();
     let cap = Rlimit {
@@ -80,7 +81,8 @@ fn clients_that_do_not_read_share_one_budget_and_others_are_served() {
         ));
         receive(socket(&format!("PUT /api/v1/kv/k{number}"), "", &large));
     }
-    let (list, before) = (receive(tcp("GET /app", "")), peak_memory(&daemon));
+    let list = receive(tcp("GET /app", ""));
+    let before = peak_memory(&daemon);
 
     // As many as a listener accepts.
     let reads = [

@@ -44,7 +44,8 @@ impl Terminal {
 
     /// Reads until the text contains `expected`, and returns it.
     pub(crate) fn read_until(&mut self, expected: &str) -> String {
-        let (mut received, mut buffer) = (Vec::new(), [0; 4096]);
+        let mut received = Vec::new();
+        let mut buffer = [0; 4096];
         loop {
             let length = when_readable(&self.test_end).read(&mut buffer).unwrap();
             received.extend_from_slice(&buffer[..length]);
@@ -62,7 +63,8 @@ impl Terminal {
             program_end,
         } = self;
         drop(program_end);
-        let (mut received, mut buffer) = (Vec::new(), [0; 4096]);
+        let mut received = Vec::new();
+        let mut buffer = [0; 4096];
         // Reading fails once the other end is closed.
         while let Ok(length @ 1..) = when_readable(&mut test_end).read(&mut buffer) {
             received.extend_from_slice(&buffer[..length]);

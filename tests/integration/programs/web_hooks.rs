@@ -251,7 +251,8 @@ fn a_url_with_a_query_and_without_a_path_is_delivered() {
 #[test]
 fn a_hook_that_only_a_host_without_the_grant_can_deliver_is_a_problem_until_it_has_it_again() {
     let (voter, _daemon) = Host::first_voter();
-    let (web, grant) = (Host::new(), "write global/registry");
+    let web = Host::new();
+    let grant = "write global/registry";
     web.join(&[&voter.create_token(&["--grant", grant])], "web1")
         .success();
     let web_daemon = web.start_daemon();

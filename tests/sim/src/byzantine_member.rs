@@ -289,7 +289,8 @@ mod tests {
                 node: NodeId::new(1, 3),
             },
         );
-        let (epoch, chain) = (header().epoch, event.chain_after(&Digest256::default()));
+        let epoch = header().epoch;
+        let chain = event.chain_after(&Digest256::default());
         let signature = voter.sign(&Checkpoint::digest(
             ClusterId(7),
             epoch,
@@ -313,8 +314,9 @@ mod tests {
 
     #[test]
     fn forged_events_have_no_valid_signature_of_a_voter() {
-        let (keys, mut member, mut forged_count) =
-            (SimKeys::new(1, 5), ByzantineMember::new(Rng::new(3)), 0);
+        let keys = SimKeys::new(1, 5);
+        let mut member = ByzantineMember::new(Rng::new(3));
+        let mut forged_count = 0;
         let genuine = Frame::decode(&push(), Channel::Ordered)
             .expect("our own frame")
             .message;
@@ -349,11 +351,9 @@ mod tests {
 
     #[test]
     fn forged_configs_have_no_valid_signature_of_their_host() {
-        let (host, keys, mut member) = (
-            SimKeys::new(1, 3),
-            SimKeys::new(1, 5),
-            ByzantineMember::new(Rng::new(3)),
-        );
+        let host = SimKeys::new(1, 3);
+        let keys = SimKeys::new(1, 5);
+        let mut member = ByzantineMember::new(Rng::new(3));
         let config = HostConfig {
             node: NodeId::new(1, 3),
             seq: Seq(4),
@@ -394,7 +394,8 @@ mod tests {
 
     #[test]
     fn other_messages_are_not_altered() {
-        let (keys, mut member) = (SimKeys::new(1, 5), ByzantineMember::new(Rng::new(3)));
+        let keys = SimKeys::new(1, 5);
+        let mut member = ByzantineMember::new(Rng::new(3));
         let genuine = frame(Message::Events(EventsMessage::ResyncRequest));
         for _ in 0..50 {
             for bytes in member.tamper(&keys, Channel::Bulk, genuine.clone()).frames {

@@ -188,11 +188,9 @@ fn run_with_progress(
     scenario::run_traced(run_options, |_| {}, traced, &mut |world: &World| {
         if last_progress.elapsed() >= PROGRESS_INTERVAL {
             last_progress = real_now();
-            let (now, events, samples) = (
-                world.now().since_origin().as_secs(),
-                world.last_committed(),
-                sample_count(world),
-            );
+            let now = world.now().since_origin().as_secs();
+            let events = world.last_committed();
+            let samples = sample_count(world);
             // A failed progress message must not end the run.
             let _ = with_stderr(stderr, |stderr| {
                 writeln!(
@@ -296,12 +294,11 @@ mod tests {
             "voter1,nobody",
         ])
         .args;
-        let (mut stdout, mut stderr) = (Vec::new(), Vec::new());
+        let mut stdout = Vec::new();
+        let mut stderr = Vec::new();
         assert!(run_all(&args, &mut stdout, &mut stderr).expect("a vector accepts all writes"));
-        let (stdout, stderr) = (
-            String::from_utf8_lossy(&stdout),
-            String::from_utf8_lossy(&stderr),
-        );
+        let stdout = String::from_utf8_lossy(&stdout);
+        let stderr = String::from_utf8_lossy(&stderr);
         let is_traced = |name| {
             stdout
                 .lines()

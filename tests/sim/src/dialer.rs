@@ -176,7 +176,8 @@ impl Dialer {
             .dials
             .get_mut(&to)
             .expect("a queued peer has an attempt");
-        (dial.number, dial.state) = (self.last_number, DialState::Dialing);
+        dial.number = self.last_number;
+        dial.state = DialState::Dialing;
         Some((to, self.last_number))
     }
 
@@ -389,7 +390,8 @@ mod tests {
 
     #[test]
     fn the_backoff_grows_with_each_failed_attempt() {
-        let (mut dialer, mut rng) = (Dialer::default(), Rng::new(1));
+        let mut dialer = Dialer::default();
+        let mut rng = Rng::new(1);
         let mut now = at(0);
         for pause_ms in [50, 100, 200] {
             send(&mut dialer, now, 1, Channel::Ordered, "x");
@@ -413,7 +415,8 @@ mod tests {
 
     #[test]
     fn another_attempt_runs_until_a_peer_that_refused_is_dialed_again() {
-        let (mut dialer, mut rng) = (Dialer::default(), Rng::new(1));
+        let mut dialer = Dialer::default();
+        let mut rng = Rng::new(1);
         for to in 1..=3 {
             send(&mut dialer, at(0), to, Channel::Ordered, "x");
         }

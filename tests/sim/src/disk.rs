@@ -291,8 +291,9 @@ impl SimDisk {
 
     /// Returns a copy of all durable data, to restore it later.
     pub fn backup(&self) -> SimDisk {
-        let (pending, unsynced_changes, files) =
-            (VecDeque::new(), VecDeque::new(), self.files.copy());
+        let pending = VecDeque::new();
+        let unsynced_changes = VecDeque::new();
+        let files = self.files.copy();
         SimDisk {
             pending,
             unsynced_changes,

@@ -137,10 +137,8 @@ impl LeaseCandidates {
         if !candidate.connection.is_free(world) {
             return Ok(());
         }
-        let (stream, subject) = (
-            StreamName::new(DEFAULT_TABLE).expect("a valid name"),
-            Subject::new(KEY).expect("a valid key"),
-        );
+        let stream = StreamName::new(DEFAULT_TABLE).expect("a valid name");
+        let subject = Subject::new(KEY).expect("a valid key");
         let lifetime_ms = u64::try_from(LIFETIME.as_millis()).expect("a second");
         let write = |record| RegionCommand::Write {
             stream: stream.clone(),
@@ -150,7 +148,8 @@ impl LeaseCandidates {
         };
         let (purpose, command) = match (candidate.lease, candidate.works_until) {
             (None, _) => {
-                let (expected, lifetime_ms) = (Some(Revision(0)), Some(lifetime_ms));
+                let expected = Some(Revision(0));
+                let lifetime_ms = Some(lifetime_ms);
                 let record = NewRecord {
                     expected,
                     lifetime_ms,

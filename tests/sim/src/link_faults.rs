@@ -159,7 +159,9 @@ mod tests {
 
     #[test]
     fn a_one_way_cut_affects_one_direction_and_is_remembered_for_both() {
-        let (a, b, c) = (Slot(1), Slot(70), Slot(3));
+        let a = Slot(1);
+        let b = Slot(70);
+        let c = Slot(3);
         let mut faults = LinkFaults::default();
         faults.cut(NodeSet::of(&[a]), NodeSet::of(&[b]));
         assert!(faults.is_cut(a, b) && !faults.is_cut(b, a) && !faults.is_cut(a, c));

@@ -55,8 +55,9 @@ mod tests {
 
     #[test]
     fn only_timely_answers_get_in() {
-        let ([inside, other_inside, peer, stranger], now, mut routers) =
-            ([0, 1, 2, 3].map(Slot), Time::ZERO, Routers::default());
+        let [inside, other_inside, peer, stranger] = [0, 1, 2, 3].map(Slot);
+        let now = Time::ZERO;
+        let mut routers = Routers::default();
         routers.add(inside);
         routers.add(other_inside);
         assert!(!routers.pass(now, peer, inside));

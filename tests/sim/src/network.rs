@@ -128,7 +128,8 @@ pub struct Network {
 impl Network {
     /// Creates a network without nodes.
     pub fn new(profile: FaultProfile, rng: Rng) -> Self {
-        let (limits, link_faults) = (TransportLimits::default(), LinkFaults::default());
+        let limits = TransportLimits::default();
+        let link_faults = LinkFaults::default();
         Network {
             profile,
             rng,
@@ -646,7 +647,10 @@ mod tests {
     fn the_ordered_stream_keeps_its_order_under_loss_and_datagrams_do_not() {
         let mut network = pair(FaultLevel::Lan);
         let mut last = Time::ZERO;
-        let (mut lost, mut twice, mut overtaken, mut newest) = (0, 0, 0, Time::ZERO);
+        let mut lost = 0;
+        let mut twice = 0;
+        let mut overtaken = 0;
+        let mut newest = Time::ZERO;
         for step in 0..20_000 {
             let now = Time::from_origin(Duration::from_micros(100 * step));
             match send(&mut network, now, A, B, Channel::Ordered) {
@@ -792,7 +796,9 @@ mod tests {
             Delivery::Arrives { first, .. } => first,
             other => panic!("{other:?}"),
         };
-        let (first, second, opposite) = (arrival(A, B), arrival(A, B), arrival(B, A));
+        let first = arrival(A, B);
+        let second = arrival(A, B);
+        let opposite = arrival(B, A);
         assert!(opposite < millis(20) && millis(500) < first && first <= second);
         assert_eq!(
             [100, 900].map(|now| network.last_disconnected(B, A, millis(now))),

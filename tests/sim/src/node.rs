@@ -339,14 +339,14 @@ impl SimNode {
         workers
             .iter()
             .for_each(|workers| machine.use_workers(Arc::clone(workers) as _));
-        let (since, previous_node) = (
-            Some(now),
-            self.disk
-                .identity()
-                .map(|identity| identity.node)
-                .filter(|node| !node.is_none()),
-        );
-        let (directory, zone) = (None, None);
+        let since = Some(now);
+        let previous_node = self
+            .disk
+            .identity()
+            .map(|identity| identity.node)
+            .filter(|node| !node.is_none());
+        let directory = None;
+        let zone = None;
         self.disk.are_group_logs_closed = false;
         self.process = Some(Box::new(Process {
             machine,
@@ -377,7 +377,10 @@ impl SimNode {
             .position
             .map(|position| position.to_string())
             .unwrap_or_default();
-        let (name, node, phase, term) = (&self.name, status.node, status.phase, status.term);
+        let name = &self.name;
+        let node = status.node;
+        let phase = status.phase;
+        let term = status.term;
         let raft = format!(
             "{:?} in term {term} with leader {:?}",
             status.voting_status, status.leader

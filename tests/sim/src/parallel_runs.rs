@@ -40,7 +40,9 @@ pub fn run_all_with<T: Send, E>(
     let (sender, receiver) = sync_channel(threads);
     thread::scope(|scope| {
         for _ in 0..threads {
-            let (runs, run_one, sender) = (&runs, &run_one, sender.clone());
+            let runs = &runs;
+            let run_one = &run_one;
+            let sender = sender.clone();
             scope.spawn(move || {
                 while let Some((number, options)) = next(runs) {
                     if sender.send((number, run_one(options))).is_err() {
@@ -50,7 +52,8 @@ pub fn run_all_with<T: Send, E>(
             });
         }
         drop(sender);
-        let (mut next_number, mut finished) = (0, BTreeMap::new());
+        let mut next_number = 0;
+        let mut finished = BTreeMap::new();
         for (number, result) in receiver {
             finished.insert(number, result);
             while let Some(result) = finished.remove(&next_number) {
@@ -87,7 +90,8 @@ mod tests {
 
     #[test]
     fn results_keep_the_order_of_the_runs() {
-        let (others, changed) = (Mutex::new(0), Condvar::new());
+        let others = Mutex::new(0);
+        let changed = Condvar::new();
         // With one thread per core, all others finish before the first run does.
         let others_at_once = thread::available_parallelism().map_or(1, usize::from) - 1;
         let run_one = |options: SimRunOptions| {

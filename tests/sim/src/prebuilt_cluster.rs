@@ -145,7 +145,8 @@ mod tests {
             );
         }
         world.prebuild_cluster(3, false);
-        let (last_event, ids) = (world.last_committed(), 1..=120);
+        let last_event = world.last_committed();
+        let ids = 1..=120;
         (0..120).for_each(|slot| world.start(Slot(slot)).expect("its disk is complete"));
         let health = HealthChecker::new(world.now(), &Settings::default(), BTreeSet::new());
         while !health.check(&world).expect("within the bounds") {

@@ -220,11 +220,9 @@ impl Watcher {
         if !self.connection.is_free(world) {
             return Ok(());
         }
-        let (stream, filter, limit) = (
-            self.stream.clone(),
-            self.filter.clone(),
-            1 + rng.below(20) as u32,
-        );
+        let stream = self.stream.clone();
+        let filter = self.filter.clone();
+        let limit = 1 + rng.below(20) as u32;
         let query = RegionQuery::Records {
             stream,
             filter,
@@ -298,7 +296,8 @@ impl LeaseHolder {
                 lifetime_ms,
             }),
             None => {
-                let (expected, lifetime_ms) = (Some(Revision(0)), Some(lifetime_ms));
+                let expected = Some(Revision(0));
+                let lifetime_ms = Some(lifetime_ms);
                 write(
                     DEFAULT_TABLE,
                     NewRecord {

@@ -76,10 +76,8 @@ impl Holder {
                 LaterCommand::Session(SessionCommand::Create(id, _, tie), _),
                 RegionReply::Result(RegionResult::Done),
             ) => {
-                (self.session, self.has_keys) = (
-                    Some((id, if tie.is_some() { 0 } else { LIFETIME_MS })),
-                    false,
-                );
+                self.session = Some((id, if tie.is_some() { 0 } else { LIFETIME_MS }));
+                self.has_keys = false;
             }
             (
                 LaterCommand::Session(SessionCommand::Renew(_), _),
@@ -92,7 +90,8 @@ impl Holder {
             (_, RegionReply::Result(RegionResult::Refused(_))) => self.session = None,
             (_, RegionReply::Outcome(outcome)) => match outcome.failures[..] {
                 [] => {
-                    (self.has_keys, self.works_until) = (true, end_of_delay(asked_at, 0));
+                    self.has_keys = true;
+                    self.works_until = end_of_delay(asked_at, 0);
                     return Ok(true);
                 }
                 [(_, first), (_, second)] if first == second => {
@@ -136,13 +135,11 @@ impl Holder {
             }
             // A former session expires.
             (None, ..) | (_, true, 1) => {
-                let (id, view) = (
-                    SessionId(u128::from(rng.next()).to_be_bytes()),
-                    world
-                        .node(world.last_active())
-                        .view()
-                        .filter(|_| rng.below(3) == 0),
-                );
+                let id = SessionId(u128::from(rng.next()).to_be_bytes());
+                let view = world
+                    .node(world.last_active())
+                    .view()
+                    .filter(|_| rng.below(3) == 0);
                 let session = Session {
                     name: id.to_string(),
                     lifetime_ms: Some(LIFETIME_MS),

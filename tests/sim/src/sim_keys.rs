@@ -62,8 +62,10 @@ mod tests {
 
     #[test]
     fn a_signature_is_valid_for_one_key_and_one_digest() {
-        let (alice, bob) = (SimKeys::new(7, 1), SimKeys::new(7, 2));
-        let (one, two) = (Digest256([1; 32]), Digest256([2; 32]));
+        let alice = SimKeys::new(7, 1);
+        let bob = SimKeys::new(7, 2);
+        let one = Digest256([1; 32]);
+        let two = Digest256([2; 32]);
         let signature = alice.sign(&one);
         assert!(bob.verify(&alice.public(), &one, &signature));
         assert!(!bob.verify(&alice.public(), &two, &signature));

@@ -125,11 +125,9 @@ pub fn line(result: &RunResult, cost: RunCost) -> String {
         None => "ok",
         Some(_) => "VIOLATION",
     };
-    let (nodes, events, time) = (
-        result.options.nodes,
-        result.events,
-        time(result.virtual_time, cost),
-    );
+    let nodes = result.options.nodes;
+    let events = result.events;
+    let time = time(result.virtual_time, cost);
     format!(
         "seed {}: {verdict}; {nodes} nodes; {events} events; {time}; trace {}\n",
         result.options.seed, result.trace
@@ -242,15 +240,11 @@ fn row(out: &mut String, title: &str, what: &str) {
 }
 
 fn time(virtual_time: Duration, cost: RunCost) -> String {
-    let (simulated, real, speed) = (
-        virtual_time.as_secs_f64(),
-        cost.real.as_secs_f64(),
-        cost.speed(virtual_time),
-    );
-    let (millis, peak) = (
-        cost.per_virtual_second(virtual_time).as_secs_f64() * 1e3,
-        cost.peak_kib / 1024,
-    );
+    let simulated = virtual_time.as_secs_f64();
+    let real = cost.real.as_secs_f64();
+    let speed = cost.speed(virtual_time);
+    let millis = cost.per_virtual_second(virtual_time).as_secs_f64() * 1e3;
+    let peak = cost.peak_kib / 1024;
     format!(
         "{simulated:.1} s virtual in {real:.1} s real: {speed:.1} times real time, {millis:.1} ms a second; peak memory {peak} MiB"
     )
@@ -276,7 +270,8 @@ fn resync_costs(out: &mut String, costs: &[ResyncCost]) {
     let missing: u64 = costs.iter().map(|cost| cost.missing_bytes).sum();
     let sent: u64 = costs.iter().map(|cost| cost.sent_bytes).sum();
     if missing > 0 {
-        let (times, ratio) = (costs.len(), sent as f64 / missing as f64);
+        let times = costs.len();
+        let ratio = sent as f64 / missing as f64;
         row(
             out,
             "resync",

@@ -182,10 +182,12 @@ mod tests {
 
     #[test]
     fn slower_settings_and_larger_clusters_have_longer_bounds() {
-        let (settings, mut slower) = (Settings::default(), Settings::default());
+        let settings = Settings::default();
+        let mut slower = Settings::default();
         slower.raft.proposal_timeout *= 2;
         slower.membership.probe_period *= 2;
-        let (bounds, longer) = (TimeBounds::new(&settings, 48), TimeBounds::new(&slower, 48));
+        let bounds = TimeBounds::new(&settings, 48);
+        let longer = TimeBounds::new(&slower, 48);
         assert!(
             longer.position() > bounds.position()
                 && longer.removal() > bounds.removal()

@@ -9,7 +9,9 @@ const SEEDS: u64 = 12;
 
 #[test]
 fn runs_without_a_bug_have_no_violation_although_much_was_checked() {
-    let (mut fenced, mut completed, mut region_replies) = (0, 0, 0);
+    let mut fenced = 0;
+    let mut completed = 0;
+    let mut region_replies = 0;
     for seed in seeds(SEEDS) {
         let mut run = ShortChaos::new(seed, short_chaos::fast_settings());
         if let Err(violation) = run.run() {

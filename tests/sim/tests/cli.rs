@@ -54,7 +54,8 @@ fn one_seed_gives_one_trace_in_every_process() {
             faults,
             "--json",
         ];
-        let (first, second) = (run_without_violation(&args), run_without_violation(&args));
+        let first = run_without_violation(&args);
+        let second = run_without_violation(&args);
         let trace = |runs: &[Value]| runs[0]["trace"].as_str().expect("a trace").to_owned();
         assert_eq!(trace(&first), trace(&second), "{scenario}");
         let other = run_without_violation(&[

@@ -74,7 +74,8 @@ impl ShortChaos<'_> {
             };
             world.add(NodeName::new(&text).expect("a valid name"), kind, sections);
         }
-        let (clients, region_clients) = (Clients::new(rng.fork()), RegionClients::new(rng.fork()));
+        let clients = Clients::new(rng.fork());
+        let region_clients = RegionClients::new(rng.fork());
         ShortChaos {
             world,
             rng,

@@ -40,11 +40,9 @@ impl Host {
         let folder = tempfile::tempdir().unwrap();
         let service_manager = UnixDatagram::bind(folder.path().join("notify")).unwrap();
         service_manager.set_read_timeout(Some(TIMEOUT)).unwrap();
-        let (name, namespaces, address) = (
-            "eu1".to_owned(),
-            Namespaces::default(),
-            Ipv4Addr::LOCALHOST.into(),
-        );
+        let name = "eu1".to_owned();
+        let namespaces = Namespaces::default();
+        let address = Ipv4Addr::LOCALHOST.into();
         Host {
             name,
             namespaces,
@@ -234,7 +232,8 @@ impl Host {
     /// Lets the wall clock of all processes jump, also of running ones if this was called before
     /// they started.
     pub fn jump_clock(&self, clock: &str) {
-        let (new, file) = (self.path("new-clock"), self.path("clock"));
+        let new = self.path("new-clock");
+        let file = self.path("clock");
         fs::write(&new, clock).unwrap();
         fs::rename(new, &file).unwrap();
         self.set_clock(file.to_str().unwrap());

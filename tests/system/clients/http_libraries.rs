@@ -14,7 +14,8 @@ use hivemind_test_support::time_limit::TimedCommand as _;
 /// one client, and prints each status.
 #[test]
 fn refusals_during_an_upload_and_conditions_reach_each_library() {
-    let (host, at) = (Host::new(), format!("127.0.0.1:{}", free_port()));
+    let host = Host::new();
+    let at = format!("127.0.0.1:{}", free_port());
     host.init_with_http(&at).success();
     host.edit_settings("# anonymous = \"read\"", "anonymous = \"write\"");
     let _daemon = host.start_daemon();
@@ -92,7 +93,8 @@ fn a_check_without_verification_accepts_any_certificate_and_one_with_it_says_why
                 .unwrap(),
         )
         .success();
-        let (port, mut server) = (free_port(), Command::new("openssl"));
+        let port = free_port();
+        let mut server = Command::new("openssl");
         server.args(
             format!(
                 "s_server -quiet -www -accept 127.0.0.1:{port} -cert {name}.pem -key {name}.key"

@@ -71,7 +71,8 @@ impl Proxy {
             settings,
         ]
         .concat();
-        let (listen, data_dir) = (format!("127.0.0.1:{}", free_port()), proxy.voter.data_dir());
+        let listen = format!("127.0.0.1:{}", free_port());
+        let data_dir = proxy.voter.data_dir();
         let mut init = vec![
             "init",
             "--name",
@@ -203,10 +204,8 @@ fn with_a_resolver_nginx_learns_new_addresses_without_a_reload() {
 #[test]
 fn a_registered_service_gets_requests_until_it_is_deleted() {
     let proxy = Proxy::new("", &[]);
-    let (port, other) = (
-        start_backend("127.0.0.1:0", "published"),
-        start_backend("127.0.0.1:0", "registered"),
-    );
+    let port = start_backend("127.0.0.1:0", "published");
+    let other = start_backend("127.0.0.1:0", "registered");
     let _daemon = proxy.voter.start_daemon();
     send(
         &proxy.voter,

@@ -83,7 +83,8 @@ async fn another_voter_delivers_if_the_node_of_a_hook_is_gone() {
         .unwrap()
         .serve(node.handle().clone())
     };
-    let (server, other) = (serve(&second), serve(&third));
+    let server = serve(&second);
+    let other = serve(&third);
     let listener = TcpListener::bind((address, 0)).await.unwrap();
     let body = format!(
         r#"{{"name":"a","endpoint":"http://{}/"}}"#,

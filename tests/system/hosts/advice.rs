@@ -79,10 +79,8 @@ struct Machine {
 
 impl Machine {
     fn new(network: &VirtualNetwork, number: usize, folder: &Path) -> Self {
-        let (name, namespaces) = (
-            MACHINES[number - 1],
-            network.add_host(number).with_own_mounts(),
-        );
+        let name = MACHINES[number - 1];
+        let namespaces = network.add_host(number).with_own_mounts();
         let machine = Machine {
             name,
             folder: folder.to_owned(),
@@ -171,7 +169,8 @@ impl Drop for Machine {
 
 #[test]
 fn the_recommended_commands_work_as_printed() {
-    let (network, folder) = (VirtualNetwork::new(), tempfile::tempdir().unwrap());
+    let network = VirtualNetwork::new();
+    let folder = tempfile::tempdir().unwrap();
     let machines = (1..=MACHINES.len()).map(|number| Machine::new(&network, number, folder.path()));
     let mut machines: BTreeMap<&str, Machine> =
         machines.map(|machine| (machine.name, machine)).collect();
@@ -313,7 +312,8 @@ fn is_run_by(line: &str, arguments: &str) -> bool {
 
 #[test]
 fn every_recommended_command_is_in_the_script() {
-    let (mut files, script) = (Vec::new(), script());
+    let mut files = Vec::new();
+    let script = script();
     texts(&repository(), &mut files);
     let commands: BTreeSet<String> = files.iter().flat_map(|file| recommended_in(file)).collect();
     assert!(

@@ -29,11 +29,9 @@ impl BackedUpCluster {
         let cluster = Cluster::new(5, Family::V4);
         let new_machine = Host::in_network(&cluster.network, 6, Family::V4);
         let path = |name: &str| new_machine.path(name).display().to_string();
-        let (backup, key_file, passphrase_file) = (
-            path("cluster.backup"),
-            path("recovery-key"),
-            path("passphrase"),
-        );
+        let backup = path("cluster.backup");
+        let key_file = path("recovery-key");
+        let passphrase_file = path("passphrase");
         fs::write(&key_file, &cluster.recovery_key).unwrap();
         fs::write(&passphrase_file, format!("{PASSPHRASE}\n")).unwrap();
         let created = BackedUpCluster {
@@ -287,14 +285,12 @@ fn a_restore_goes_back_to_the_records_of_a_running_region_on_request() {
                     .iter()
                     .any(|copy| copy.host == "h4" && !copy.set_aside)
         });
-    let (host, copy) = (
-        &backed_up.cluster.hosts[3],
-        found
-            .copies
-            .iter()
-            .find(|copy| copy.host == "h4" && copy.set_aside)
-            .unwrap(),
-    );
+    let host = &backed_up.cluster.hosts[3];
+    let copy = found
+        .copies
+        .iter()
+        .find(|copy| copy.host == "h4" && copy.set_aside)
+        .unwrap();
     let file = host.path("data/set-aside/1");
     until(
         || "the copy has a file".to_owned(),
@@ -319,10 +315,8 @@ fn a_restore_goes_back_to_the_records_of_a_running_region_on_request() {
 #[test]
 fn a_host_that_joined_after_the_backup_brings_its_region_back() {
     let mut backed_up = BackedUpCluster::new(&[]);
-    let (first, late) = (
-        &backed_up.cluster.hosts[0],
-        Host::in_network(&backed_up.cluster.network, 7, Family::V4),
-    );
+    let first = &backed_up.cluster.hosts[0];
+    let late = Host::in_network(&backed_up.cluster.network, 7, Family::V4);
     let token = |voter: &Host| {
         voter
             .hivemind(&["token", "create", "--regions", "eu"])
@@ -396,10 +390,8 @@ fn a_region_is_not_recovered_from_a_backup_while_one_of_its_voters_runs() {
     let _daemon = backed_up.new_machine.start_daemon();
     follow(&backed_up.cluster, 3, "2.");
 
-    let (survivor, recover) = (
-        &backed_up.cluster.hosts[3],
-        ["region", "recover", "eu", "--yes"],
-    );
+    let survivor = &backed_up.cluster.hosts[3];
+    let recover = ["region", "recover", "eu", "--yes"];
     let refused = backed_up.new_machine.hivemind(&recover);
     assert!(
         refused.status == 1
@@ -462,11 +454,9 @@ fn reachable(list: &Members) -> usize {
 #[test]
 fn a_new_machine_restores_the_cluster_and_the_remaining_hosts_follow() {
     let mut backed_up = BackedUpCluster::new(&[]);
-    let (backup, passphrase_file, key_file) = (
-        backed_up.backup.clone(),
-        backed_up.passphrase_file.clone(),
-        backed_up.key_file.clone(),
-    );
+    let backup = backed_up.backup.clone();
+    let passphrase_file = backed_up.passphrase_file.clone();
+    let key_file = backed_up.key_file.clone();
     let with_key = [
         "backup",
         &backup,

@@ -54,7 +54,8 @@ impl Cluster {
                 .trim()
                 .to_owned()
         };
-        let (voter_token, host_token) = (create_token(&["--voter"]), create_token(&[]));
+        let voter_token = create_token(&["--voter"]);
+        let host_token = create_token(&[]);
         for (index, host) in hosts.iter().enumerate().skip(1) {
             let output = if index < VOTERS {
                 host.set_up(&["join", &voter_token, "--voter"])

@@ -35,7 +35,8 @@ fn no_acknowledged_change_is_lost_by_crashes() {
     let kills = std::env::var("HIVEMIND_KILLS").map_or(DEFAULT_KILLS, |text| text.parse().unwrap());
     let mut cluster = Cluster::new(VOTERS, Family::V4);
     let before = cluster.member_ids();
-    let (hosts, daemons) = (&cluster.hosts, &mut cluster.daemons);
+    let hosts = &cluster.hosts;
+    let daemons = &mut cluster.daemons;
     let ledger = under_load(hosts, |load| {
         for kill in 0..kills {
             let index = kill % VOTERS;

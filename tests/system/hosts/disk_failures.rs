@@ -273,7 +273,8 @@ fn a_queue_that_fills_a_small_disk_leaves_room_for_keys_and_for_a_start() {
 #[test]
 fn damage_that_a_backup_finds_is_a_problem() {
     let cluster = Cluster::new(1, Family::V4);
-    let (host, folder) = (&cluster.hosts[0], cluster.hosts[0].data_dir());
+    let host = &cluster.hosts[0];
+    let folder = cluster.hosts[0].data_dir();
     create_log(host);
     // The node verifies the file with the lowest name by itself.
     let second_file = || {
@@ -400,10 +401,8 @@ fn a_leader_whose_disk_fills_under_load_loses_no_acknowledged_change() {
     others
         .iter()
         .for_each(|index| remount_disk(&cluster.hosts[*index], "size=64m"));
-    let (host, mut daemon) = (
-        &cluster.hosts[leader],
-        cluster.daemons[leader].take().unwrap(),
-    );
+    let host = &cluster.hosts[leader];
+    let mut daemon = cluster.daemons[leader].take().unwrap();
     let ledger = under_load(&cluster.hosts, |load| {
         load.wait_for_acknowledged(5);
         fill_disk(host);
@@ -444,10 +443,12 @@ fn a_daemon_whose_disk_becomes_read_only_stops_and_recovers() {
                 .then_some(())
         },
     );
-    let (hosts, daemons) = (&cluster.hosts, &mut cluster.daemons);
+    let hosts = &cluster.hosts;
+    let daemons = &mut cluster.daemons;
     let ledger = under_load(&hosts[..VOTERS], |load| {
         for index in [plain_host, 0] {
-            let (host, mut daemon) = (&hosts[index], daemons[index].take().unwrap());
+            let host = &hosts[index];
+            let mut daemon = daemons[index].take().unwrap();
             load.wait_for_acknowledged(3);
             make_read_only(host);
             // Publishing the new file writes to the disk.

@@ -114,7 +114,8 @@ fn a_lock_never_has_two_holders_although_hosts_are_disconnected_and_clocks_jump(
         let (next, host) = contest.next_holder(token);
         assert_ne!(host, holder);
         cluster.network.set_connected(holder + 1, true);
-        (token, holder) = (next, host);
+        token = next;
+        holder = host;
     }
     cluster.wait_until_healthy();
     let timeline = contest.timeline();

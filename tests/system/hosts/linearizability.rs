@@ -106,12 +106,11 @@ fn run_client(host: &Host, key: &str, number: u64, history: &History, progress: 
 fn operations_are_linearizable_while_daemons_with_files_are_killed_and_cut_off() {
     let mut cluster = Cluster::new(VOTERS, Family::V4);
     for round in 0..4 {
-        let (key, history, progress) = (
-            format!("key{round}"),
-            Mutex::new(LinearizabilityTester::new(Key::default())),
-            AtomicUsize::new(0),
-        );
-        let (victim, is_killed) = (cluster.leader(&[0, 1, 2]), round % 2 == 0);
+        let key = format!("key{round}");
+        let history = Mutex::new(LinearizabilityTester::new(Key::default()));
+        let progress = AtomicUsize::new(0);
+        let victim = cluster.leader(&[0, 1, 2]);
+        let is_killed = round % 2 == 0;
         let Cluster {
             hosts,
             daemons,
@@ -120,7 +119,9 @@ fn operations_are_linearizable_while_daemons_with_files_are_killed_and_cut_off()
         } = &mut cluster;
         thread::scope(|scope| {
             for (number, host) in (0..).zip(hosts.iter()) {
-                let (key, history, progress) = (&key, &history, &progress);
+                let key = &key;
+                let history = &history;
+                let progress = &progress;
                 scope.spawn(move || run_client(host, key, number, history, progress));
             }
             let wait_for = |count| {

@@ -81,10 +81,8 @@ impl Load<'_> {
         let mut number = 0;
         while !self.is_done.load(Ordering::Relaxed) {
             number += 1;
-            let (label, host) = (
-                format!("load {number}"),
-                &self.voters[number % self.voters.len()],
-            );
+            let label = format!("load {number}");
+            let host = &self.voters[number % self.voters.len()];
             let output =
                 host.hivemind(&["credential", "create", &label, "--right", "read", "--json"]);
             match output.status {
@@ -163,8 +161,9 @@ impl Ledger {
 
 impl std::fmt::Display for Ledger {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        let (existing, absent, unknown) =
-            (self.existing.len(), self.absent.len(), self.unknown.len());
+        let existing = self.existing.len();
+        let absent = self.absent.len();
+        let unknown = self.unknown.len();
         write!(
             f,
             "acknowledged: {}, existing: {existing}, absent: {absent}, unknown: {unknown}",

@@ -92,10 +92,8 @@ fn a_host_behind_nat_stays_a_member_until_it_fails() {
             "host,dns_processor",
         ])
         .success();
-    let ((ship, router), (lost, _other_router)) = (
-        host_behind_nat(&cluster.network, 4),
-        host_behind_nat(&cluster.network, 5),
-    );
+    let (ship, router) = host_behind_nat(&cluster.network, 4);
+    let (lost, _other_router) = host_behind_nat(&cluster.network, 5);
     let refused = join(&ship, &token, &["--behind-nat", "--voter"]);
     assert!(
         refused.status == 2 && refused.stderr.contains("cannot vote"),
@@ -120,7 +118,8 @@ fn a_host_behind_nat_stays_a_member_until_it_fails() {
             .replace("\n[commands]\n", &allow),
     )
     .unwrap();
-    let (ship_daemon, lost_daemon) = (ship.start_daemon(), lost.start_daemon());
+    let ship_daemon = ship.start_daemon();
+    let lost_daemon = lost.start_daemon();
     let dns = Host::in_network(&cluster.network, 6, Family::V4);
     dns.set_up(&["join", token.trim(), "--roles", "dns_processor"])
         .success();

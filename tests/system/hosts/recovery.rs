@@ -220,7 +220,8 @@ fn a_voter_of_a_region_that_is_cut_off_from_the_other_voters_only_cannot_take_th
     let mut cluster = Cluster::new(6, Family::V4);
     (3..6).for_each(|index| add_to_region(&mut cluster, index));
     cluster.wait_until_healthy();
-    let (voter, cut) = (&cluster.hosts[0], &cluster.hosts[3]);
+    let voter = &cluster.hosts[0];
+    let cut = &cluster.hosts[3];
     voter.hivemind(&["region", "create", "eu"]).success();
     voter.poll(&["region", "show", "eu"], |region: &Region| region.ready);
     cut_off(cut, "10.0.0.5, 10.0.0.6");
@@ -273,7 +274,8 @@ fn duties(hosts: &[Host]) -> Vec<String> {
 
 #[test]
 fn seven_lost_hosts_return_with_two_commands_on_the_first_and_one_on_each_other() {
-    let (network, safe) = (VirtualNetwork::new(), tempfile::tempdir().unwrap());
+    let network = VirtualNetwork::new();
+    let safe = tempfile::tempdir().unwrap();
     let [backup, key_file] =
         ["cluster.backup", "recovery-key"].map(|name| safe.path().join(name).display().to_string());
     let machines = |first: usize| -> Vec<Host> {

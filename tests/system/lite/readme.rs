@@ -70,10 +70,8 @@ impl Machine {
 
 /// The lines of all code blocks of a page in this language.
 fn examples(page: &str, language: &str) -> Vec<String> {
-    let (text, start) = (
-        fs::read_to_string(workspace(page)).unwrap(),
-        format!("```{language}\n"),
-    );
+    let text = fs::read_to_string(workspace(page)).unwrap();
+    let start = format!("```{language}\n");
     text.split(&start)
         .skip(1)
         .flat_map(|rest| rest.split("```").next().unwrap().lines())

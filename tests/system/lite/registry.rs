@@ -13,7 +13,8 @@ use hivemind_test_support::web_hook_receiver::own_address;
 
 /// Replaces the values of `updated_at`, which have the same length in each answer.
 fn without_times(text: &str) -> String {
-    let (mut rest, mut found) = (text, String::new());
+    let mut rest = text;
+    let mut found = String::new();
     while let Some((before, after)) = rest.split_once("\"updated_at\": \"") {
         let (time, after) = after.split_once('"').unwrap();
         assert_eq!(time.len(), "2011-08-29 11:46:35.739202".len(), "{time}");
@@ -89,7 +90,8 @@ fn the_registry_answers_curl_as_in_the_recorded_session() {
         let (expected, notification) = expected
             .split_once("# POST ")
             .map_or((expected, None), |(before, after)| (before, Some(after)));
-        let (printed, expected) = (text(&output.stdout), address(expected));
+        let printed = text(&output.stdout);
+        let expected = address(expected);
         if let Some(lines) = expected.strip_prefix("...\n") {
             // The names of headers are the same in lower case.
             let messages = text(&output.stderr).to_lowercase();

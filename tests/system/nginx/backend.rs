@@ -23,7 +23,8 @@ impl Backend {
         let counter = Arc::clone(&crashes);
         std::thread::spawn(move || {
             for stream in listener.incoming() {
-                let (stream, counter) = (stream.unwrap(), Arc::clone(&counter));
+                let stream = stream.unwrap();
+                let counter = Arc::clone(&counter);
                 std::thread::spawn(move || answer(name, &stream, &counter));
             }
         });
@@ -84,7 +85,8 @@ pub(crate) fn start_dns_server(answer: Ipv4Addr) -> SocketAddr {
             } else {
                 Vec::new()
             };
-            (query[2], query[7]) = (0x85, u8::from(is_ipv4));
+            query[2] = 0x85;
+            query[7] = u8::from(is_ipv4);
             socket
                 .send_to(&[&query[..length], &record].concat(), client)
                 .unwrap();

@@ -120,13 +120,12 @@ async fn no_request_is_lost_while_instances_come_and_go() {
     let mut installer = nginx.installer(None);
     installer.install(&data(0)).await.unwrap();
 
-    let (has_ended, requests) = (
-        Arc::new(AtomicBool::new(false)),
-        Arc::new(AtomicU64::new(0)),
-    );
+    let has_ended = Arc::new(AtomicBool::new(false));
+    let requests = Arc::new(AtomicU64::new(0));
     let clients: Vec<_> = (0..4)
         .map(|_| {
-            let (has_ended, requests) = (Arc::clone(&has_ended), Arc::clone(&requests));
+            let has_ended = Arc::clone(&has_ended);
+            let requests = Arc::clone(&requests);
             std::thread::spawn(move || {
                 let mut client = Client {
                     address: listen,

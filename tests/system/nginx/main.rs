@@ -85,7 +85,9 @@ impl Fixture {
 }
 
 fn route(name: &str, path: &str, service: &str) -> HttpRoute {
-    let (names, certificate, headers) = (vec![name.to_owned()], None, [].into());
+    let names = vec![name.to_owned()];
+    let certificate = None;
+    let headers = [].into();
     HttpRoute {
         names,
         path: path.to_owned(),
@@ -119,7 +121,8 @@ fn instance(service: &str, address: SocketAddr) -> Instance {
 async fn requests_follow_the_routes_and_instances() {
     let fixture = Fixture::new().await;
     let mut installer = fixture.installer();
-    let (one, two) = (Backend::start("one"), Backend::start("two"));
+    let one = Backend::start("one");
+    let two = Backend::start("two");
     let routes = [
         route("www.example.org", "/", "web"),
         route("www.example.org", "/two/%7Ea", "two"),
@@ -625,10 +628,8 @@ async fn long_server_names_work_if_the_operator_has_set_the_size_of_their_hash_t
     };
     let files = fixture.nginx.files();
     let main_text = fs::read_to_string(&files.main_file).unwrap();
-    let (setting, other_file) = (
-        "server_names_hash_bucket_size 256;",
-        files.config.with_file_name("a.conf"),
-    );
+    let setting = "server_names_hash_bucket_size 256;";
+    let other_file = files.config.with_file_name("a.conf");
     for (main, other) in [
         (
             main_text.replace("http {", &format!("http {{\n{setting}")),

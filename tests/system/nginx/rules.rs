@@ -71,8 +71,9 @@ async fn each_rule_holds_in_each_branch_with_each_version() {
         for (uses_dns, trusts_client) in
             [(false, false), (false, true), (true, false), (true, true)]
         {
-            let (folder, listen, listen_tls) =
-                (tempfile::tempdir().unwrap(), free_address(), free_address());
+            let folder = tempfile::tempdir().unwrap();
+            let listen = free_address();
+            let listen_tls = free_address();
             let nginx = PrivateNginx::start(&program, folder.path(), listen)
                 .await
                 .expect("./test full installs it");
@@ -184,10 +185,8 @@ fn check_rules(branch: Branch, at: SocketAddr, folder: &Path, nginx: &str) {
     };
     // `/api` belongs to the route `/`, although nginx would redirect it to `/api/`.
     for path in ["/", "/api", "/api/x?y=%2F", "/gone"] {
-        let (target, line) = (
-            format!("NAME{path}"),
-            format!("one post {} http/1.1\n", path.to_lowercase()),
-        );
+        let target = format!("NAME{path}");
+        let line = format!("one post {} http/1.1\n", path.to_lowercase());
         let connection = "\nconnection: close\n";
         check(
             &target,

@@ -14,7 +14,8 @@ const NEEDS_ROOT: &str = "run this test as root";
 #[tokio::test]
 async fn a_link_of_another_user_is_not_followed() {
     let folder = tempfile::tempdir().unwrap();
-    let (secret, link) = (folder.path().join("secret"), folder.path().join("app.conf"));
+    let secret = folder.path().join("secret");
+    let link = folder.path().join("app.conf");
     fs::write(&secret, "1").unwrap();
     symlink("secret", &link).unwrap();
     lchown(&link, Some(1), None).expect(NEEDS_ROOT);

@@ -33,10 +33,8 @@ fn value(key: &str) -> String {
 /// Starts the daemon with the disk as its data folder, in mounts of its own. Also returns the path
 /// of that folder.
 fn boot(host: &Host, disk: &Path) -> (Process, PathBuf) {
-    let (script, mut command) = (
-        r#"mount -o loop "$0" "$1"; chmod 700 "$1"; shift; exec "$@""#,
-        Command::new("unshare"),
-    );
+    let script = r#"mount -o loop "$0" "$1"; chmod 700 "$1"; shift; exec "$@""#;
+    let mut command = Command::new("unshare");
     command
         .args(["--mount", "sh", "-ec", script])
         .arg(disk)
@@ -52,7 +50,8 @@ fn boot(host: &Host, disk: &Path) -> (Process, PathBuf) {
 
 #[test]
 fn the_only_voter_keeps_each_acknowledged_write_when_the_power_fails() {
-    let (host, acknowledged) = (Host::new(), Mutex::new(Vec::new()));
+    let host = Host::new();
+    let acknowledged = Mutex::new(Vec::new());
     host.init().success();
     let disk = |round: usize| host.path(&format!("disk{round}"));
     run(Command::new("/usr/sbin/mkfs.ext4")

@@ -141,10 +141,9 @@ fn no_program_touches_a_folder_with_a_newer_state_in_a_snapshot() {
 #[test]
 fn a_newer_backup_is_refused_before_anything_is_created() {
     let machine = RELEASE.unpack(MINUTE);
-    let (path, restore) = (
-        machine.path("cluster.backup"),
-        "on eu2 restore cluster.backup --name eu2 --data-dir eu2/data --without-key --yes",
-    );
+    let path = machine.path("cluster.backup");
+    let restore =
+        "on eu2 restore cluster.backup --name eu2 --data-dir eu2/data --without-key --yes";
     let original = fs::read(&path).unwrap();
     // The states in the backup are at its end. That of the control plane is the first, and each
     // begins with its version.

@@ -67,9 +67,11 @@ impl Release {
             .unwrap()
             .as_secs();
         let then = self.read("time").trim().parse::<u64>().unwrap() + later.as_secs();
-        let (network, folder) = (VirtualNetwork::new(), tempfile::tempdir().unwrap());
+        let network = VirtualNetwork::new();
+        let folder = tempfile::tempdir().unwrap();
         let namespaces = network.add_host(1).with_own_mounts();
-        let (shown, archive) = (folder.path().display(), self.path("cluster.tar.xz"));
+        let shown = folder.path().display();
+        let archive = self.path("cluster.tar.xz");
         namespaces.sh(&format!(
             "tar -xf '{}' -C '{shown}'; mount --bind '{shown}' /run",
             archive.display()

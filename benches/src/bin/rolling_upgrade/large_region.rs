@@ -79,11 +79,9 @@ fn record(subject: &str, number: usize, bytes: usize) -> Result<NewRecord> {
 /// Writes a table, a log and a consumer. Returns what the host reads afterwards.
 pub(crate) fn fill(host: &Host) -> Result<Content> {
     block_on(async {
-        let (client, table, log) = (
-            client_of(host)?,
-            StreamName::new(TABLE)?,
-            StreamName::new(LOG)?,
-        );
+        let client = client_of(host)?;
+        let table = StreamName::new(TABLE)?;
+        let log = StreamName::new(LOG)?;
         for (stream, is_table) in [(table.clone(), true), (log.clone(), false)] {
             let config = StreamConfig {
                 is_table,
@@ -193,7 +191,8 @@ impl Content {
     /// A voter answers from its own copy.
     async fn read(client: &RegionClient) -> Result<Self> {
         let records_of = async |stream: &str| {
-            let (mut records, mut from) = (Vec::new(), ReadStart::Oldest);
+            let mut records = Vec::new();
+            let mut from = ReadStart::Oldest;
             loop {
                 let query = RegionQuery::Records {
                     stream: StreamName::new(stream)?,
@@ -210,12 +209,11 @@ impl Content {
                 }
             }
         };
-        let (mut keys, mut has_more) = (Vec::<Record>::new(), true);
+        let mut keys = Vec::<Record>::new();
+        let mut has_more = true;
         while has_more {
-            let (stream, after) = (
-                StreamName::new(TABLE)?,
-                keys.last().map(|record| record.subject.clone()),
-            );
+            let stream = StreamName::new(TABLE)?;
+            let after = keys.last().map(|record| record.subject.clone());
             let query = RegionQuery::Newest {
                 stream,
                 filter: SubjectFilter::all(),
@@ -333,7 +331,8 @@ pub(crate) enum Moment {
 
 /// Kills a voter with SIGKILL at a moment of its conversion, or just after it.
 pub(crate) fn kill_at(moment: Moment, host: &mut Host) -> Result<()> {
-    let (folder, start) = (host.path("data/records"), Instant::now());
+    let folder = host.path("data/records");
+    let start = Instant::now();
     while !files_in(&folder)
         .iter()
         .any(|(name, _)| matches!(moment, Moment::FileBegun) || !name.ends_with(".tmp"))

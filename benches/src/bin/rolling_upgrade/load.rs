@@ -101,7 +101,8 @@ fn resolve(server: SocketAddr) -> Result<()> {
     socket.send(DNS_QUERY)?;
     let mut response = [0; 512];
     socket.recv(&mut response)?;
-    let (code, answers) = (response[3] & 0xf, response[7]);
+    let code = response[3] & 0xf;
+    let answers = response[7];
     ensure!(
         code == 0 && answers > 0,
         "response code {code} with {answers} answers"
@@ -237,7 +238,8 @@ impl Load {
     }
 
     fn count(&self, client: Client, result: Result<()>) {
-        let (now, mut results) = (Instant::now(), self.results());
+        let now = Instant::now();
+        let mut results = self.results();
         let tally = results.tallies.entry(client).or_default();
         match result {
             Ok(()) => {
@@ -296,7 +298,8 @@ impl Load {
                 longest_pause,
                 ..
             } = std::mem::replace(tally, next);
-            let (name, pause) = (client.name(), longest_pause.as_millis());
+            let name = client.name();
+            let pause = longest_pause.as_millis();
             let reason = first_error
                 .map(|error| format!("; first error: {error}"))
                 .unwrap_or_default();

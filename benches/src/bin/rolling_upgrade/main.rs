@@ -294,7 +294,8 @@ struct Cluster {
 
 impl Cluster {
     fn start(programs: &Programs, initial: Features) -> Result<(Self, Vec<Server>)> {
-        let (mut hosts, mut servers) = (Vec::<Host>::new(), Vec::new());
+        let mut hosts = Vec::<Host>::new();
+        let mut servers = Vec::new();
         for (index, name) in NAMES.into_iter().enumerate().rev() {
             let dns = (index > 0).then(free_address);
             let listen = dns

@@ -45,7 +45,8 @@ impl Stream {
         {
             return Ok(self.last);
         }
-        let (mut low, mut high) = (Revision(0), self.last);
+        let mut low = Revision(0);
+        let mut high = self.last;
         while low < high {
             let middle = Revision(low.0.midpoint(high.0));
             match self
@@ -93,14 +94,12 @@ pub(crate) fn last_changes(
         next.extend(scan.next().transpose()?.map(|record| (number, record)));
     }
     next.sort_unstable_by_key(|(_, record)| record.head.revision);
-    let (mut changes, mut bytes) = (
-        Changes {
-            records: Vec::new(),
-            rest: None,
-            through: streams.revision(),
-        },
-        0,
-    );
+    let mut changes = Changes {
+        records: Vec::new(),
+        rest: None,
+        through: streams.revision(),
+    };
+    let mut bytes = 0;
     for searched in 0.. {
         let Some((number, record)) = next.pop().filter(|(_, record)| {
             record.head.revision > query.after && record.head.time >= query.since
@@ -145,8 +144,9 @@ pub(crate) fn folder(
 ) -> Result<Folder, Fault> {
     let rights = streams.rights(access, Right::Read, table)?;
     rights.check_open(prefix)?;
-    let (stream, mut folder, mut last) =
-        (streams.find(table)?, Folder::default(), after.to_owned());
+    let stream = streams.find(table)?;
+    let mut folder = Folder::default();
+    let mut last = after.to_owned();
     stream.require_table("folders")?;
     let mut bytes = 0;
     for _ in 0..MAX_SEARCHED {

@@ -75,14 +75,12 @@ pub(crate) fn read_page(
                 .continued,
         )
         .min(through);
-    let (mut page, mut bytes) = (
-        Entries {
-            changed,
-            through,
-            ..Entries::default()
-        },
-        0,
-    );
+    let mut page = Entries {
+        changed,
+        through,
+        ..Entries::default()
+    };
+    let mut bytes = 0;
     for (searched, found) in table
         .newest_at(&query.text, query.after.as_ref(), through)?
         .enumerate()

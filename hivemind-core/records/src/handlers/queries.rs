@@ -653,10 +653,8 @@ impl<'a> Reader<'a> {
         mut found: Records<'_>,
         at: Option<Revision>,
     ) -> Result<Search<Subject>, ReadError> {
-        let (separator, through) = (
-            stream.config.separator(),
-            at.unwrap_or(self.streams.revision()),
-        );
+        let separator = stream.config.separator();
+        let through = at.unwrap_or(self.streams.revision());
         let answer = |records, has_more| {
             Ok(Search::Ended(Reply::Page(Page {
                 records,

@@ -194,10 +194,8 @@ impl<'a> Room<'a> {
     fn shortage(&self, name: &str) -> Option<String> {
         let is_set = self.configured < u64::MAX;
         let max_bytes = self.limit();
-        let (limit, list) = (
-            format!("{} MiB", max_bytes >> 20),
-            format!("`hivemind stream list --region {name}`"),
-        );
+        let limit = format!("{} MiB", max_bytes >> 20);
+        let list = format!("`hivemind stream list --region {name}`");
         // The free space changes all the time, and the text of a problem must not.
         let disks = self.limiting_disks();
         let (room, limit, first_advice) =

@@ -392,7 +392,8 @@ fn try_transaction(
         last_writes: BTreeMap::new(),
         loss: None,
     };
-    let (mut outcome, mut bytes) = (Outcome::default(), 0);
+    let mut outcome = Outcome::default();
+    let mut bytes = 0;
     for (number, (text, step)) in (0..=u8::MAX).zip(&transaction.steps) {
         let has_value = matches!(step, Step::Get | Step::List);
         let found = draft

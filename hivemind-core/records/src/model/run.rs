@@ -118,7 +118,8 @@ impl Run {
             )
         };
         let targets = open.iter().zip(1..).map(waiting).collect();
-        let (count, spec) = (open.len() as u64, &signed.request.spec);
+        let count = open.len() as u64;
+        let spec = &signed.request.spec;
         let expires = Timestamp(now.0.saturating_add(spec.expires_ms));
         let rollout_ms = spec.rollout.as_ref().map_or(0, Rollout::total_ms);
         let abandoned_at = Timestamp(
@@ -126,7 +127,10 @@ impl Run {
                 .saturating_add(spec.expires_ms + spec.timeout_ms + rollout_ms + REPORT_GRACE_MS),
         );
         let bytes = spec.size() as u64 + (count + 2) * TARGET_BYTES;
-        let (active, succeeded, failed, cancellation) = (0, 0, 0, None);
+        let active = 0;
+        let succeeded = 0;
+        let failed = 0;
+        let cancellation = None;
         let summary = RunSummary {
             id,
             signed,
@@ -228,7 +232,8 @@ impl Run {
         ended: &mut Vec<NodeName>,
     ) {
         self.set_state(host, state, now, ended);
-        let (limit, failed) = (self.summary.spec().stop_after, self.summary.failed);
+        let limit = self.summary.spec().stop_after;
+        let failed = self.summary.failed;
         if limit > 0
             && failed >= limit
             && self.summary.cancellation.is_none()

@@ -392,7 +392,8 @@ mod tests {
 
     #[test]
     fn a_change_costs_time_only_for_the_queries_that_wait_for_it() {
-        let (rules, mut data) = (AccessRules::default(), Numbers::default());
+        let rules = AccessRules::default();
+        let mut data = Numbers::default();
         let mut queue = QueryQueue::<Numbers>::default();
         let secret = Some(PresentedSecret::from("x"));
         let asker = |number: u64| Asker::Driver(RequestId(number));
@@ -424,7 +425,8 @@ mod tests {
 
     #[test]
     fn a_node_that_repeats_a_query_gets_one_answer() {
-        let (rules, mut data) = (AccessRules::default(), Numbers::default());
+        let rules = AccessRules::default();
+        let mut data = Numbers::default();
         let mut queue = QueryQueue::<Numbers>::default();
         let asker = Asker::Node(ProposalId {
             node: NodeId::new(1, 1),

@@ -145,7 +145,8 @@ impl TableCopy {
                 .map(|stream| stream.in_memory().0.clone())
                 .unwrap_or_default()
         };
-        let (old, new) = (newest(earlier), newest(self));
+        let old = newest(earlier);
+        let new = newest(self);
         let key = |item| match item {
             DiffItem::Add(key, _)
             | DiffItem::Remove(key, _)

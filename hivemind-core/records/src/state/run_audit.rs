@@ -55,7 +55,8 @@ fn record(subject: &str, content: &impl Serialize) -> NewRecord {
 
 /// The record of a new run. Its subject is `run.METHOD.DOMAIN`.
 pub(crate) fn sent(run: &Run) -> NewRecord {
-    let (summary, spec) = (run.summary(), run.summary().spec());
+    let summary = run.summary();
+    let spec = run.summary().spec();
     let content = Sent {
         run: summary.id.to_string(),
         key: summary.signed.signer.to_string(),

@@ -157,14 +157,16 @@ pub(crate) fn encode_part(
                 *progress = Some((number, last));
                 return Ok(false);
             }
-            let (attributes, record) = (record.attributes, stream.load(record)?);
+            let attributes = record.attributes;
+            let record = stream.load(record)?;
             codec::encode_into(&(number, &*record), bytes);
             if region.streams.rules() >= Rules::Sessions {
                 codec::encode_into(&attributes, bytes);
             }
             last = record.revision;
         }
-        (number, last) = (number + 1, Revision(0));
+        number = number + 1;
+        last = Revision(0);
     }
     Ok(true)
 }
@@ -327,10 +329,8 @@ pub(crate) fn decode(mut rest: &[u8]) -> Result<RegionData, SnapshotError> {
     } else {
         Vec::new()
     };
-    let (head, is_upgraded) = (
-        take::<Head, MAX_HEAD_BYTES>(&mut rest)?,
-        version > FIRST_VERSION,
-    );
+    let head = take::<Head, MAX_HEAD_BYTES>(&mut rest)?;
+    let is_upgraded = version > FIRST_VERSION;
     let additions: Vec<StreamAdditions> = if is_upgraded {
         take::<_, MAX_HEAD_BYTES>(&mut rest)?
     } else {
@@ -389,10 +389,8 @@ pub(crate) fn decode(mut rest: &[u8]) -> Result<RegionData, SnapshotError> {
         },
     ) in head.streams.iter().enumerate()
     {
-        let (mut stream, additions) = (
-            Stream::new(*config, *removed_through, is_upgraded),
-            additions.get(number),
-        );
+        let mut stream = Stream::new(*config, *removed_through, is_upgraded);
+        let additions = additions.get(number);
         stream.history = History::new(
             additions.map_or(HistoryHead::complete_from(*last), |additions| {
                 additions.history

@@ -197,10 +197,8 @@ impl Block {
                     as usize,
             )
         };
-        let (start, end) = (
-            number.checked_sub(1).map_or(Some(0), end_of)?,
-            end_of(number).filter(|_| number < self.len)?,
-        );
+        let start = number.checked_sub(1).map_or(Some(0), end_of)?;
+        let end = end_of(number).filter(|_| number < self.len)?;
         let (&[key_0, key_1, value_0, value_1], rest) =
             self.bytes.get(start..end)?.split_first_chunk()?;
         let (key, rest) = rest.split_at_checked(u16::from_le_bytes([key_0, key_1]).into())?;
@@ -224,7 +222,8 @@ impl Block {
         &self,
         is_before: impl Fn(Entry<'_>) -> Option<bool>,
     ) -> Option<usize> {
-        let (mut low, mut high) = (0, self.len);
+        let mut low = 0;
+        let mut high = self.len;
         while low < high {
             let middle = low.midpoint(high);
             (low, high) = if is_before(self.entry(middle)?)? {

@@ -21,7 +21,8 @@ impl KeyHash {
     /// The byte and the mask of each bit of the key, in a filter of this size (Kirsch and
     /// Mitzenmacher, "Less hashing, same performance").
     fn bits(self, bytes: usize) -> impl Iterator<Item = (usize, u8)> {
-        let (first, step) = (self.0 as u32, (self.0 >> 32) as u32);
+        let first = self.0 as u32;
+        let step = (self.0 >> 32) as u32;
         let bits = (0..PROBES).map(move |probe| {
             (u64::from(first.wrapping_add(step.wrapping_mul(probe))) * (bytes as u64 * 8)) >> 32
         });
@@ -39,7 +40,8 @@ impl KeyHash {
 
 /// Appends the filter of these keys.
 pub(super) fn write_filter(keys: &[KeyHash], bytes: &mut Vec<u8>) {
-    let (start, size) = (bytes.len(), (keys.len() * BITS_PER_KEY).div_ceil(8));
+    let start = bytes.len();
+    let size = (keys.len() * BITS_PER_KEY).div_ceil(8);
     bytes.resize(start + size, 0);
     keys.iter()
         .flat_map(|key| key.bits(size))

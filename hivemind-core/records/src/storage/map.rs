@@ -153,7 +153,8 @@ fn write_all<'a, K: Key, V: Value, E>(
     entries.try_for_each(|(key, value)| {
         bytes.clear();
         key.write(&mut bytes);
-        let (length, body) = (bytes.len(), value.write(&mut bytes));
+        let length = bytes.len();
+        let body = value.write(&mut bytes);
         add(&bytes[..length], &bytes[length..], body)
     })
 }
@@ -538,10 +539,8 @@ impl<K: Key, V: Value> AnyMap for Map<K, V> {
 
     fn begin_flush(&mut self, layout: Layout) -> Flush {
         self.finish_flush(None);
-        let (entries, memory) = (
-            std::mem::take(&mut self.recent),
-            std::mem::take(&mut self.memory),
-        );
+        let entries = std::mem::take(&mut self.recent);
+        let memory = std::mem::take(&mut self.memory);
         self.flushing = Some(Box::new(Flushing {
             all: entries.clone(),
             remaining: entries.clone(),
@@ -575,7 +574,8 @@ impl<K: Key, V: Value> AnyMap for Map<K, V> {
             return self.recent.extend(newer);
         };
         assert_eq!(part.len() as usize, all.len(), "a flush writes all entries");
-        let (removed, mut remaining) = (all.len() - remaining.len(), remaining.keys().peekable());
+        let removed = all.len() - remaining.len();
+        let mut remaining = remaining.keys().peekable();
         for (number, (key, value)) in (0..)
             .zip(&all)
             .filter(|(_, (key, _))| remaining.next_if_eq(key).is_none())
@@ -597,12 +597,11 @@ impl<K: Key, V: Value> AnyMap for Map<K, V> {
     }
 
     fn head(&self) -> MapHead {
-        let (mut block, flushing) = (
-            BlockBuilder::default(),
-            self.flushing
-                .iter()
-                .flat_map(|flushing| &flushing.remaining),
-        );
+        let mut block = BlockBuilder::default();
+        let flushing = self
+            .flushing
+            .iter()
+            .flat_map(|flushing| &flushing.remaining);
         let Ok(()) = write_all::<K, V, std::convert::Infallible>(
             flushing.chain(&self.recent),
             |key, value, body| {

@@ -21,10 +21,13 @@ pub(super) fn choose_merge<'a>(parts: &'a [Part], is_ascending: bool, sizes: Siz
         (2, 4, u64::MAX)
     };
     let newest_of_similar_size = |parts: &'a [Part]| {
-        let (mut chosen, mut bytes, mut entries) = (None, 0, 0_u64);
+        let mut chosen = None;
+        let mut bytes = 0;
+        let mut entries = 0_u64;
         for (count, part) in (1..=MAX_MERGED).zip(parts.iter().rev()) {
             let is_similar = part.bytes() <= bytes * ratio;
-            (bytes, entries) = (bytes + part.bytes(), entries + u64::from(part.len));
+            bytes = bytes + part.bytes();
+            entries = entries + u64::from(part.len);
             if bytes > max_bytes || entries >= u32::MAX.into() {
                 break;
             }

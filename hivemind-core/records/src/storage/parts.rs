@@ -351,7 +351,8 @@ impl<'a> Scan<'a> {
             .filter(|part| has_keys(&part.file.head))
             .collect();
         waiting.sort_unstable_by(|one, other| {
-            let (one, other) = (&one.file.head, &other.file.head);
+            let one = &one.file.head;
+            let other = &other.file.head;
             if is_down {
                 one.last.cmp(&other.last)
             } else {

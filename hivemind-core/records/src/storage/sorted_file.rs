@@ -210,7 +210,8 @@ impl SortedFile {
 
     /// Whether the filter of its leaf has a key. The key must not be above the last one.
     pub(super) fn may_have(&self, key: &[u8], hash: KeyHash) -> Result<bool, FileError> {
-        let (top, is_before) = (self.top()?, |entry: Entry<'_>| Some(entry.key < key));
+        let top = self.top()?;
+        let is_before = |entry: Entry<'_>| Some(entry.key < key);
         let (number, place, numbers) = self.child(&top.block, 0, &is_before)?;
         let kept = &top
             .children

@@ -162,7 +162,8 @@ impl Consumer {
 
     /// Continues at another position. Records that were not settled are forgotten.
     pub(crate) fn seek(&mut self, position: Revision, removed_through: Revision) {
-        (self.cursor, self.known_removed) = (position, removed_through);
+        self.cursor = position;
+        self.known_removed = removed_through;
         self.pending = PendingRecords::default();
         self.next_due = None;
         self.failed.clear();
@@ -260,7 +261,8 @@ impl Consumer {
             (!pending.is_with_other(reader)).then_some((revision, Settlement::Done))
         });
         if done.eq(settled.iter().copied().map(Some)) {
-            (self.pending, self.next_due) = (PendingRecords::default(), None);
+            self.pending = PendingRecords::default();
+            self.next_due = None;
             return;
         }
         for &(revision, settlement) in settled {
@@ -286,8 +288,8 @@ impl Consumer {
                 }
                 Settlement::Returned => self.pending.change(revision, |pending| {
                     if pending.is_delivered() {
-                        (pending.attempts, pending.state) =
-                            (pending.attempts - 1, PendingState::Waiting);
+                        pending.attempts = pending.attempts - 1;
+                        pending.state = PendingState::Waiting;
                     }
                 }),
             }
@@ -413,7 +415,9 @@ impl Consumer {
             .min((self.config.max_pending as usize).saturating_sub(self.pending.delivered()));
         // The records of this delivery do not block each other, so `pending` changes only at the
         // end.
-        let (mut changed, mut size, mut delivered_bytes) = (Vec::new(), max, 0);
+        let mut changed = Vec::new();
+        let mut size = max;
+        let mut delivered_bytes = 0;
         for (revision, pending) in self.pending.deliverable() {
             size = size.min(self.delivery_size(max, pending.attempts, source));
             if changed.len() >= size || delivered_bytes >= limits.bytes {
@@ -435,11 +439,9 @@ impl Consumer {
         }
         // If the delivery is full, records may still wait that come before new ones of the same
         // subject.
-        let (mut free, mut tracked, mut bytes) = (
-            size.saturating_sub(changed.len()),
-            self.pending.len(),
-            self.record_bytes(),
-        );
+        let mut free = size.saturating_sub(changed.len());
+        let mut tracked = self.pending.len();
+        let mut bytes = self.record_bytes();
         let mut records = source
             .records
             .after(self.cursor)
@@ -465,11 +467,9 @@ impl Consumer {
                 } else {
                     (1, state.clone())
                 };
-                (free, tracked, bytes) = (
-                    free - attempts as usize,
-                    tracked + 1,
-                    bytes + record_size(&record.subject),
-                );
+                free = free - attempts as usize;
+                tracked = tracked + 1;
+                bytes = bytes + record_size(&record.subject);
                 delivered_bytes += u64::from(attempts) * stored.size();
                 changed.push((
                     record.revision,
@@ -522,7 +522,8 @@ impl Consumer {
 
     /// The cursor stops to follow the stream, whose last record is `last`.
     pub(crate) fn stop_following(&mut self, last: Revision) {
-        (self.cursor, self.is_caught_up) = (self.cursor(last), false);
+        self.cursor = self.cursor(last);
+        self.is_caught_up = false;
     }
 
     pub(crate) fn timeout_ms(&self) -> u64 {
@@ -569,7 +570,8 @@ impl Consumer {
         if source.removed_through > self.known_removed.max(scan.through) {
             return Ok(true);
         }
-        let (mut has_no_match, max_scanned) = (true, self.config.filter.max_scanned());
+        let mut has_no_match = true;
+        let max_scanned = self.config.filter.max_scanned();
         for (number, record) in source.after(scan.through).enumerate() {
             let record = record?;
             if number == max_scanned {

@@ -22,7 +22,8 @@ const MAX_COUNTED: u64 = 10_000;
 
 impl Stream {
     fn source(&self) -> Source<'_> {
-        let (separator, is_upgraded) = (self.config.separator(), self.is_upgraded);
+        let separator = self.config.separator();
+        let is_upgraded = self.is_upgraded;
         Source {
             records: &self.records,
             gaps: &self.gaps,

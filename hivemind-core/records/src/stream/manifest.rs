@@ -35,7 +35,8 @@ pub(crate) struct LocalState {
 
 impl Stream {
     pub(crate) fn maps(&self) -> [&dyn AnyMap; MAPS] {
-        let ([in_order, by_subject], [ends, by_end]) = (self.history.maps(), self.lifetimes.maps());
+        let [in_order, by_subject] = self.history.maps();
+        let [ends, by_end] = self.lifetimes.maps();
         [
             &self.records.map,
             &self.newest,
@@ -47,8 +48,8 @@ impl Stream {
     }
 
     pub(crate) fn maps_mut(&mut self) -> [&mut dyn AnyMap; MAPS] {
-        let ([in_order, by_subject], [ends, by_end]) =
-            (self.history.maps_mut(), self.lifetimes.maps_mut());
+        let [in_order, by_subject] = self.history.maps_mut();
+        let [ends, by_end] = self.lifetimes.maps_mut();
         [
             &mut self.records.map,
             &mut self.newest,
@@ -82,13 +83,12 @@ impl Stream {
             recent_history,
             maps,
         } = manifest;
-        (
-            self.bytes,
-            self.next_ordinal,
-            self.oldest_time,
-            self.lifetimes.paused_ms,
-        ) = (bytes, next_ordinal, oldest_time, paused_ms);
-        (self.history.bytes, self.history.recent) = (history_bytes, recent_history);
+        self.bytes = bytes;
+        self.next_ordinal = next_ordinal;
+        self.oldest_time = oldest_time;
+        self.lifetimes.paused_ms = paused_ms;
+        self.history.bytes = history_bytes;
+        self.history.recent = recent_history;
         self.maps_mut()
             .into_iter()
             .zip(maps)

@@ -193,7 +193,8 @@ impl PendingRecords {
 
     /// The records that can be delivered now, in order.
     pub(crate) fn deliverable(&self) -> impl Iterator<Item = (Revision, &Pending)> {
-        let (mut firsts, mut next) = (self.ready.iter().copied(), BTreeSet::new());
+        let mut firsts = self.ready.iter().copied();
+        let mut next = BTreeSet::new();
         std::iter::from_fn(move || {
             // Each step takes one record, so it suffices to offer one more subject in each.
             next.extend(firsts.next());

@@ -404,7 +404,8 @@ fn consumers_that_are_stuck_cannot_fill_the_memory_or_stop_others() {
     for _ in 0..20 {
         region.write("log", vec![record(&long, ""); 1_000]);
     }
-    let (stream, config) = (name("log"), ConsumerConfig::default());
+    let stream = name("log");
+    let config = ConsumerConfig::default();
     let configure = |consumer| RegionCommand::ConfigureConsumer {
         stream: stream.clone(),
         consumer,
@@ -517,7 +518,8 @@ fn records_that_a_consumer_does_not_want_are_neither_a_lag_nor_a_gap() {
         region.has_records(),
         "a consumer from before the upgrade needs one fetch"
     );
-    let (mut done, flood) = (Vec::new(), vec![record("us.a", ""); 10]);
+    let mut done = Vec::new();
+    let flood = vec![record("us.a", ""); 10];
     for wanted in ["eu.a", "us.urgent", "eu.b"] {
         assert_eq!(region.fetch(&done, 1), []);
         region.write("log", flood.clone());

@@ -48,7 +48,8 @@ impl TestRegion {
 fn the_manifest_of_a_large_region_is_small_and_has_few_files() {
     let mut test = TestRegion::with_files();
     test.append("kv", 0..2_000);
-    let (whole, manifest) = (test.encoded(), test.manifest());
+    let whole = test.encoded();
+    let manifest = test.manifest();
     assert!(
         manifest.len() * 20 < whole.len(),
         "{} of {} bytes",
@@ -78,7 +79,8 @@ fn a_small_log_keeps_the_files_of_its_flushes() {
             ..StreamConfig::log(None)
         },
     );
-    let (body, mut written) = ("x".repeat(200), std::collections::BTreeSet::new());
+    let body = "x".repeat(200);
+    let mut written = std::collections::BTreeSet::new();
     for _ in 0..500 {
         test.put("log", "a", &body);
         test.settle();
@@ -139,7 +141,8 @@ fn a_clone_keeps_the_records_that_the_region_has_removed() {
     let mut test = TestRegion::with_files();
     test.create_log("log", StreamConfig::log(Some(Duration::from_secs(1))));
     test.append("log", 0..100);
-    let (clone, whole) = (test.region.clone(), test.encoded());
+    let clone = test.region.clone();
+    let whole = test.encoded();
     test.wait(1_000);
     test.settle();
     assert_eq!(
@@ -362,7 +365,9 @@ proptest! {
     #[test]
     fn a_map_behaves_like_one_in_memory(steps in proptest::collection::vec((map_step(), 0..400_u16), 1..40)) {
         let key = |number: u16| (subject(&format!("k{}", number / 3)), Revision(u64::from(number % 3) << 8));
-        let (files, mut map, mut model) = (MemoryFiles::default(), Map::default(), BTreeMap::new());
+        let files = MemoryFiles::default();
+        let mut map = Map::default();
+        let mut model = BTreeMap::new();
         let (mut flush, mut merge): (Option<Flush>, Option<Merge>) = (None, None);
         for (value, (step, probe)) in (0..).map(Revision).zip(steps) {
             match step {
@@ -380,7 +385,8 @@ proptest! {
                     let head = std::mem::take(&mut map).head();
                     map.restore(head).unwrap();
                     map.open(&files);
-                    (flush, merge) = (None, None);
+                    flush = None;
+                    merge = None;
                 }
             }
             let (all, probe): (Vec<_>, _) = (model.clone().into_iter().collect(), key(probe));
@@ -426,9 +432,9 @@ fn reopened(
 #[test]
 fn an_index_of_format_3_opens_and_filters_save_the_reads_of_missing_keys() {
     for has_filters in [false, true] {
-        let (files, mut map, key) = (MemoryFiles::default(), Map::default(), |number: u64| {
-            subject(&format!("k{number}"))
-        });
+        let files = MemoryFiles::default();
+        let mut map = Map::default();
+        let key = |number: u64| subject(&format!("k{number}"));
         (0..200).for_each(|number| map.add(key(2 * number), Revision(2 * number)));
         let map = reopened(map, has_filters, &files);
         for number in 0..400 {

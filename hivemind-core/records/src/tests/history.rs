@@ -39,7 +39,8 @@ fn a_key_keeps_its_last_versions_until_it_has_been_deleted_for_an_hour() {
 
 #[test]
 fn versions_stay_only_with_the_feature_and_without_limits_of_the_user() {
-    let (mut old, mut limited) = (TestRegion::new(), TestRegion::upgraded());
+    let mut old = TestRegion::new();
+    let mut limited = TestRegion::upgraded();
     let config = StreamConfig {
         max_age_ms: Some(1_000),
         ..StreamConfig::table()
@@ -120,7 +121,9 @@ fn a_new_leader_adds_little_more_than_the_time_without_one_to_a_lifetime() {
                 ..record("a", "")
             }],
         );
-        let (end, step, mut commands) = (region.now + lifetime_ms, lifetime_ms / 1_200, 0);
+        let end = region.now + lifetime_ms;
+        let step = lifetime_ms / 1_200;
+        let mut commands = 0;
         for _ in 0..1_100 {
             commands += u32::from(
                 region

@@ -280,10 +280,12 @@ impl TestRegion {
 
     /// Encodes the region in small parts, and decodes it again.
     fn reload(&mut self) {
-        let (mut progress, mut bytes) = (Default::default(), Vec::new());
+        let mut progress = Default::default();
+        let mut bytes = Vec::new();
         while !self.region.encode_part(&mut progress, 100, &mut bytes) {}
         let region = RegionState::decode(&bytes).expect("a snapshot decodes");
-        let (mut progress, mut again) = (Default::default(), Vec::new());
+        let mut progress = Default::default();
+        let mut again = Vec::new();
         assert!(region.encode_part(&mut progress, usize::MAX, &mut again));
         assert!(bytes == again, "a decoded region is the same");
         assert_eq!(

@@ -171,7 +171,9 @@ struct Comparison {
 
 impl Comparison {
     fn new(filter: &str) -> Self {
-        let (reloaded, plain, filter) = (TestRegion::new(), TestRegion::new(), select(filter));
+        let reloaded = TestRegion::new();
+        let plain = TestRegion::new();
+        let filter = select(filter);
         let (table, states, wanted, readers) = Default::default();
         let mut comparison = Comparison {
             reloaded,
@@ -313,7 +315,8 @@ impl Comparison {
                 subject,
                 lifetime_ms,
             } => {
-                let (about, revision) = (SUBJECTS[subject], self.newest(SUBJECTS[subject]));
+                let about = SUBJECTS[subject];
+                let revision = self.newest(SUBJECTS[subject]);
                 self.apply(RegionCommand::Renew {
                     stream: name(TABLE),
                     subject: super::subject(about),
@@ -609,8 +612,9 @@ impl Comparison {
                 self.readers.done.insert(*revision);
             }
         }
-        let (stream, consumer, reader_name) =
-            (name(LOG), name(CONSUMER), Arc::from(READERS[reader]));
+        let stream = name(LOG);
+        let consumer = name(CONSUMER);
+        let reader_name = Arc::from(READERS[reader]);
         let result = self.apply(RegionCommand::Fetch {
             stream,
             consumer,

@@ -415,7 +415,8 @@ fn long_answers_continue_where_they_ended() {
     for number in 0..25 {
         region.put("kv", &format!("key/{number:02}"), "x");
     }
-    let (mut after, mut found) = (None, Vec::new());
+    let mut after = None;
+    let mut found = Vec::new();
     loop {
         let query = RegionQuery::Newest {
             stream: name("kv"),
@@ -438,7 +439,8 @@ fn long_answers_continue_where_they_ended() {
     }
     assert_eq!(found.len(), 25);
     assert!(found.is_sorted());
-    let (mut from, mut count) = (ReadStart::Oldest, 0);
+    let mut from = ReadStart::Oldest;
+    let mut count = 0;
     loop {
         let query = RegionQuery::Records {
             stream: name("kv"),
@@ -456,7 +458,8 @@ fn long_answers_continue_where_they_ended() {
         else {
             panic!("no answer")
         };
-        (from, count) = (ReadStart::After(through), count + records.len());
+        from = ReadStart::After(through);
+        count = count + records.len();
         if !has_more {
             break;
         }
@@ -669,7 +672,8 @@ fn a_long_search_continues_in_further_queries() {
             .collect(),
     );
     region.put("kv", "z/x", "found");
-    let (stream, filter) = (name("kv"), select(&["*/x"; 128].join(" ")));
+    let stream = name("kv");
+    let filter = select(&["*/x"; 128].join(" "));
     let newest = RegionQuery::Newest {
         stream: stream.clone(),
         filter: filter.clone(),

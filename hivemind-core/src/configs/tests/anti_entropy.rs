@@ -15,7 +15,8 @@ use crate::wire::host_config::{CompactConfigVersion, ConfigVersion, LeafHashes, 
 /// One of two subscribers, among four hosts.
 fn subscriber() -> (Configs, TestContext, ClusterState) {
     let cluster_state = cluster(4, 6);
-    let (mut configs, mut context) = (Configs::new(None, Seq(0), 8), TestContext::new(5));
+    let mut configs = Configs::new(None, Seq(0), 8);
+    let mut context = TestContext::new(5);
     configs.start_membership(&cluster_context(&cluster_state), &mut context.ctx());
     context.sent();
     (configs, context, cluster_state)
@@ -263,7 +264,8 @@ fn hosts_that_the_peer_does_not_know_yet_are_not_compared() {
 #[test]
 fn a_subscriber_answers_one_peer_at_a_time() {
     let cluster_state = cluster(4, 12);
-    let (mut configs, mut context) = (Configs::new(None, Seq(0), 8), TestContext::new(5));
+    let mut configs = Configs::new(None, Seq(0), 8);
+    let mut context = TestContext::new(5);
     configs.start_membership(&cluster_context(&cluster_state), &mut context.ctx());
     context.sent();
     configs.initial_sync = InitialSync::Complete;
@@ -346,10 +348,13 @@ fn order(tree: &HashTree, counter: u64) -> Option<(NodeId, Seq, u64)> {
 /// Compares two stores until they are equal. Returns how many versions were copied, and the size of
 /// all lists in bytes.
 fn synchronize(one: &Held, other: &Held) -> (usize, usize) {
-    let (mut one, mut other) = (one.clone(), other.clone());
-    let (mut copied, mut bytes) = (0, 0);
+    let mut one = one.clone();
+    let mut other = other.clone();
+    let mut copied = 0;
+    let mut bytes = 0;
     for _ in 0..100 {
-        let (client, server) = (tree(&one), tree(&other));
+        let client = tree(&one);
+        let server = tree(&other);
         let [client, server] = [&client, &server].map(|tree| HashTreeView { tree, filter: None });
         let hashes = client.bucket_hashes();
         let (differing, _) = server.differing_buckets(&hashes, 2_048);
@@ -361,12 +366,14 @@ fn synchronize(one: &Held, other: &Held) -> (usize, usize) {
         let leaves = client
             .differing_leaves(&differing)
             .expect("the hashes are valid");
-        let (left, right) = (client.versions(&leaves), server.versions(&leaves));
+        let left = client.versions(&leaves);
+        let right = server.versions(&leaves);
         bytes += codec::encode(&leaves).len() + codec::encode(&left).len();
         let before = copied;
         let listed: BTreeSet<NodeId> = left.iter().chain(&right).map(|held| held.member).collect();
         for counter in (0..4_000).filter(|&counter| listed.contains(&id(counter))) {
-            let (at_client, at_server) = (order(client.tree, counter), order(server.tree, counter));
+            let at_client = order(client.tree, counter);
+            let at_server = order(server.tree, counter);
             if at_client < at_server {
                 one.insert(counter, other[&counter]);
             } else if at_client > at_server {
@@ -420,7 +427,8 @@ proptest! {
 
     #[test]
     fn an_updated_tree_equals_a_newly_built_one(changes in proptest::collection::vec((0_u64..40, 0_u64..5, any::<u8>()), 0..200)) {
-        let (mut updated, mut held) = (HashTree::default(), Held::new());
+        let mut updated = HashTree::default();
+        let mut held = Held::new();
         (0..4_000).for_each(|counter| updated.add_host(id(counter), None));
         for (counter, seq, hash) in changes {
             if seq == 0 {

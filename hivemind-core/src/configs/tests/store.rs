@@ -14,7 +14,8 @@ fn insert(
 
 #[test]
 fn a_stale_config_never_overwrites_a_newer_one() {
-    let (mut store, cluster_state) = (ConfigStore::new(8), cluster(4, 4));
+    let mut store = ConfigStore::new(8);
+    let cluster_state = cluster(4, 4);
     assert_eq!(
         insert(&mut store, config(2, 5, b"new"), &cluster_state),
         InsertOutcome::Stored {
@@ -35,7 +36,8 @@ fn a_stale_config_never_overwrites_a_newer_one() {
 #[test]
 fn of_two_configs_with_one_seq_the_larger_hash_wins_and_the_conflict_is_reported() {
     let cluster_state = cluster(4, 4);
-    let (one, other) = (config(2, 5, b"one"), config(2, 5, b"other"));
+    let one = config(2, 5, b"one");
+    let other = config(2, 5, b"other");
     let winner = one
         .config
         .config
@@ -59,7 +61,8 @@ fn of_two_configs_with_one_seq_the_larger_hash_wins_and_the_conflict_is_reported
 
 #[test]
 fn a_config_with_a_forged_signature_is_rejected() {
-    let (mut store, cluster_state) = (ConfigStore::new(8), cluster(4, 4));
+    let mut store = ConfigStore::new(8);
+    let cluster_state = cluster(4, 4);
     let mut forged = config(2, 5, b"forged");
     forged.config = SignedConfig::new(forged.config.config, &FakeKeys::of(3));
     assert!(matches!(
@@ -71,7 +74,8 @@ fn a_config_with_a_forged_signature_is_rejected() {
 
 #[test]
 fn few_configs_wait_for_the_join_of_their_hosts() {
-    let (mut store, cluster_state) = (ConfigStore::new(2), cluster(4, 4));
+    let mut store = ConfigStore::new(2);
+    let cluster_state = cluster(4, 4);
     for counter in 10..20 {
         assert_eq!(
             insert(&mut store, config(counter, 1, b"early"), &cluster_state),
@@ -87,7 +91,8 @@ fn few_configs_wait_for_the_join_of_their_hosts() {
 
 #[test]
 fn configs_that_wait_for_a_join_are_limited_and_expire() {
-    let (mut store, cluster_state) = (ConfigStore::new(1_024), cluster(4, 4));
+    let mut store = ConfigStore::new(1_024);
+    let cluster_state = cluster(4, 4);
     let large = |counter: u64| {
         let section = Section {
             kind: kind("host"),
@@ -132,7 +137,8 @@ fn configs_that_wait_for_a_join_are_limited_and_expire() {
 
 #[test]
 fn a_host_that_joined_again_keeps_its_config_until_it_publishes() {
-    let (mut store, mut cluster_state) = (ConfigStore::new(8), cluster(4, 4));
+    let mut store = ConfigStore::new(8);
+    let mut cluster_state = cluster(4, 4);
     insert(&mut store, config(3, 9, b"before"), &cluster_state);
     let mut rejoined = crate::fixture::member(3, false, 4);
     rejoined.node = id(30);
@@ -183,7 +189,8 @@ fn a_host_that_joined_again_keeps_its_config_until_it_publishes() {
 
 #[test]
 fn only_the_end_of_a_membership_removes_its_config() {
-    let (mut store, cluster_state) = (ConfigStore::new(8), cluster(4, 4));
+    let mut store = ConfigStore::new(8);
+    let cluster_state = cluster(4, 4);
     insert(&mut store, config(2, 1, b"here"), &cluster_state);
     assert!(
         store

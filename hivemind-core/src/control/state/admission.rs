@@ -81,7 +81,8 @@ impl AdmissionState {
     /// The state of a new cluster. Its first member may do everything.
     pub(super) fn new(policy: AdmissionPolicy, first: &MemberInfo) -> Self {
         let mut enrolled_keys = EnrolledKeys::default();
-        let (name, permissions) = (first.name.clone(), NodePermissions::default());
+        let name = first.name.clone();
+        let permissions = NodePermissions::default();
         let info = EnrollmentInfo {
             name,
             permissions,

@@ -51,7 +51,8 @@ impl ReplicatedState {
             self.admission.revoke_key(key, &self.cluster_state)?;
             self.voters.forget(&key);
         }
-        let (name, permissions) = (voter.name.clone(), NodePermissions::default());
+        let name = voter.name.clone();
+        let permissions = NodePermissions::default();
         let enrollment = EnrollmentInfo {
             name,
             permissions,
@@ -80,7 +81,8 @@ impl ReplicatedState {
         copied
             .iter()
             .for_each(|region| self.append_copy_of_region(*region, node));
-        let (seen, now) = (self.log_time, now.max(self.log_time));
+        let seen = self.log_time;
+        let now = now.max(self.log_time);
         let mut state = self.continue_alone(node, &BTreeSet::new(), now, recovery, (seen, seen));
         if let Some((former, next)) = new_ca {
             state.replace_ca(node, former, next);
@@ -92,10 +94,8 @@ impl ReplicatedState {
     /// the next one.
     fn replace_ca(&mut self, node: NodeId, former: CertificateBytes, next: NextCa) {
         let cas = self.cluster_state.trusted_cas();
-        let (is_rotating, present) = (
-            cas.former().is_some(),
-            cas.current().cloned().unwrap_or(former),
-        );
+        let is_rotating = cas.former().is_some();
+        let present = cas.current().cloned().unwrap_or(former);
         let authority = next.certificate.digest();
         let retired = is_rotating.then_some(CaChange::Retired);
         for change in retired.into_iter().chain([

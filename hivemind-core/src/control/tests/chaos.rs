@@ -34,7 +34,8 @@ fn chaos(seed: u64, voters: u64) -> (Network, ChaosStats) {
     let mut proposed: Vec<(ProposalId, u64)> = Vec::new();
     let mut acknowledged: Vec<u64> = Vec::new();
     let without_faults = (net.latency, net.disk_latency);
-    (net.loss_ppm, net.duplicate_ppm) = (50_000, 50_000);
+    net.loss_ppm = 50_000;
+    net.duplicate_ppm = 50_000;
     net.latency = (Duration::from_micros(200), Duration::from_millis(30));
     net.disk_latency = (Duration::from_micros(100), Duration::from_millis(20));
     for round in 0..120 {
@@ -71,7 +72,8 @@ fn chaos(seed: u64, voters: u64) -> (Network, ChaosStats) {
         collect(&net, &mut proposed, &mut acknowledged, &mut stats);
     }
     net.cut.clear();
-    (net.loss_ppm, net.duplicate_ppm) = (0, 0);
+    net.loss_ppm = 0;
+    net.duplicate_ppm = 0;
     (net.latency, net.disk_latency) = without_faults;
     for node in &nodes {
         if net.node(*node).control.is_none() {

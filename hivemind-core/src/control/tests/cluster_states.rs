@@ -96,10 +96,8 @@ fn credential(rng: &mut Rng) -> Credential {
 /// A random change of CAs that is possible now.
 fn random_ca_change(followers: &Followers, node: NodeId, rng: &mut Rng) -> CaChange {
     let certificate = |number: u64| CertificateBytes::new(&number.to_be_bytes()).expect("short");
-    let (cluster_state, trust) = (
-        followers.all.cluster_state(),
-        followers.all.cluster_state().trusted_cas(),
-    );
+    let cluster_state = followers.all.cluster_state();
+    let trust = followers.all.cluster_state().trusted_cas();
     let present = trust.current().cloned().unwrap_or_else(|| certificate(0));
     match (trust.former(), trust.next()) {
         (Some(_), _) => CaChange::Retired,
@@ -321,8 +319,12 @@ fn a_slice_that_follows_the_log_equals_a_newly_cut_slice() {
     .into_iter()
     .enumerate()
     {
-        let (mut followers, mut next, mut rng) = (Followers::new(limits), 2, Rng::new(seed as u64));
-        let (mut splits, mut merges, mut largest) = (0, 0, 0);
+        let mut followers = Followers::new(limits);
+        let mut next = 2;
+        let mut rng = Rng::new(seed as u64);
+        let mut splits = 0;
+        let mut merges = 0;
+        let mut largest = 0;
         for round in 0..1_500 {
             let before = followers.all.cluster_state().neighborhoods().len();
             // The cluster shrinks in the second half.

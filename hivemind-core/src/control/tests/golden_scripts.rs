@@ -241,7 +241,8 @@ impl Script {
             }
             ["report-failed", name] => {
                 let net = self.net();
-                let (suspect, leader) = (node(name), net.leader().expect("there is a leader"));
+                let suspect = node(name);
+                let leader = net.leader().expect("there is a leader");
                 let reporters = net
                     .ids()
                     .into_iter()

@@ -185,7 +185,9 @@ fn a_leave_waits_for_a_replacement_for_a_limited_time() {
 #[test]
 fn two_failed_voters_of_five_are_replaced_one_by_one() {
     let mut net = Network::of(1, 7, super::with_late_reports(5));
-    let (v5, v6, v7) = (NodeId::new(1, 5), NodeId::new(1, 6), NodeId::new(1, 7));
+    let v5 = NodeId::new(1, 5);
+    let v6 = NodeId::new(1, 6);
+    let v7 = NodeId::new(1, 7);
     net.crash(V4);
     net.crash(v5);
     for _ in 0..40 {
@@ -338,7 +340,9 @@ fn expect_replacement(net: &mut Network, what: &str) {
 
 #[test]
 fn a_replacement_completes_despite_a_crash_at_any_step() {
-    let (mut runs, mut in_joint, mut new_leader) = (0, 0, 0);
+    let mut runs = 0;
+    let mut in_joint = 0;
+    let mut new_leader = 0;
     for step in 0..120 {
         for (victim, done) in [V1, V2, V4]
             .into_iter()

@@ -33,7 +33,8 @@ fn a_late_confirmation_of_a_repeated_read_does_not_confirm_a_later_read() {
     let repeated = ControlMessage::ReadIndex { id: net.id(V2) };
     net.deliver(V2, V1, repeated.clone());
     net.run(Duration::from_millis(5));
-    let (first, second) = (confirmation(&net, V2), confirmation(&net, V3));
+    let first = confirmation(&net, V2);
+    let second = confirmation(&net, V3);
     // The leader pauses, and another one commits an event.
     net.pause(V1, Duration::from_secs(60));
     net.until(Duration::from_secs(10), "another voter leads", |net| {

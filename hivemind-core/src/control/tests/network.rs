@@ -219,7 +219,8 @@ impl Network {
             self.with(id, |node, ctx| {
                 let mut control = ControlPlane::new_learner(id, node.seed, ctx);
                 control.handle_view(&view);
-                (node.control, node.view) = (Some(control), Some(view));
+                node.control = Some(control);
+                node.view = Some(view);
             });
         }
     }

@@ -140,11 +140,13 @@ fn a_voter_commits_commands_while_it_encodes_a_snapshot() {
 #[test]
 fn a_transfer_survives_lost_and_duplicate_chunks() {
     let mut net = network_with_large_state();
-    (net.loss_ppm, net.duplicate_ppm) = (100_000, 100_000);
+    net.loss_ppm = 100_000;
+    net.duplicate_ppm = 100_000;
     net.until(Duration::from_secs(60), "v2 votes", |net| {
         net.voters(V1) == [V1, V2]
     });
-    (net.loss_ppm, net.duplicate_ppm) = (0, 0);
+    net.loss_ppm = 0;
+    net.duplicate_ppm = 0;
     net.until(LONG, "v2 has the complete state", |net| {
         net.cluster_state(V2) == net.cluster_state(V1)
     });
@@ -240,7 +242,8 @@ fn offer(
     };
     head.set_msg_type(raft::eraftpb::MessageType::MsgSnapshot);
     let metadata = head.mut_snapshot().mut_metadata();
-    (metadata.index, metadata.term) = (snapshot.index, 2);
+    metadata.index = snapshot.index;
+    metadata.term = 2;
     metadata.set_conf_state(snapshot.configuration.conf_state());
     let total = snapshot.data.len() as u64;
     let mut chunk = SnapshotChunk {

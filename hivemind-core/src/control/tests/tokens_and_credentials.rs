@@ -601,10 +601,8 @@ fn expired_tokens_do_not_count_towards_the_limit() {
 #[test]
 fn while_grants_are_off_only_unknown_credentials_are_refused() {
     let mut state = StateHarness::with(AdmissionPolicy::Open);
-    let (known, unknown) = (
-        PresentedSecret::from("known"),
-        PresentedSecret::from("unknown"),
-    );
+    let known = PresentedSecret::from("known");
+    let unknown = PresentedSecret::from("unknown");
     let credential = Credential {
         label: Label::new("ci").unwrap(),
         hash: known.hash(),
@@ -627,11 +625,9 @@ fn while_grants_are_off_only_unknown_credentials_are_refused() {
             None,
             "a repeated command has no effect"
         );
-        let (original, mut bytes, mut cursor) = (
-            &state.replicated.cluster_state,
-            Vec::new(),
-            Some(Default::default()),
-        );
+        let original = &state.replicated.cluster_state;
+        let mut bytes = Vec::new();
+        let mut cursor = Some(Default::default());
         while let Some(at) = cursor {
             cursor = original.encode_chunk(at, 1, &mut bytes);
         }
@@ -833,10 +829,8 @@ fn a_member_gets_a_new_role_only_if_an_operator_permits_it() {
 #[test]
 fn the_grants_of_a_host_come_from_its_token_and_from_operators() {
     let mut state = enrollment_required();
-    let (read, write) = (
-        Grants::on_everything(Right::Read),
-        Grants::on_everything(Right::Write),
-    );
+    let read = Grants::on_everything(Right::Read);
+    let write = Grants::on_everything(Right::Write);
     let with = |grants: &Grants, voter| NodePermissions {
         grants: grants.clone(),
         ..permissions(&["host"], voter)
@@ -950,7 +944,8 @@ fn a_host_that_did_not_follow_a_recovery_was_last_seen_before_it() {
         lost_voters: Vec::new(),
         new_ca: None,
     };
-    let (seen, now) = (Timestamp(state.time), Timestamp(state.time + 50_000));
+    let seen = Timestamp(state.time);
+    let now = Timestamp(state.time + 50_000);
     let recovery = SignedRecovery {
         recovery,
         signature: None,

@@ -111,7 +111,8 @@ fn a_removed_voter_cannot_disturb_the_group_with_elections() {
         },
     );
     assert!(matches!(outcome, Outcome::Committed { .. }), "{outcome:?}");
-    let (term, own) = (net.control(V1).term(), net.control(V3).term());
+    let term = net.control(V1).term();
+    let own = net.control(V3).term();
     net.cut.clear();
     let dropped_frames = net.dropped_frames(V1);
     net.run(Duration::from_secs(60));
@@ -184,7 +185,8 @@ fn a_leader_that_receives_nothing_is_replaced_once() {
         "another node is the leader",
         |net| net.leader().is_some_and(|leader| leader != V1),
     );
-    let (leader, term) = (net.leader(), net.control(V2).term());
+    let leader = net.leader();
+    let term = net.control(V2).term();
     net.run(Duration::from_secs(60));
     assert_eq!((net.leader(), net.control(V2).term()), (leader, term));
     assert!(!net.control(V1).is_leader());
@@ -235,7 +237,8 @@ fn a_member_that_an_unapplied_entry_adds_is_accepted() {
         !net.control(V3).group.is_in_configuration(V4),
         "v3 has not applied the entry yet"
     );
-    let (dropped_frames, term) = (net.dropped_frames(V3), net.control(V3).term() + 1);
+    let dropped_frames = net.dropped_frames(V3);
+    let term = net.control(V3).term() + 1;
     net.deliver(
         V4,
         V3,

@@ -403,7 +403,8 @@ fn a_tail_keeps_few_checkpoints_and_can_answer_a_pull_from_any_position() {
                     .expect("the events are consistent"),
             )
         });
-        let (mut log, mut context) = (EventLog::new(cluster_state, 64 << 10), TestContext::new(3));
+        let mut log = EventLog::new(cluster_state, 64 << 10);
+        let mut context = TestContext::new(3);
         let response = pull(&mut relay, &mut relay_context, 3, *after);
         receive(&mut log, &mut context, response);
         assert_eq!(log.position(), relay.position(), "from {after}");

@@ -106,8 +106,8 @@ impl Subsystem for Node {
 
     fn filter_outgoing(&mut self, _: NodeId, frame: &mut Frame, _: &mut Rng) -> bool {
         let position = self.log.position();
-        (frame.header.index, frame.header.chain) =
-            (position.index, Header::chain_prefix(&position));
+        frame.header.index = position.index;
+        frame.header.chain = Header::chain_prefix(&position);
         self.pulls += usize::from(matches!(
             frame.message,
             Message::Events(EventsMessage::Pull { .. })

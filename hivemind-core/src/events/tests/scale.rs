@@ -53,7 +53,8 @@ fn a_single_event_reaches_all_nodes_within_seconds_in_at_most_four_copies() {
 #[test]
 fn the_traffic_of_the_leader_does_not_grow_with_the_cluster() {
     let leader = |count| commit_single_events(count).sent_bytes[&id(1)];
-    let (small, large) = (leader(200), leader(3_000));
+    let small = leader(200);
+    let large = leader(3_000);
     assert!(
         small.abs_diff(large) * 5 <= small,
         "{small} B among 200, {large} B among 3,000"

@@ -113,7 +113,8 @@ mod tests {
 
     #[test]
     fn a_key_can_use_only_one_id() {
-        let (key, other_key) = (PublicKey([1; 32]), PublicKey([2; 32]));
+        let key = PublicKey([1; 32]);
+        let other_key = PublicKey([2; 32]);
         let node = |number| NodeId::new(1, number);
         let mut peers = OutOfScopePeers::default();
         assert!(peers.add(node(1), key) && peers.add(node(1), key));

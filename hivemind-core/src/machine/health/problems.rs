@@ -318,7 +318,8 @@ impl Machine {
             .into_iter()
             .map(describe)
             .collect();
-        let (voters, wanted) = (state.voters().count(), self.settings.control.voters);
+        let voters = state.voters().count();
+        let wanted = self.settings.control.voters;
         let tolerated = voters.saturating_sub(1) / 2;
         let of_count = |kind, name: &str, message: String| {
             let former_voters = down_hosts(state, |host| {

@@ -80,13 +80,12 @@ impl Machine {
     }
 
     fn store_grant(&mut self, node: NodeId, snapshot: Box<ClusterSnapshot>) {
-        let (cluster, epoch) = (
-            snapshot.cluster_state.cluster(),
-            snapshot.cluster_state.epoch(),
-        );
+        let cluster = snapshot.cluster_state.cluster();
+        let epoch = snapshot.cluster_state.epoch();
         // This includes seqs that were reserved before the node had an identity on disk.
         let reserved_seq = self.configs.reserved_seq();
-        let (name, boot) = (self.profile.name.clone(), self.boot);
+        let name = self.profile.name.clone();
+        let boot = self.boot;
         let recovery_key = snapshot.cluster_state.recovery_key();
         let raft_groups = BTreeSet::new();
         let first = Identity {

@@ -50,7 +50,8 @@ impl PrebuiltCluster {
         let prebuilt =
             control::PrebuiltState::new(bootstrap.cluster, epoch, limits, first, others, voters);
         let cluster_state = prebuilt.cluster_state().clone();
-        let (position, voter) = (cluster_state.position(), NodeId::new(1, 1));
+        let position = cluster_state.position();
+        let voter = NodeId::new(1, 1);
         let digest = Checkpoint::digest(
             bootstrap.cluster,
             epoch,
@@ -111,7 +112,8 @@ impl PrebuiltCluster {
             .into_iter()
             .collect();
         let raft_groups = raft_logs.keys().copied().collect();
-        let (cluster, epoch) = (self.cluster_state.cluster(), self.cluster_state.epoch());
+        let cluster = self.cluster_state.cluster();
+        let epoch = self.cluster_state.epoch();
         let recovery_key = self.cluster_state.recovery_key();
         let mut cache = vec![
             (CLUSTER_STATE_KEY, cluster_state),

@@ -501,11 +501,9 @@ impl DecodedBackup {
         {
             return Err(RestoreError::WrongKey);
         }
-        let (cluster, epoch, name) = (
-            recovery.recovery.cluster,
-            recovery.recovery.epoch,
-            voter.name.clone(),
-        );
+        let cluster = recovery.recovery.cluster;
+        let epoch = recovery.recovery.epoch;
+        let name = voter.name.clone();
         let steps = epoch
             .generation
             .saturating_sub(self.state.cluster_state.epoch().generation)

@@ -53,10 +53,8 @@ impl Machine {
         let Some((control, identity)) = self.control.as_ref().zip(self.identity.as_ref()) else {
             return Err(RecoveryError::NotAVoter);
         };
-        let (cluster, generation) = (
-            identity.cluster,
-            identity.epoch.generation.max(last_generation),
-        );
+        let cluster = identity.cluster;
+        let generation = identity.epoch.generation.max(last_generation);
         let ctx = context!(self);
         let state = self.event_log.as_ref().map(EventLog::cluster_state);
         // A former voter still has data, but newer changes are missing in it.
@@ -84,7 +82,8 @@ impl Machine {
             .recoverable_times(&ctx)
             .chain([(GroupId::CONTROL, time)])
             .collect();
-        let (voter, addresses) = (self.keys.public(), self.profile.addresses.clone());
+        let voter = self.keys.public();
+        let addresses = self.profile.addresses.clone();
         let voters = state
             .iter()
             .flat_map(|state| state.voters().filter_map(|voter| state.member(voter)));
@@ -108,7 +107,8 @@ impl Machine {
     /// leader for long. Other voters may have lost theirs. Only a recovery of the cluster continues
     /// the region then.
     pub fn lacks_only_global(&self) -> bool {
-        let (settings, now) = (&self.settings.control, self.now.time);
+        let settings = &self.settings.control;
+        let now = self.now.time;
         let has_leader = self.control.as_ref().is_some_and(|control| {
             control.leader().is_some() && !control.is_cut_off(now, settings)
         });
@@ -401,13 +401,11 @@ impl Machine {
         self.control = None;
         self.effects.cancel_raft_starts();
         self.copies.on_new_generation();
-        let (epoch, voter) = (
-            recovery.epoch,
-            RecoveredVoter {
-                key: recovery.voter,
-                address: recovery.addresses.first().copied(),
-            },
-        );
+        let epoch = recovery.epoch;
+        let voter = RecoveredVoter {
+            key: recovery.voter,
+            address: recovery.addresses.first().copied(),
+        };
         let change = |identity: &mut Identity| {
             identity.recovered_by = Some(Box::new(voter));
             identity.epoch = epoch;

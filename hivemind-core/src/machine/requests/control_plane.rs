@@ -117,12 +117,15 @@ impl Machine {
     /// voter that does not reach the leader sends them to another voter too.
     pub(crate) fn send_requests(&mut self) {
         loop {
-            let (own, settings, now) = (self.node(), &self.settings.control, self.now.time);
+            let own = self.node();
+            let settings = &self.settings.control;
+            let now = self.now.time;
             let own_voter = self
                 .control
                 .as_deref()
                 .filter(|control| control.is_voter_or_learner());
-            let (log, unreachable) = (self.event_log.as_ref(), self.membership.unreachable());
+            let log = self.event_log.as_ref();
+            let unreachable = self.membership.unreachable();
             let voters = |is_unanswered| {
                 let voters: Vec<NodeId> = log?
                     .cluster_state()

@@ -186,7 +186,8 @@ impl Machine {
             ));
         }
         // A voter that does not reach the leader asks others, like a node that is no voter.
-        let (own, is_voter) = (self.node(), self.control.is_some());
+        let own = self.node();
+        let is_voter = self.control.is_some();
         let is_for_client = |id: ProposalId| {
             !is_voter || (is_from_voter && id.node == own && self.requests.has_asked_others(id))
         };

@@ -41,11 +41,9 @@ fn three_members_report_a_crash_in_time() {
         })
         .collect();
     times.sort_unstable();
-    let (median, p99, max) = (
-        percentile(&times, 50),
-        percentile(&times, 99),
-        percentile(&times, 100),
-    );
+    let median = percentile(&times, 50);
+    let p99 = percentile(&times, 99);
+    let max = percentile(&times, 100);
     println!(
         "crash at 48 nodes, 1 % loss, {seeds} seeds: three reports after {median:?} (median), {p99:?} (p99), {max:?} (maximum)"
     );
@@ -90,7 +88,8 @@ fn from_env(name: &str, default: u64) -> u64 {
 
 #[test]
 fn a_node_that_pauses_causes_no_reports_about_others() {
-    let (mut pauses, mut failures) = (0, 0);
+    let mut pauses = 0;
+    let mut failures = 0;
     for seed in seeds(4) {
         let mut net = Network::new(48, seed);
         net.loss_ppm = 10_000;

@@ -53,7 +53,8 @@ pub(super) struct Node {
 
 impl Node {
     fn handle_report(&mut self, reporter: NodeId, report: &FailureReport, ctx: &Context<'_>) {
-        let (now, window) = (ctx.now.time, ctx.settings.control.failure_report_window);
+        let now = ctx.now.time;
+        let window = ctx.settings.control.failure_report_window;
         for &suspect in &report.failed {
             let reporters = self.reports.entry(suspect).or_default();
             reporters.insert(reporter, now);

@@ -222,7 +222,8 @@ fn remote_peers_that_do_not_answer_are_replaced() {
         "a crash of half of the members does not disconnect the others"
     );
     (0..60).for_each(|_| model.run_round(0));
-    let (mut all, mut crashed) = (0, 0);
+    let mut all = 0;
+    let mut crashed = 0;
     for (_, (peers, _, _)) in model
         .nodes
         .iter()

@@ -199,7 +199,8 @@ fn a_copy_of_a_running_node_halts_and_the_original_keeps_its_id_address_and_conf
 #[test]
 fn a_copy_of_a_running_voter_halts_and_the_original_follows_again() {
     let mut net = cluster();
-    let (node, disk) = (net.node("v2"), net.disk("v2"));
+    let node = net.node("v2");
+    let disk = net.disk("v2");
     let before = addresses(&net, node);
     net.start_copy("v2-copy", NodeKind::Voter, "v2", disk);
     net.run(seconds(30));

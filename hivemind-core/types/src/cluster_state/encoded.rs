@@ -250,7 +250,8 @@ impl TryFrom<EncodedClusterState> for ClusterState {
     type Error = InvalidStateError;
 
     fn try_from(mut encoded: EncodedClusterState) -> Result<Self, InvalidStateError> {
-        let (last, floor) = (encoded.position.index, encoded.floor);
+        let last = encoded.position.index;
+        let floor = encoded.floor;
         if last > MAX_INDEX || floor == Index(0) || floor > last.next() {
             return Err(InvalidStateError::Position);
         }

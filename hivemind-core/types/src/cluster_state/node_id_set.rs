@@ -156,7 +156,9 @@ mod tests {
 
     #[test]
     fn it_behaves_like_a_btree_set() {
-        let (mut set, mut plain, mut rng) = (NodeIdSet::default(), BTreeSet::new(), Rng::new(3));
+        let mut set = NodeIdSet::default();
+        let mut plain = BTreeSet::new();
+        let mut rng = Rng::new(3);
         for _ in 0..20_000 {
             let node = NodeId::new(1 + (rng.next() % 2) as u16, rng.next() % 2_000);
             if rng.next().is_multiple_of(2) {

@@ -168,8 +168,10 @@ impl ClusterState {
         let wanted = next.certificate.digest();
         if self.majority_holds(|held| *held == wanted) {
             let trust = &mut self.trust;
-            (trust.former, trust.current) = (Some(present), Some(next.certificate));
-            (trust.cross_certificate, trust.next) = (Some(next.cross_certificate), None);
+            trust.former = Some(present);
+            trust.current = Some(next.certificate);
+            trust.cross_certificate = Some(next.cross_certificate);
+            trust.next = None;
         }
     }
 }

@@ -181,10 +181,8 @@ impl SettingValue {
         if range.contains(&duration) {
             return Ok(duration);
         }
-        let (min, max) = (
-            duration_text::format(*range.start()),
-            duration_text::format(*range.end()),
-        );
+        let min = duration_text::format(*range.start());
+        let max = duration_text::format(*range.end());
         Err(format!(
             "`{text}` is out of range; write a duration from {min} to {max}"
         ))

@@ -141,14 +141,12 @@ pub fn declare_datacenter(cluster_state: &mut ClusterState, node: NodeId, name: 
 pub fn view_of(members: impl IntoIterator<Item = MemberInfo>) -> View {
     let mut members = members.into_iter();
     let first = members.next().expect("a cluster has a member");
-    let (node, epoch) = (
-        first.node,
-        Epoch {
-            generation: 1,
-            number: 1,
-            tag: 9,
-        },
-    );
+    let node = first.node;
+    let epoch = Epoch {
+        generation: 1,
+        number: 1,
+        tag: 9,
+    };
     let mut cluster_state =
         ClusterState::bootstrap(ClusterId(7), epoch, NeighborhoodLimits::default(), first);
     members.for_each(|member| add(&mut cluster_state, member));
@@ -165,13 +163,11 @@ pub fn view_of(members: impl IntoIterator<Item = MemberInfo>) -> View {
 
 /// Lets a member join with the next event.
 pub fn add(cluster_state: &mut ClusterState, member: MemberInfo) {
-    let (neighborhood, member) = (
-        cluster_state.next_neighborhood(),
-        MemberInfo {
-            joined: cluster_state.position().index.next(),
-            ..member
-        },
-    );
+    let neighborhood = cluster_state.next_neighborhood();
+    let member = MemberInfo {
+        joined: cluster_state.position().index.next(),
+        ..member
+    };
     apply(
         cluster_state,
         &Event::Joined {

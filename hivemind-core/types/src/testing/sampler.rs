@@ -69,7 +69,8 @@ impl<'de> Sampler<'de> {
     pub fn samples<T: DeserializeOwned>(&mut self) -> Vec<(String, T)> {
         let mut samples = Vec::new();
         loop {
-            (self.is_unfinished, self.field) = (false, "");
+            self.is_unfinished = false;
+            self.field = "";
             self.variants.clear();
             let value = T::deserialize(&mut *self).unwrap_or_else(|error| {
                 panic!(
@@ -244,7 +245,8 @@ impl<'de> Deserializer<'de> for &mut Sampler<'de> {
         visitor: V,
     ) -> Result<V::Value, Error> {
         // With its type parameters.
-        let (short_name, name) = (name, std::any::type_name::<V::Value>());
+        let short_name = name;
+        let name = std::any::type_name::<V::Value>();
         let finished = self.finished.entry(name).or_default();
         let unfinished = variants
             .iter()

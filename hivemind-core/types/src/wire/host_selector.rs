@@ -225,8 +225,10 @@ impl HostSelector {
 
 /// Whether a pattern with `*` and `?` matches the whole name.
 fn matches(pattern: &str, name: &str) -> bool {
-    let (pattern, name) = (pattern.as_bytes(), name.as_bytes());
-    let (mut in_pattern, mut in_name) = (0, 0);
+    let pattern = pattern.as_bytes();
+    let name = name.as_bytes();
+    let mut in_pattern = 0;
+    let mut in_name = 0;
     // The positions after the last `*` and after the text that it stands for.
     let mut star = None;
     while in_name < name.len() {

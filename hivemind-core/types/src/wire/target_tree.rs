@@ -90,10 +90,8 @@ mod tests {
     fn a_proof_is_valid_only_for_its_name_and_tree() {
         let name = |number: usize| NodeName::new(&format!("host{number}")).unwrap();
         for size in 1..20 {
-            let (tree, larger) = (
-                TargetTree::new((0..size).map(name)),
-                TargetTree::new((0..=size).map(name)),
-            );
+            let tree = TargetTree::new((0..size).map(name));
+            let larger = TargetTree::new((0..=size).map(name));
             assert_eq!(
                 tree.root(),
                 TargetTree::new((0..size).rev().map(name)).root()

@@ -205,7 +205,8 @@ impl Entry {
                 example,
             });
         }
-        let (found, expected) = (self.name()?, path.name().as_str());
+        let found = self.name()?;
+        let expected = path.name().as_str();
         if found != expected {
             return Err(EntryError::OtherName {
                 found,
@@ -387,10 +388,8 @@ mod tests {
 
     #[test]
     fn an_entry_needs_its_name_and_its_content() {
-        let (app, member) = (
-            EntryPath::Application(EntryName::new("dm").unwrap()),
-            NodeName::new("web1").unwrap(),
-        );
+        let app = EntryPath::Application(EntryName::new("dm").unwrap());
+        let member = NodeName::new("web1").unwrap();
         assert_eq!(check(&app, None, r#"{"name":"dm","config":null}"#), Ok(()));
         assert!(matches!(
             check(&app, None, "{"),

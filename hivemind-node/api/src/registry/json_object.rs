@@ -168,7 +168,9 @@ pub fn indented(json: &str) -> String {
         .len()
         .saturating_mul(MAX_INDENTED_GROWTH)
         .max(MAX_INDENTED_BYTES);
-    let (mut text, mut depth, mut is_empty) = (String::with_capacity(json.len()), 0_usize, false);
+    let mut text = String::with_capacity(json.len());
+    let mut depth = 0_usize;
+    let mut is_empty = false;
     let new_line = |text: &mut String, depth: usize| {
         text.push('\n');
         text.extend(std::iter::repeat_n("  ", depth));
@@ -228,7 +230,8 @@ mod tests {
                 "]".repeat(depth)
             )
         };
-        let (small, large) = (nested(100, 10), nested(100, 100_000));
+        let small = nested(100, 10);
+        let large = nested(100, 100_000);
         assert!(indented(&small).lines().count() > 200);
         assert_eq!(indented(&large), large);
     }

@@ -118,11 +118,9 @@ impl EntryPath {
     /// The path of a record. `None` if the record is not an entry, for example because it is a web-hook.
     pub fn of(subject: &Subject) -> Option<Self> {
         let mut parts = subject.as_str().split('/');
-        let (tree, first, second) = (
-            parts.next()?,
-            EntryName::new(parts.next()?).ok()?,
-            parts.next(),
-        );
+        let tree = parts.next()?;
+        let first = EntryName::new(parts.next()?).ok()?;
+        let second = parts.next();
         match (tree, second, parts.next()) {
             ("app", None, None) => Some(EntryPath::Application(first)),
             ("srv", Some(host), None) => Some(EntryPath::Host {

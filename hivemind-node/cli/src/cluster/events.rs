@@ -195,7 +195,8 @@ mod tests {
             let (head, _second) = accept_request(&server).await;
             (head, start.elapsed(), stream)
         };
-        let (client, printer) = (ApiClient::for_socket(&path), Printer::new(true));
+        let client = ApiClient::for_socket(&path);
+        let printer = Printer::new(true);
         let (head, elapsed, _first) = tokio::select! {
             result = follow_from(&client, &printer, Some("1.1-1".to_owned())) => panic!("it returned {result:?}"),
             received = silent_server => received,

@@ -40,7 +40,8 @@ pub(crate) fn describe_roles(list: &[String]) -> String {
         true => format!("the {kind}s {}", names.replace(',', ", ")),
         false => format!("the {kind} {names}"),
     };
-    let (roles, regions) = (roles_in(list), regions_in(list));
+    let roles = roles_in(list);
+    let regions = regions_in(list);
     let roles = if roles.is_empty() {
         "no roles".to_owned()
     } else {

@@ -342,10 +342,8 @@ fn token_table(tokens: &[MaybeEphemeral<Token>]) -> String {
             _ => format!("{minutes_left} min"),
         };
         let voter = if token.voter { "yes" } else { "no" };
-        let (roles, subscribes) = (
-            roles_in(&token.roles),
-            subscribed_kinds(&token.section_kinds),
-        );
+        let roles = roles_in(&token.roles);
+        let subscribes = subscribed_kinds(&token.section_kinds);
         vec![
             short_id(&token.id),
             token.label.clone(),

@@ -80,9 +80,8 @@ pub(crate) async fn ui(
         ))
     };
     let listener = hivemind_net::listen(wanted).map_err(taken)?;
-    let (address, secret) = (listener.local_addr().map_err(taken)?, || {
-        random_id().map(|id| format!("{id:032x}"))
-    });
+    let address = listener.local_addr().map_err(taken)?;
+    let secret = || random_id().map(|id| format!("{id:032x}"));
     let proxy = Arc::new(Proxy {
         client,
         port: address.port(),

@@ -49,10 +49,8 @@ pub(crate) async fn retry(
     args: &RetryArgs,
     printer: &Printer,
 ) -> Result<(), CliError> {
-    let (key, state) = (
-        signing_key::load(&args.key)?,
-        RunState::load(&client, &args.id).await?,
-    );
+    let key = signing_key::load(&args.key)?;
+    let state = RunState::load(&client, &args.id).await?;
     let id = &state.run().id;
     let (
         SignedRun {

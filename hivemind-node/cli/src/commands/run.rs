@@ -359,14 +359,13 @@ fn spec_of(args: &RunArgs) -> RunSpec {
     if let Some(rollout) = args.rollout.to_rollout() {
         spec = spec.with_rollout(rollout);
     }
-    (spec.domain, spec.user, spec.folder, spec.environment) = (
-        args.domain.clone(),
-        args.user.clone(),
-        args.folder.clone(),
-        args.env.clone(),
-    );
-    (spec.max_output, spec.max_memory, spec.max_file_size) =
-        (args.max_output, args.max_memory, args.max_file_size);
+    spec.domain = args.domain.clone();
+    spec.user = args.user.clone();
+    spec.folder = args.folder.clone();
+    spec.environment = args.env.clone();
+    spec.max_output = args.max_output;
+    spec.max_memory = args.max_memory;
+    spec.max_file_size = args.max_file_size;
     spec.max_processes = args.max_processes;
     spec.timeout_ms = milliseconds(args.timeout);
     spec.retries = args.retry;

@@ -229,7 +229,8 @@ pub(crate) async fn follow_run(
     let goes_on = format!(
         "the run goes on: `hivemind runs logs {id}` follows it again, and `hivemind runs cancel {id}` stops it"
     );
-    let (mut signals, unread) = (StopSignals::all()?, Notify::new());
+    let mut signals = StopSignals::all()?;
+    let unread = Notify::new();
     let is_unread = async {
         unread.notified().await;
         sleep(UNREAD_TIMEOUT).await;
@@ -286,7 +287,8 @@ impl Follower<'_> {
                 "on some hosts, this command waits for the end of run {runs}; {rule}"
             ));
         }
-        let (mut last_activity, mut last_update) = (Instant::now(), Instant::now());
+        let mut last_activity = Instant::now();
+        let mut last_update = Instant::now();
         let mut last_progress = Instant::now();
         loop {
             if last_progress.elapsed() >= PROGRESS_INTERVAL {
@@ -397,10 +399,8 @@ impl Follower<'_> {
         let mut reads = reads.join_all().await;
         reads.sort_by(|one, other| one.1.cmp(&other.1));
         for (read, host) in reads {
-            let (prefix, others) = (
-                self.prefix(&host),
-                self.open.iter().filter(|(other, _)| **other != host),
-            );
+            let prefix = self.prefix(&host);
+            let others = self.open.iter().filter(|(other, _)| **other != host);
             let room = MAX_WAITING_BYTES
                 .saturating_sub(others.map(|(_, output)| output.lines.len()).sum());
             let (is_final, Some(output)) = (

@@ -266,8 +266,10 @@ fn describe(state: &RunState) -> String {
 
 /// Prints the exact output of one host, until its command has ended.
 async fn logs(client: &ApiClient, id: &str, host: &str, printer: &Printer) -> Result<(), CliError> {
-    let (mut state, mut position) = (RunState::load(client, id).await?, ReadPosition::default());
-    let (mut lines, is_terminal) = (OutputLines::default(), io::stdout().is_terminal());
+    let mut state = RunState::load(client, id).await?;
+    let mut position = ReadPosition::default();
+    let mut lines = OutputLines::default();
+    let is_terminal = io::stdout().is_terminal();
     loop {
         let unknown = || {
             CliError::Refused(format!(

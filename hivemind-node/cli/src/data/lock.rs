@@ -206,7 +206,8 @@ impl DeadlinePipe {
 
 /// Returns when the last deadline in the pipe has passed.
 async fn end_of_lease(mut deadlines: pipe::Receiver) {
-    let (mut deadline, mut bytes) = (None, [0; 8]);
+    let mut deadline = None;
+    let mut bytes = [0; 8];
     loop {
         let pause = deadline.map_or(CLOCK_INTERVAL, |deadline: Time| {
             deadline.since(now()).min(CLOCK_INTERVAL)

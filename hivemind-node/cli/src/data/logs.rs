@@ -98,7 +98,8 @@ impl Entry {
 
     /// The structured data, as it was sent, and the text.
     fn content(&self) -> Vec<u8> {
-        let (data, text) = (self.message.structured_data(), self.message.exact_text());
+        let data = self.message.structured_data();
+        let text = self.message.exact_text();
         [
             data.as_bytes(),
             if data.is_empty() || text.is_empty() {
@@ -247,9 +248,11 @@ impl Log<'_> {
             (None, Some(_)) => SEARCH_STARTS.to_vec(),
             (None, None) => vec!["start"],
         };
-        let (mut position, mut last) = (String::new(), VecDeque::new());
+        let mut position = String::new();
+        let mut last = VecDeque::new();
         for start in starts {
-            (position, last) = (start.to_owned(), VecDeque::new());
+            position = start.to_owned();
+            last = VecDeque::new();
             let mut has_more = true;
             while has_more {
                 let entries;

@@ -254,7 +254,8 @@ impl Edited {
         client: &ApiClient,
         printer: &Printer,
     ) -> Result<Option<Value>, CliError> {
-        let (before, revision) = (self.fields.clone(), self.revision);
+        let before = self.fields.clone();
+        let revision = self.revision;
         let file = EditedFile::create(&format!(
             "{}\n",
             indented(self.fields.get_json(field).unwrap_or("{}"))

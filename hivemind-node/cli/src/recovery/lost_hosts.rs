@@ -73,11 +73,9 @@ async fn replace_at(node: &NodeHandle, printer: &Printer) -> Result<Vec<Rejoin>,
                 node: member.node,
                 reason: LeaveReason::Evicted,
             });
-            let (node, name, command) = (
-                node.clone(),
-                host.info.name.clone(),
-                leave.unwrap_or(Command::RevokeEnrollment { key: host.key }),
-            );
+            let node = node.clone();
+            let name = host.info.name.clone();
+            let command = leave.unwrap_or(Command::RevokeEnrollment { key: host.key });
             async move { (name, node.propose(command).await) }
         };
         let outcomes = some
@@ -120,10 +118,8 @@ async fn replace_at(node: &NodeHandle, printer: &Printer) -> Result<Vec<Rejoin>,
     }
     let mut rejoins = Vec::new();
     for (permissions, site, Rejoin { hosts, command }) in groups {
-        let (label, uses) = (
-            Label::new("restore").map_err(CliError::refused)?,
-            u32::try_from(hosts.len()).unwrap_or(u32::MAX),
-        );
+        let label = Label::new("restore").map_err(CliError::refused)?;
+        let uses = u32::try_from(hosts.len()).unwrap_or(u32::MAX);
         let request = JoinTokenRequest {
             label,
             permissions,
@@ -152,10 +148,8 @@ fn successor_of(
     fixed_site: Option<&SiteName>,
     view: &View,
 ) -> (NodePermissions, String) {
-    let (mut permissions, member) = (
-        host.info.permissions.clone(),
-        view.cluster_state.member_by_key(&host.key),
-    );
+    let mut permissions = host.info.permissions.clone();
+    let member = view.cluster_state.member_by_key(&host.key);
     let roles: Vec<_> = match member {
         Some(member) => member.roles.iter().map(|role| role.name.clone()).collect(),
         None => permissions

@@ -93,10 +93,8 @@ impl PartialBackup {
     /// Creates the file for the backup at `target`, or keeps the intact parts of an earlier
     /// attempt.
     pub(super) fn open(target: &Path) -> Result<Self, CliError> {
-        let (path, mut scanner) = (
-            target.with_added_extension("partial"),
-            BackupScanner::default(),
-        );
+        let path = target.with_added_extension("partial");
+        let mut scanner = BackupScanner::default();
         let mut open = || {
             let mut file = open_private(&path)?;
             // Some network file systems have no locks.

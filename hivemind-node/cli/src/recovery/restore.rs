@@ -192,7 +192,8 @@ pub(crate) async fn restore(
         ask_running_members(&state, &trusted_cas, args, printer),
         region_plan(&backup, &trusted_cas, args, &reset)
     );
-    let (latest, regions) = (latest?, regions?);
+    let latest = latest?;
+    let regions = regions?;
     let last_generation = latest
         .as_ref()
         .map_or(0, |latest| latest.generation)

@@ -106,7 +106,8 @@ impl InstalledService {
     /// Gives this thread the privileges of the unit: those of the user, and the capability to bind
     /// ports below 1024.
     fn drop_privileges(&self) -> io::Result<()> {
-        let (user, group) = (Uid::from_raw(self.user), Gid::from_raw(self.group));
+        let user = Uid::from_raw(self.user);
+        let group = Gid::from_raw(self.group);
         set_thread_groups(&[group])?;
         set_thread_res_gid(None::<Gid>, Some(group), None::<Gid>)?;
         set_thread_res_uid(None::<Uid>, Some(user), None::<Uid>)?;

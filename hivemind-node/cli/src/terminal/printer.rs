@@ -231,7 +231,8 @@ pub(crate) fn counted(count: u64, noun: &str) -> String {
 /// at the end of the line.
 fn with_colors(line: &[u8]) -> String {
     let mut parts = line.split(|byte| *byte == 0x1b);
-    let (mut text, mut reset) = (escaped(parts.next().unwrap_or_default()), "");
+    let mut text = escaped(parts.next().unwrap_or_default());
+    let mut reset = "";
     for part in parts {
         let length = part
             .iter()

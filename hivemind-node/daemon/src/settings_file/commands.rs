@@ -38,10 +38,8 @@ impl CommandsTable {
         let allow = document.get("commands.allow", |value| {
             value.texts()?.iter().zip(1..).map(rule).collect()
         });
-        let (methods, service) = (
-            document.get("commands.methods", SettingValue::path),
-            document.get("commands.service", SettingValue::path),
-        );
+        let methods = document.get("commands.methods", SettingValue::path);
+        let service = document.get("commands.service", SettingValue::path);
         let labels = document.get("labels", read_labels);
         Some(CommandsTable {
             allow: allow?,
@@ -53,11 +51,9 @@ impl CommandsTable {
 
     pub(crate) fn to_commands(&self) -> Commands {
         let mut commands = Commands::default().methods_in(&self.methods);
-        (commands.allow, commands.labels, commands.service) = (
-            self.allow.clone(),
-            self.labels.clone(),
-            Some(self.service.clone()),
-        );
+        commands.allow = self.allow.clone();
+        commands.labels = self.labels.clone();
+        commands.service = Some(self.service.clone());
         commands
     }
 }

@@ -89,14 +89,10 @@ impl EffectiveSettings {
                 document.set(origin, &default);
             }
         }
-        let (token_file, values) = (
-            document.get("token_file", SettingValue::path),
-            document.values(),
-        );
-        let (certificate, key) = (
-            document.get("http.certificate", SettingValue::path),
-            document.get("http.key", SettingValue::path),
-        );
+        let token_file = document.get("token_file", SettingValue::path);
+        let values = document.values();
+        let certificate = document.get("http.certificate", SettingValue::path);
+        let key = document.get("http.key", SettingValue::path);
         if key.is_some() && certificate.is_none() {
             document.reject(
                 "http.key",

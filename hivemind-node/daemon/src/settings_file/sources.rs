@@ -89,7 +89,9 @@ impl SettingsSources {
 
     /// Reads what it can, and returns the errors of the rest.
     pub(super) fn read_readable(config: &Path) -> (Self, Vec<SettingsFileError>) {
-        let (mut files, mut overrides, mut errors) = (Vec::new(), Vec::new(), Vec::new());
+        let mut files = Vec::new();
+        let mut overrides = Vec::new();
+        let mut errors = Vec::new();
         match read_text(config) {
             Ok(text) => files.push((config.to_owned(), text)),
             Err(error) if error.kind() == io::ErrorKind::NotFound => {}

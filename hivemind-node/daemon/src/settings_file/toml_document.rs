@@ -47,7 +47,8 @@ pub(super) struct SettingsDocument {
 
 impl SettingsDocument {
     pub(super) fn new(main: &Path) -> Self {
-        let (schema, main) = (schema::tables().into(), main.to_owned());
+        let schema = schema::tables().into();
+        let main = main.to_owned();
         SettingsDocument {
             schema,
             main,
@@ -134,7 +135,8 @@ impl SettingsDocument {
         let tables = Rc::clone(&self.schema);
         let known = schema::names_in(&tables, table);
         for entry in entries(content, &known) {
-            let (path, origin) = (key_path(table, &entry.name), origin_of(entry.offset));
+            let path = key_path(table, &entry.name);
+            let origin = origin_of(entry.offset);
             if let Err(suggestion) = entry.known {
                 let hint = match suggestion {
                     Some(nearest) => format!("did you mean `{nearest}`?"),

@@ -197,7 +197,8 @@ mod tests {
 
     #[test]
     fn only_a_backup_with_an_enabled_feature_is_too_new_for_the_first_version() {
-        let (without, with) = (file().encode(false), file().encode(true));
+        let without = file().encode(false);
+        let with = file().encode(true);
         assert!(decode_file(FileKind::Backup, &without).is_ok());
         assert_eq!(
             decode_file(FileKind::Backup, &with),
@@ -212,10 +213,8 @@ mod tests {
             digest: hivemind_core::keys::hash(&[b"records"]),
             bytes: 7,
         };
-        let (head, part) = (
-            file().encode(true),
-            [&scanner::file_prefix(id)[..], b"records"].concat(),
-        );
+        let head = file().encode(true);
+        let part = [&scanner::file_prefix(id)[..], b"records"].concat();
         let whole = [&head[..], &part].concat();
         let scan = |scanner: &mut BackupScanner, bytes: &[u8]| {
             bytes.chunks(5).try_for_each(|piece| scanner.add(piece))
@@ -238,7 +237,8 @@ mod tests {
             );
         }
         for index in 0..whole.len() {
-            let (mut damaged, mut scanner) = (whole.clone(), BackupScanner::default());
+            let mut damaged = whole.clone();
+            let mut scanner = BackupScanner::default();
             damaged[index] ^= 1;
             assert!(
                 scan(&mut scanner, &damaged)

@@ -225,7 +225,8 @@ fn copy_records(
     id: FileId,
     files: &dyn Files,
 ) -> Result<(), FileError> {
-    let (mut writer, mut buffer) = (FileWriter::new(files)?, vec![0; FileReader::CHUNK_BYTES]);
+    let mut writer = FileWriter::new(files)?;
+    let mut buffer = vec![0; FileReader::CHUNK_BYTES];
     while writer.bytes() < id.bytes {
         let chunk =
             &mut buffer[..(id.bytes - writer.bytes()).min(FileReader::CHUNK_BYTES as u64) as usize];

@@ -117,14 +117,16 @@ impl BackupScanner {
                 self.head_place = self.intact..self.intact + size;
             }
         }
-        (self.intact, self.buffer) = (self.intact + size, Vec::new());
+        self.intact = self.intact + size;
+        self.buffer = Vec::new();
         Ok(())
     }
 
     /// Forgets what follows the complete parts, so that a download can continue there. Returns
     /// their size.
     pub fn rewind(&mut self) -> u64 {
-        (self.buffer, self.file) = (Vec::new(), None);
+        self.buffer = Vec::new();
+        self.file = None;
         self.intact
     }
 
@@ -162,10 +164,8 @@ impl BackupScanner {
     /// # Errors
     /// [`BackupFileError::Incomplete`].
     pub fn finish(&mut self) -> Result<BackupFile, BackupFileError> {
-        let (found, current) = (
-            self.intact + self.part_read(),
-            self.file.as_ref().map(|(id, ..)| *id),
-        );
+        let found = self.intact + self.part_read();
+        let current = self.file.as_ref().map(|(id, ..)| *id);
         let named = self
             .head
             .iter()

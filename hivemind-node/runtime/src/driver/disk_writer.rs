@@ -479,7 +479,8 @@ impl Disk {
     }
 
     fn write_all(&self, queue: &mut mpsc::Receiver<Step>) {
-        let (mut steps, mut group) = (Vec::new(), Vec::new());
+        let mut steps = Vec::new();
+        let mut group = Vec::new();
         while queue.blocking_recv_many(&mut steps, MAX_GROUP) > 0 {
             let take = |step| match step {
                 Step::Write(batch) => {
@@ -668,7 +669,8 @@ mod tests {
 
     #[tokio::test]
     async fn only_the_control_plane_passes_a_slow_write_of_a_region() {
-        let (tasks, (release, held)) = (TaskTracker::new(), std::sync::mpsc::sync_channel::<()>(0));
+        let tasks = TaskTracker::new();
+        let (release, held) = std::sync::mpsc::sync_channel::<()>(0);
         let slow = boxed(move |_| {
             Ok::<_, String>(held.recv().map(|()| Written::default()).unwrap_or_default())
         });

@@ -293,10 +293,8 @@ async fn frames_that_have_arrived_are_handled_before_timers() {
         tokio::time::sleep_until(due).await;
     };
     tokio::time::timeout(TIMEOUT, paused).await.unwrap();
-    let (before, unread) = (
-        task.machine.status().dropped_frames,
-        task.inputs.incoming.waiting(),
-    );
+    let before = task.machine.status().dropped_frames;
+    let unread = task.inputs.incoming.waiting();
     task.fire_timers().await.unwrap();
     assert_eq!(
         task.machine.status().dropped_frames - before,

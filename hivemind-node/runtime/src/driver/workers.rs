@@ -111,7 +111,8 @@ impl WorkerThreads {
     }
 
     fn start_thread(&self, group: GroupId) -> WorkerThread {
-        let ((tasks, queue), (sender, results)) = (sync_channel(1), sync_channel(1));
+        let (tasks, queue) = sync_channel(1);
+        let (sender, results) = sync_channel(1);
         let any_finished = Arc::clone(&self.any_finished);
         let outlet = Arc::new(Outlet {
             results: sender,
@@ -160,7 +161,8 @@ impl WorkerThreads {
 
 impl Workers for WorkerThreads {
     fn start(&self, task: Box<Task>) {
-        let (mut threads, group) = (self.threads(), task.group());
+        let mut threads = self.threads();
+        let group = task.group();
         if !threads.contains_key(&group) {
             threads.retain(|_, thread| {
                 thread

@@ -69,7 +69,8 @@ impl CaKeySync {
     }
 
     fn next_step(&self, view: &View) -> Option<SyncStep> {
-        let (cluster_state, trusted_cas) = (&view.cluster_state, view.cluster_state.trusted_cas());
+        let cluster_state = &view.cluster_state;
+        let trusted_cas = view.cluster_state.trusted_cas();
         let stored = self.ca_keys.current().map(|ca| ca.digest());
         if !cluster_state.raft_members().contains_key(&view.node) {
             return (stored.is_some() && cluster_state.majority_holds_ca_key())

@@ -102,8 +102,10 @@ mod tests {
 
     #[test]
     fn a_host_that_advertises_a_voters_address_gets_no_certificate_for_it() {
-        let (voter, impostor) = (member(1, "192.0.2.7:6550"), member(2, "192.0.2.7:1"));
-        let (voters_key, impostors_key) = (voter.key, impostor.key);
+        let voter = member(1, "192.0.2.7:6550");
+        let impostor = member(2, "192.0.2.7:1");
+        let voters_key = voter.key;
+        let impostors_key = impostor.key;
         let ca = CertificateAuthority::new(ClusterId(7)).unwrap();
         let certificate = |at: &[IpAddr]| {
             let name = NodeName::new("n1").unwrap();

@@ -132,7 +132,8 @@ impl RenewalSchedule {
             .duration_since(expected)
             .unwrap_or_else(|behind| behind.duration());
         if difference >= MIN_CLOCK_JUMP {
-            (self.due_at, self.last_clocks) = (now, (now, wall));
+            self.due_at = now;
+            self.last_clocks = (now, wall);
         }
         now >= self.due_at
     }
@@ -243,7 +244,8 @@ impl CertificateRenewal {
             RenewalSchedule::new(self.identity.validity(), Instant::now(), SystemTime::now());
         // The addresses of the last request, and the number of retries until the certificate
         // contains them.
-        let (mut requested_addresses, mut address_retries) = (Vec::new(), 0);
+        let mut requested_addresses = Vec::new();
+        let mut address_retries = 0;
         let mut known_cas = (TrustedCas::default(), None);
         let mut reports = self.handle.reports();
         // Whether the last attempt has failed on a ship without a link. The link may return for
@@ -259,7 +261,8 @@ impl CertificateRenewal {
             tokio::select! {
                 () = tokio::time::sleep(schedule.time_until_check(Instant::now())) => {}
                 Some(addresses) = self.wait_for_missing_addresses(&requested_addresses), if self.certify_addresses => {
-                    (requested_addresses, address_retries) = (addresses, MAX_ADDRESS_RETRIES);
+                    requested_addresses = addresses;
+                    address_retries = MAX_ADDRESS_RETRIES;
                     schedule.due_at = Instant::now();
                 }
                 Some(report) = reports.next() => {

@@ -117,7 +117,8 @@ mod tests {
 
     #[tokio::test]
     async fn the_number_of_connections_per_source_is_limited_for_each_window() {
-        let (limiter, now) = (EnrollmentLimiter::default(), Instant::now());
+        let limiter = EnrollmentLimiter::default();
+        let now = Instant::now();
         let one = network("10.0.0.1");
         assert!((0..MAX_CONNECTIONS_PER_WINDOW).all(|_| limiter.try_acquire(one, now).is_some()));
         assert!(limiter.try_acquire(one, now).is_none());
@@ -127,7 +128,8 @@ mod tests {
 
     #[tokio::test]
     async fn the_addresses_of_one_ipv6_network_share_a_limit() {
-        let (limiter, now) = (EnrollmentLimiter::default(), Instant::now());
+        let limiter = EnrollmentLimiter::default();
+        let now = Instant::now();
         let mut permits: Vec<_> = (1..=9)
             .filter_map(|number| limiter.try_acquire(network(&format!("2001:db8::{number}")), now))
             .collect();
@@ -147,7 +149,8 @@ mod tests {
 
     #[tokio::test]
     async fn other_clients_never_block_members_and_refused_connections_are_not_counted() {
-        let (limiter, now) = (EnrollmentLimiter::default(), Instant::now());
+        let limiter = EnrollmentLimiter::default();
+        let now = Instant::now();
         let others: Vec<_> = (0..100)
             .filter_map(|number| limiter.try_acquire(numbered(number), now))
             .collect();
@@ -168,7 +171,8 @@ mod tests {
 
     #[tokio::test]
     async fn the_number_of_counted_sources_is_bounded() {
-        let (limiter, now) = (EnrollmentLimiter::default(), Instant::now());
+        let limiter = EnrollmentLimiter::default();
+        let now = Instant::now();
         assert!(
             (0..2 * MAX_SOURCES).all(|number| limiter.try_acquire(numbered(number), now).is_some())
         );

@@ -57,10 +57,8 @@ impl EnrollmentServer {
         connections: &mut mpsc::Receiver<Connection>,
         tasks: &TaskTracker,
     ) {
-        let (limiter, tunnels) = (
-            EnrollmentLimiter::default(),
-            FairSlotPool::new(TUNNEL_CONNECTIONS.0, TUNNEL_CONNECTIONS.1),
-        );
+        let limiter = EnrollmentLimiter::default();
+        let tunnels = FairSlotPool::new(TUNNEL_CONNECTIONS.0, TUNNEL_CONNECTIONS.1);
         while let Some(connection) = connections.recv().await {
             // Do not wait for a free slot, because that would block all other clients. The client
             // retries.
@@ -70,7 +68,8 @@ impl EnrollmentServer {
                 connection.close(VarInt::from_u32(0), b"");
                 continue;
             };
-            let (server, tunnels) = (Arc::clone(self), tunnels.clone());
+            let server = Arc::clone(self);
+            let tunnels = tunnels.clone();
             // Not supervised: one request, which the client repeats.
             tasks.spawn(async move {
                 server
@@ -157,10 +156,8 @@ impl EnrollmentServer {
         send: SendStream,
         connection: &Connection,
     ) -> Option<()> {
-        let (state, key) = (
-            self.handle.view()?.cluster_state.clone(),
-            peer_public_key(connection)?,
-        );
+        let state = self.handle.view()?.cluster_state.clone();
+        let key = peer_public_key(connection)?;
         state
             .member_by_key(&key)
             .filter(|member| state.is_voter(member.node))?;

@@ -193,7 +193,8 @@ async fn ask_all(
     let client = Arc::new(client);
     let mut requests = tokio::task::JoinSet::new();
     for address in addresses {
-        let (client, request) = (client.clone(), request.clone());
+        let client = client.clone();
+        let request = request.clone();
         // Not supervised: this function waits for the result.
         requests.spawn(async move { Some((address, client.ask(address, &request).await?)) });
     }
@@ -399,10 +400,8 @@ mod tests {
                 .any(|region| region.has_started)
         };
         let view = voter.handle().wait_for_view(has_started).await.unwrap();
-        let (group, member) = (
-            *view.cluster_state.regions().keys().next().unwrap(),
-            view.member(view.node).unwrap(),
-        );
+        let group = *view.cluster_state.regions().keys().next().unwrap();
+        let member = view.member(view.node).unwrap();
         assert!(
             RemoteRegion::fetch(&voter.handle().identity(), member, group)
                 .await
@@ -445,11 +444,9 @@ mod tests {
             .await
             .unwrap();
 
-        let (secret, keys, name) = (
-            token.keys(),
-            Ed25519Keys::generate().unwrap(),
-            NodeName::new("web1").unwrap(),
-        );
+        let secret = token.keys();
+        let keys = Ed25519Keys::generate().unwrap();
+        let name = NodeName::new("web1").unwrap();
         let request = certificate_request(&keys, &name).unwrap();
         let enrollment = |channel| Enrollment {
             cluster,

@@ -111,7 +111,8 @@ mod tests {
     fn a_new_ca_is_trusted_only_with_a_cross_certificate() {
         let one = CertificateAuthority::new(ClusterId(1)).unwrap();
         let two = one.successor().unwrap();
-        let (first, second) = (one.certificate().clone(), two.certificate().clone());
+        let first = one.certificate().clone();
+        let second = two.certificate().clone();
         let mut cluster_state = bootstrap();
         assert_eq!(
             updated_roots(cluster_state.trusted_cas(), std::slice::from_ref(&first)),

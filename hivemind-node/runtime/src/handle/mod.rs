@@ -715,7 +715,8 @@ mod tests {
     #[tokio::test]
     async fn a_task_that_fails_is_a_problem_of_the_node_and_runs_again_until_the_node_stops() {
         let cluster = crate::testing::TestCluster::start(1).await.unwrap();
-        let (node, tasks) = (cluster.node("node1").unwrap().clone(), TaskTracker::new());
+        let node = cluster.node("node1").unwrap().clone();
+        let tasks = TaskTracker::new();
         let (runs_in, mut runs) = watch::channel(0);
         tasks.supervise(&node, "counts its runs", runs_in, |runs| {
             Box::pin(async move {

@@ -320,8 +320,9 @@ async fn share_or_ask_voters(
                 codec::encode(&(stream, filter, limit, client.credential())),
             );
             let ask = |from| async move {
-                let (stream, filter, from) =
-                    (stream.clone(), filter.clone(), ReadStart::After(from));
+                let stream = stream.clone();
+                let filter = filter.clone();
+                let from = ReadStart::After(from);
                 ask_voters(
                     node,
                     client,

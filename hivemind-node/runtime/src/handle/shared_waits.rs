@@ -98,13 +98,15 @@ mod tests {
     /// The positions that were asked for watchers at 5, 7 and 3, and the revisions that each one
     /// got. The stream has the records 4, 6 and 8.
     async fn watch(through: u64, has_gap: bool) -> (Vec<u64>, [Vec<u64>; 3]) {
-        let (waits, asked) = (SharedWaits::default(), Mutex::new(Vec::new()));
+        let waits = SharedWaits::default();
+        let asked = Mutex::new(Vec::new());
         let ask = async |from: Revision| {
             asked.lock().unwrap().push(from.0);
             tokio::task::yield_now().await;
             let record = |revision| {
-                let (subject, body, author) =
-                    (Subject::new("a").unwrap(), Default::default(), "".into());
+                let subject = Subject::new("a").unwrap();
+                let body = Default::default();
+                let author = "".into();
                 Arc::new(Record {
                     revision,
                     subject,

@@ -79,7 +79,8 @@ impl NodeHandle {
             )),
             None => None,
         };
-        let (identity, voter) = (self.identity(), self.status().machine.name);
+        let identity = self.identity();
+        let voter = self.status().machine.name;
         let is_current = copy.is_none();
         let (created, source) = match copy {
             Some(id) => self

@@ -585,7 +585,8 @@ impl NodeBuilder {
             keys,
             seed,
         };
-        let (cache_failure, record_files) = (storage.cache_failure(), storage.record_files());
+        let cache_failure = storage.cache_failure();
+        let record_files = storage.record_files();
         let mut driver = match Driver::new(startup, storage, self.errands) {
             Ok(driver) => driver,
             Err(error) => {

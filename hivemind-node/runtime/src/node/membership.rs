@@ -287,10 +287,8 @@ impl Node {
     /// # Errors
     /// The node has stopped by itself. The error contains the [`StopReason`].
     pub async fn run_until_signal(self) -> Result<(), Error> {
-        let (mut terminate, mut interrupt) = (
-            signal(SignalKind::terminate())?,
-            signal(SignalKind::interrupt())?,
-        );
+        let mut terminate = signal(SignalKind::terminate())?;
+        let mut interrupt = signal(SignalKind::interrupt())?;
         tokio::select! {
             // The tasks of an ephemeral node prepare its next start.
             reason = self.stopped() => return Err(if self.is_ephemeral() { self.stop().await } else { reason }.into()),

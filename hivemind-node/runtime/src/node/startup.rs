@@ -134,7 +134,8 @@ impl StartedRoles {
                     });
                 }
                 Err(error) => {
-                    let (role, error) = (&role.spec().name, describe(error.as_ref()));
+                    let role = &role.spec().name;
+                    let error = describe(error.as_ref());
                     tracing::error!(%role, "a role cannot start; the node runs without it, and tries again: {error}");
                     Some(LateStart {
                         context,
@@ -215,8 +216,8 @@ pub(super) fn spawn_node(
     let (view_in, view) = watch::channel(None);
     let (status_in, driver_status) = watch::channel(driver.status());
     let (stopped_in, stopped) = watch::channel(None);
-    let ((executor, executor_requests), (commands_in, commands)) =
-        (mpsc::channel(REQUEST_QUEUE), watch::channel(commands));
+    let (executor, executor_requests) = mpsc::channel(REQUEST_QUEUE);
+    let (commands_in, commands) = watch::channel(commands);
     let outputs = DriverOutputs {
         view: view_in,
         status: status_in,
@@ -490,7 +491,9 @@ pub(super) fn spawn_certificate_tasks(node: &Node, parts: CertificateTasks) {
         rng_seed,
         certify_addresses,
     } = parts;
-    let (handle, transport, tasks) = (&node.handle, &node.transport, &node.tasks);
+    let handle = &node.handle;
+    let transport = &node.transport;
+    let tasks = &node.tasks;
     let server = EnrollmentServer {
         handle: handle.clone(),
         ca_keys: ca_keys.clone(),
@@ -525,7 +528,9 @@ pub(super) fn spawn_certificate_tasks(node: &Node, parts: CertificateTasks) {
         },
         |monitor| Box::pin(monitor.run()),
     );
-    let (handle, transport, rng) = (handle.clone(), transport.clone(), Rng::new(rng_seed));
+    let handle = handle.clone();
+    let transport = transport.clone();
+    let rng = Rng::new(rng_seed);
     let renewal = CertificateRenewal {
         name,
         identity,

@@ -97,7 +97,8 @@ impl EntryInstances {
                 ..found
             });
         };
-        let (member, endpoints) = (entry.member(), entry.endpoints());
+        let member = entry.member();
+        let endpoints = entry.endpoints();
         found.ignores_problems = entry.ignores_dns_problems();
         found.origin.clone_from(&member);
         found.is_bound = entry.is_bound();

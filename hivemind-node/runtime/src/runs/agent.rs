@@ -73,10 +73,11 @@ async fn run_agent(
     }: &mut AgentInputs,
 ) {
     let name = node.status().machine.name;
-    let ((to_local, local_requests), (to_service, service_requests)) =
-        (mpsc::channel(QUEUE), mpsc::channel(QUEUE));
+    let (to_local, local_requests) = mpsc::channel(QUEUE);
+    let (to_service, service_requests) = mpsc::channel(QUEUE);
     let (reply_sender, replies) = mpsc::channel(QUEUE);
-    let (host, current) = (name.clone(), commands.clone());
+    let host = name.clone();
+    let current = commands.clone();
     let settings = Box::new(move || Ok((host.clone(), current.borrow().clone())));
     let local = ExecutorTask::new(
         folder.as_ref().map(|folder| folder.join("commands")),
@@ -223,7 +224,8 @@ async fn describe_host(
     mut methods: watch::Receiver<Option<Methods>>,
 ) {
     let region = node.region(RegionName::GLOBAL);
-    let (mut accepted, mut backoff) = (None, RETRIES);
+    let mut accepted = None;
+    let mut backoff = RETRIES;
     if methods.wait_for(Option::is_some).await.is_err() {
         return;
     }
@@ -290,7 +292,8 @@ async fn describe_host(
                 sleep(backoff.next_delay()).await;
                 continue;
             }
-            (accepted, backoff) = (current, RETRIES);
+            accepted = current;
+            backoff = RETRIES;
         }
         sleep(
             PAUSE_PER_INSTANCE

@@ -256,7 +256,8 @@ impl RunClient {
         run: &SignedRun,
         targets: &[NodeName],
     ) -> Result<Option<CredentialId>, RunClientError> {
-        let (request, view) = (&run.request, node.view().ok_or(ClientError::Unavailable)?);
+        let request = &run.request;
+        let view = node.view().ok_or(ClientError::Unavailable)?;
         let keys: Arc<dyn Keys> = node.identity().keys().clone();
         let is_for_targets = request.cluster == view.cluster_state.cluster()
             && request.targets == TargetTree::new(targets.to_vec()).root();
@@ -371,7 +372,8 @@ impl RunClient {
             Access::Node(node) => node,
             Access::Http(client) => return Ok(Box::pin(http::wait(client, id)).await?),
         };
-        let (mut results, mut version) = (BTreeMap::new(), 0);
+        let mut results = BTreeMap::new();
+        let mut version = 0;
         loop {
             let changes = match self.changes(id, version, true).await {
                 Err(RunClientError::Region(ClientError::Unavailable)) if node.is_running() => {

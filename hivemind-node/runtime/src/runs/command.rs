@@ -61,7 +61,8 @@ pub(super) async fn run_command(
     daemon: Option<DaemonLink>,
     stop: &Notify,
 ) -> TargetResult {
-    let (spec, nonce) = (&order.run.request.spec, order.run.request.nonce);
+    let spec = &order.run.request.spec;
+    let nonce = order.run.request.nonce;
     let (output, pieces) = mpsc::channel(OUTPUT_QUEUE);
     let limit = spec.max_output;
     let writer = spawn_blocking(move || store.write(nonce, pieces, limit));
@@ -321,10 +322,8 @@ fn process_of(
         processes: limit(spec.max_processes),
         file_size: limit(spec.max_file_size),
     };
-    let (arguments, deadline) = (
-        arguments.iter().map(Into::into).collect(),
-        Duration::from_millis(spec.timeout_ms),
-    );
+    let arguments = arguments.iter().map(Into::into).collect();
+    let deadline = Duration::from_millis(spec.timeout_ms);
     Ok(Process {
         arguments,
         folder: folder.into(),

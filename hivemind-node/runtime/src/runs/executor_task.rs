@@ -152,10 +152,8 @@ impl ExecutorTask {
                 .transpose()?
                 .unwrap_or_default();
             // Any key can verify the signatures of others.
-            let (keys, seed) = (
-                Arc::new(Ed25519Keys::from_seed(&[0; 32])),
-                u64::from_le_bytes(random_bytes()),
-            );
+            let keys = Arc::new(Ed25519Keys::from_seed(&[0; 32]));
+            let seed = u64::from_le_bytes(random_bytes());
             self.executor = Some((
                 Executor::new(host.clone(), journal, keys, Settings::default(), seed),
                 host,
@@ -200,7 +198,8 @@ impl ExecutorTask {
                     .running
                     .contains_key(&request.nonce)
                     .then(OutputChunk::default);
-                let (store, OutputRequest { nonce, offset, .. }) = (self.store(), request);
+                let store = self.store();
+                let OutputRequest { nonce, offset, .. } = request;
                 self.jobs.spawn_blocking(move || {
                     let chunk = store.and_then(|store| store.read(nonce, offset).ok());
                     Job::Read(FromExecutor::Output(request, chunk.or(empty)))
@@ -267,12 +266,11 @@ impl ExecutorTask {
         let Some((store, (_, host))) = self.store().zip(self.executor.as_ref()) else {
             return;
         };
-        let (nonce, spec) = (order.run.request.nonce, &order.run.request.spec);
-        let (host, method, stop) = (
-            host.clone(),
-            self.commands.find(&spec.method),
-            Arc::new(Notify::new()),
-        );
+        let nonce = order.run.request.nonce;
+        let spec = &order.run.request.spec;
+        let host = host.clone();
+        let method = self.commands.find(&spec.method);
+        let stop = Arc::new(Notify::new());
         tracing::info!(run = %order.id, key = %order.run.signer, subject = spec.subject(&host), "starting a command");
         let (rollout_replies, replies) = mpsc::channel(QUEUE);
         let daemon = spec.rollout.as_ref().map(|rollout| {

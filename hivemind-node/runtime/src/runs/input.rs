@@ -71,10 +71,8 @@ mod tests {
     fn a_host_gets_the_command_and_the_input_that_were_sent() {
         for folder in [None, Some("/"), Some("/tmp"), Some("/../../tmp")] {
             let mut chosen = RunSpec::program(["cat"]);
-            (chosen.folder, chosen.environment) = (
-                folder.map(str::to_owned),
-                vec![(VARIABLE.to_owned(), "its own".to_owned())],
-            );
+            chosen.folder = folder.map(str::to_owned);
+            chosen.environment = vec![(VARIABLE.to_owned(), "its own".to_owned())];
             assert!(take_input(&mut chosen.clone()).unwrap().is_none());
             let mut sent = chosen.clone();
             add_input(&mut sent, b"a\0\n");

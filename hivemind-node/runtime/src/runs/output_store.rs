@@ -59,8 +59,10 @@ impl OutputStore {
                 .open(self.path(nonce))
         };
         let mut file = fs::create_dir_all(&self.folder).and_then(|()| create());
-        let (mut hasher, mut bytes, mut excerpt, mut is_cut) =
-            (Hasher::default(), 0, Vec::new(), false);
+        let mut hasher = Hasher::default();
+        let mut bytes = 0;
+        let mut excerpt = Vec::new();
+        let mut is_cut = false;
         while !is_cut && let Some(mut piece) = pieces.blocking_recv() {
             is_cut = piece.len() as u64 > limit - bytes;
             piece.truncate((limit - bytes) as usize);
@@ -87,7 +89,8 @@ impl OutputStore {
 
     pub(super) fn read(&self, nonce: u128, offset: u64) -> io::Result<OutputChunk> {
         let mut file = File::open(self.path(nonce))?;
-        let (total, mut bytes) = (file.metadata()?.len(), Vec::new());
+        let total = file.metadata()?.len();
+        let mut bytes = Vec::new();
         file.seek(SeekFrom::Start(offset.min(total)))?;
         file.take(total.saturating_sub(offset).min(MAX_CHUNK_BYTES as u64))
             .read_to_end(&mut bytes)?;

@@ -70,7 +70,8 @@ pub(super) async fn connect(
     replies: mpsc::Sender<FromExecutor>,
 ) {
     while let Some(first) = requests.recv().await {
-        let (path, start) = (socket(), Instant::now());
+        let path = socket();
+        let start = Instant::now();
         let exchanged = async {
             exchange(
                 UnixStream::connect(&path).await?,
@@ -102,8 +103,8 @@ pub async fn serve(
 ) -> io::Result<()> {
     use super::executor_task::{ExecutorTask, QUEUE};
 
-    let ((requests, received), (replies, mut to_send)) =
-        (mpsc::channel(QUEUE), mpsc::channel(QUEUE));
+    let (requests, received) = mpsc::channel(QUEUE);
+    let (replies, mut to_send) = mpsc::channel(QUEUE);
     let (idle_sender, mut is_idle) = tokio::sync::watch::channel(true);
     let budget = hivemind_storage::internal::DiskBudget::of(&folder);
     // Not supervised: if it fails, the service ends. The daemon reports that, and systemd starts the service again.

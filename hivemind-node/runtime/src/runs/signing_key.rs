@@ -60,10 +60,8 @@ impl SigningKey {
         cluster: ClusterId,
         now: Timestamp,
     ) -> SignedRun {
-        let (nonce, targets) = (
-            u128::from_le_bytes(random_bytes()),
-            TargetTree::new(targets.iter().cloned()).root(),
-        );
+        let nonce = u128::from_le_bytes(random_bytes());
+        let targets = TargetTree::new(targets.iter().cloned()).root();
         RunRequest {
             cluster,
             nonce,

@@ -127,7 +127,8 @@ impl TestCluster {
         let mut others = JoinSet::new();
         for number in 2..=count {
             let mut node = cluster.new_node(name(number), number <= cluster.options.voters);
-            let (factory, changed) = (cluster.factory.clone(), cluster.changed.clone());
+            let factory = cluster.factory.clone();
+            let changed = cluster.changed.clone();
             others
                 .spawn(async move { factory.run(&mut node, false, &changed).await.map(|()| node) });
         }
@@ -138,10 +139,8 @@ impl TestCluster {
             cluster.nodes.insert(node.name.clone(), node);
         }
         cluster.set_seeds();
-        let (members, voters) = (
-            usize::from(count),
-            odd_voters(usize::from(cluster.options.voters.min(count))),
-        );
+        let members = usize::from(count);
+        let voters = odd_voters(usize::from(cluster.options.voters.min(count)));
         let is_complete = move |views: &Views| {
             let knows_all = |view: &Arc<View>| {
                 let voting = view
@@ -367,7 +366,8 @@ impl TestCluster {
             Ok(()) | Err(TestClusterError::NotRunning(_)) => {}
             Err(error) => return Err(error),
         }
-        let (factory, changed) = (self.factory.clone(), self.changed.clone());
+        let factory = self.factory.clone();
+        let changed = self.changed.clone();
         factory.run(self.find_mut(name)?, false, &changed).await
     }
 

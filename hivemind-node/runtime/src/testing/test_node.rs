@@ -99,7 +99,8 @@ impl NodeFactory {
             name: node.name.clone(),
             source,
         })?;
-        let (mut views, changed) = (started.handle().clone(), changed.clone());
+        let mut views = started.handle().clone();
+        let changed = changed.clone();
         // The task ends with the node.
         tokio::spawn(async move {
             while views.changed().await.is_some() {

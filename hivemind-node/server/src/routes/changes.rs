@@ -44,10 +44,8 @@ pub(super) async fn commit(
 
 /// The schema of a created object, or of the result of a dry run.
 pub(super) fn created_or_dry_run<T: JsonSchema>(generator: &mut SchemaGenerator) -> Schema {
-    let (created, dry_run) = (
-        generator.subschema_for::<T>(),
-        generator.subschema_for::<DryRunResult>(),
-    );
+    let created = generator.subschema_for::<T>();
+    let dry_run = generator.subschema_for::<DryRunResult>();
     schemars::json_schema!({ "anyOf": [created, dry_run] })
 }
 

@@ -118,7 +118,8 @@ async fn write<T: Serialize + PartialEq + Send + Sync>(
             .to_string(),
     )
     .await?;
-    let (mut sent, mut was_complete) = (OrdMap::new(), None);
+    let mut sent = OrdMap::new();
+    let mut was_complete = None;
     loop {
         // A slow client keeps an old version of the list in memory.
         let size = |(_, catalog): &(Instant, Option<Catalog>)| {
@@ -130,10 +131,8 @@ async fn write<T: Serialize + PartialEq + Send + Sync>(
             .read_within_budget(|| async { (Instant::now(), shared.current()) }, size)
             .await?;
         let catalog = catalog.ok_or(Closed)?;
-        let (id, items) = (
-            catalog.view.cluster_state.position().to_string(),
-            (kind.items)(&catalog),
-        );
+        let id = catalog.view.cluster_state.position().to_string();
+        let items = (kind.items)(&catalog);
         let complete = (kind.is_complete)(&catalog.view);
         // While the node collects the items again, the client keeps its complete list.
         if !complete && was_complete == Some(true) {

@@ -205,7 +205,8 @@ pub(super) fn drain_reason(text: Option<&str>) -> Result<Option<Label>, ApiError
 }
 
 fn command(action: Action, reason: Option<Label>, member: &MemberInfo) -> ControlOperation {
-    let (node, key) = (member.node, member.key);
+    let node = member.node;
+    let key = member.key;
     match action {
         Action::Drain => ControlOperation::SetDrained {
             key,

@@ -49,10 +49,8 @@ async fn ask_daemon<T: serde::Serialize>(
             "this node has no settings files: it is a part of another program, such as hivemind-lite",
         )
     };
-    let (daemon, (reply, replied)) = (
-        request.app.daemon.as_ref().ok_or_else(no_daemon)?,
-        oneshot::channel(),
-    );
+    let daemon = request.app.daemon.as_ref().ok_or_else(no_daemon)?;
+    let (reply, replied) = oneshot::channel();
     let ask = async {
         daemon
             .send(create(reply))

@@ -113,7 +113,8 @@ async fn recovery_plan(request: &RequestContext) -> Result<Response, ApiError> {
     }
     let (running, copies) =
         tokio::join!(running_members(request, &view), all_copies(request, &view));
-    let (running, (copies, _)) = (running?, copies?);
+    let running = running?;
+    let (copies, _) = copies?;
     // Members may follow a later generation, whose voters are lost too.
     let last_generation = running
         .iter()
@@ -289,10 +290,8 @@ fn conflict(message: String) -> ApiError {
 async fn recover(request: &RequestContext) -> Result<Response, ApiError> {
     let body: RecoveryOptions = request.body()?;
     let statement: RecoveryStatement = body.statement.parse().map_err(bad_body)?;
-    let (generation, signed) = (
-        statement.0.recovery.epoch.generation,
-        statement.0.signature.is_some(),
-    );
+    let generation = statement.0.recovery.epoch.generation;
+    let signed = statement.0.signature.is_some();
     let result = RecoveryResult {
         generation: generation.into(),
         statement: statement.to_string(),

@@ -90,7 +90,8 @@ async fn region_copies(request: &RequestContext) -> Result<Response, ApiError> {
 }
 
 async fn delete_region_copy(request: &RequestContext) -> Result<Response, ApiError> {
-    let (id, view) = (request.path_parameter(0).to_owned(), request.view()?);
+    let id = request.path_parameter(0).to_owned();
+    let view = request.view()?;
     let own = own_copies(request).await?;
     let Some(copy) = own.copies.iter().find(|copy| copy.id() == id) else {
         let detail =
@@ -121,7 +122,9 @@ async fn delete_region_copy(request: &RequestContext) -> Result<Response, ApiErr
 }
 
 async fn recover_region(request: &RequestContext) -> Result<Response, ApiError> {
-    let (name, view, handle) = (region_name(request)?, request.view()?, &request.app.handle);
+    let name = region_name(request)?;
+    let view = request.view()?;
+    let handle = &request.app.handle;
     let RegionRecoveryBody { copy } = request.body()?;
     if let (Some((group, _)), None) = (view.cluster_state.region(&name), &copy) {
         refuse_entry_panic(request, group).await?;

@@ -97,7 +97,8 @@ async fn regions(request: &RequestContext) -> Result<Response, ApiError> {
 }
 
 async fn region(request: &RequestContext) -> Result<Response, ApiError> {
-    let (name, survey) = (region_name(request)?, Survey::run(request).await?);
+    let name = region_name(request)?;
+    let survey = Survey::run(request).await?;
     let group = survey.find(request, &name)?;
     let report = report(request, &survey, group).await;
     let progress = survey
@@ -165,7 +166,8 @@ async fn resize_region(request: &RequestContext) -> Result<Response, ApiError> {
 }
 
 async fn delete_region(request: &RequestContext) -> Result<Response, ApiError> {
-    let (name, view) = (region_name(request)?, request.view()?);
+    let name = region_name(request)?;
+    let view = request.view()?;
     let deleted = match name.is_global() {
         true => {
             return Err(ApiError::new(

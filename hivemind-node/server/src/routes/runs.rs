@@ -167,7 +167,8 @@ route_query! {
 }
 
 async fn targets(request: &RequestContext, query: &TargetsQuery) -> Result<Response, ApiError> {
-    let (view, client) = (request.view()?, run_client(request));
+    let view = request.view()?;
+    let client = run_client(request);
     let after = query.after.as_deref().map(NodeName::new).transpose();
     let after = after.map_err(|error| {
         ApiError::new(
@@ -183,7 +184,8 @@ async fn targets(request: &RequestContext, query: &TargetsQuery) -> Result<Respo
 }
 
 async fn select(request: &RequestContext) -> Result<Response, ApiError> {
-    let (view, client) = (request.view()?, run_client(request));
+    let view = request.view()?;
+    let client = run_client(request);
     let model::SelectorBody {
         names,
         roles,
@@ -200,10 +202,8 @@ async fn select(request: &RequestContext) -> Result<Response, ApiError> {
         }),
     )
     .await?;
-    let (cluster, targets) = (
-        view.cluster_state.cluster().to_string(),
-        names_of(&selection.names),
-    );
+    let cluster = view.cluster_state.cluster().to_string();
+    let targets = names_of(&selection.names);
     request.respond(
         &view,
         &model::SelectedTargets {
@@ -223,7 +223,8 @@ route_query! {
 }
 
 async fn list(request: &RequestContext, query: &RunsQuery) -> Result<Response, ApiError> {
-    let (view, client) = (request.view()?, run_client(request));
+    let view = request.view()?;
+    let client = run_client(request);
     let after = (query.after > 0).then_some(RunId(query.after));
     let runs = in_time(
         request,
@@ -237,7 +238,8 @@ async fn list(request: &RequestContext, query: &RunsQuery) -> Result<Response, A
 }
 
 async fn send(request: &RequestContext) -> Result<Response, ApiError> {
-    let (view, client) = (request.view()?, run_client(request));
+    let view = request.view()?;
+    let client = run_client(request);
     let model::RunBody { signed, targets } = request.body()?;
     let run = STANDARD
         .decode(signed)
@@ -262,7 +264,8 @@ async fn send(request: &RequestContext) -> Result<Response, ApiError> {
 }
 
 async fn cancel(request: &RequestContext) -> Result<Response, ApiError> {
-    let (view, client) = (request.view()?, run_client(request));
+    let view = request.view()?;
+    let client = run_client(request);
     let id = run_id(request)?;
     change(
         request,
@@ -279,7 +282,8 @@ route_query! {
 }
 
 async fn output(request: &RequestContext, query: &OutputQuery) -> Result<Response, ApiError> {
-    let (view, client) = (request.view()?, run_client(request));
+    let view = request.view()?;
+    let client = run_client(request);
     let host = NodeName::new(request.path_parameter(1));
     let host = host.map_err(|error| {
         ApiError::new(
@@ -377,11 +381,9 @@ async fn signed_request(request: &RequestContext) -> Result<Response, ApiError> 
     RegionAccess::new(request)
         .require_write(StreamName::new(RUNS_STREAM).expect("a valid name"))
         .await?;
-    let (view, client, mut answer) = (
-        request.view()?,
-        run_client(request),
-        model::SignedRequest::default(),
-    );
+    let view = request.view()?;
+    let client = run_client(request);
+    let mut answer = model::SignedRequest::default();
     let changes = in_time(request, client.changes(run_id(request)?, u64::MAX, false)).await?;
     answer.signed = STANDARD.encode(codec::encode(&changes.summary.signed));
     request.respond(&view, &answer)

@@ -170,10 +170,8 @@ async fn create_token(request: &RequestContext) -> Result<Response, ApiError> {
             "a role can publish and subscribe to at most {MAX_KINDS} section kinds"
         )));
     }
-    let (publishes, subscribes) = (
-        publishes.as_deref().map(kinds).transpose()?,
-        subscribes.as_deref().map(kinds).transpose()?,
-    );
+    let publishes = publishes.as_deref().map(kinds).transpose()?;
+    let subscribes = subscribes.as_deref().map(kinds).transpose()?;
     let permissions = |name| {
         role_permissions(
             &request.app.settings.roles,

@@ -422,7 +422,8 @@ fn changed_nodes(old: &View, new: &View) -> BTreeSet<NodeId> {
     ) -> impl Iterator<Item = NodeId> {
         differences(old, new).into_iter().map(|(node, ..)| *node)
     }
-    let (before, after) = (&old.cluster_state, &new.cluster_state);
+    let before = &old.cluster_state;
+    let after = &new.cluster_state;
     let mut nodes: BTreeSet<_> = keys(&old.configs, &new.configs)
         .chain(keys(&old.registered, &new.registered))
         .collect();

@@ -122,10 +122,8 @@ fn split_time(text: &str, received: OffsetDateTime) -> Option<(String, &str)> {
         format!("{fraction:0<6.6}").parse().ok()?,
     )
     .ok()?;
-    let (day, zone) = (
-        day.parse().ok()?,
-        UtcOffset::local_offset_at(received).unwrap_or(UtcOffset::UTC),
-    );
+    let day = day.parse().ok()?;
+    let zone = UtcOffset::local_offset_at(received).unwrap_or(UtcOffset::UTC);
     let dates = (received.year() - 1..=received.year() + 1)
         .filter_map(|year| Date::from_calendar_date(year, month, day).ok());
     let time = dates

@@ -27,7 +27,8 @@ impl FloodCheck {
             .unwrap_or((now, 0));
         self.counted = Some((since, before + bytes));
         if before + bytes > FLOOD_BYTES {
-            (self.counted, self.exceeded_at) = (None, Some(now));
+            self.counted = None;
+            self.exceeded_at = Some(now);
         }
     }
 

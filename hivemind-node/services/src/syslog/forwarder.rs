@@ -177,7 +177,8 @@ impl Forwarder {
                 Err(error) => return Ok(Some(self.describe(&error))),
             };
             if reader.take_gap() {
-                (self.has_gap, self.last_gap) = (true, Some(Instant::now()));
+                self.has_gap = true;
+                self.last_gap = Some(Instant::now());
             }
             if self.has_gap || !batch.is_empty() {
                 warning = match self.deliver(&batch, &mut connection, reader).await? {

@@ -202,7 +202,8 @@ impl Listener {
             ),
             Err(error) => Some(format!("the outbox cannot be written: {error}")),
         };
-        let (is_added, domain) = (problem.is_none(), &self.domain);
+        let is_added = problem.is_none();
+        let domain = &self.domain;
         self.report(
             "outbox",
             problem

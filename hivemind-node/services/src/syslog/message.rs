@@ -78,10 +78,8 @@ impl SyslogMessage {
             .map_or((DEFAULT_PRIORITY, None), |(priority, rest)| {
                 (priority, Some(rest))
             });
-        let (facility, severity) = (
-            FACILITIES[facility].to_owned(),
-            SEVERITIES[severity].to_owned(),
-        );
+        let facility = FACILITIES[facility].to_owned();
+        let severity = SEVERITIES[severity].to_owned();
         let base = SyslogMessage {
             time: utc(received),
             facility,
@@ -121,14 +119,12 @@ impl SyslogMessage {
                 .next()
                 .map(|part| (!matches!(part, "-" | "")).then(|| part.to_owned()))
         });
-        let (sent, host, program, pid, id, rest) = (
-            sent?,
-            host?,
-            program?,
-            pid?,
-            id?,
-            parts.next().unwrap_or_default(),
-        );
+        let sent = sent?;
+        let host = host?;
+        let program = program?;
+        let pid = pid?;
+        let id = id?;
+        let rest = parts.next().unwrap_or_default();
         let sent = match sent {
             Some(sent) => Some(completed_time(&sent, received)?),
             None => None,
@@ -180,11 +176,9 @@ impl SyslogMessage {
 
     /// A message of hivemind itself.
     pub(super) fn own(message: String, now: Timestamp) -> Self {
-        let (facility, severity, program) = (
-            "daemon".to_owned(),
-            "warning".to_owned(),
-            Some("hivemind".to_owned()),
-        );
+        let facility = "daemon".to_owned();
+        let severity = "warning".to_owned();
+        let program = Some("hivemind".to_owned());
         SyslogMessage {
             time: utc(now),
             facility,
@@ -417,8 +411,9 @@ mod tests {
         ] {
             let found = parse(text);
             let field = |value: &Option<String>| value.clone().unwrap_or_else(|| "-".to_owned());
-            let (host, program, pid) =
-                (field(&found.host), field(&found.program), field(&found.pid));
+            let host = field(&found.host);
+            let program = field(&found.program);
+            let pid = field(&found.pid);
             assert_eq!(
                 format!(
                     "{}.{} {host}/{program}/{pid} {}",

@@ -80,7 +80,8 @@ impl Syslog {
             tasks: TaskTracker::new(),
             stop,
         };
-        let (counters, folder) = (&syslog.counters, data_dir.join(FOLDER));
+        let counters = &syslog.counters;
+        let folder = data_dir.join(FOLDER);
         // A domain that is not in the settings any more may still have messages.
         let former = std::fs::read_dir(&folder)
             .into_iter()
@@ -143,7 +144,8 @@ impl Syslog {
         mut state: S,
         run: fn(&mut S) -> TaskRun<'_>,
     ) {
-        let (mut supervisor, mut stop) = (node.supervisor(job), self.stop.subscribe());
+        let mut supervisor = node.supervisor(job);
+        let mut stop = self.stop.subscribe();
         self.tasks.spawn(async move {
             tokio::select! {
                 () = async { while supervisor.must_restart(run(&mut state), pending::<()>()).await {} } => {}

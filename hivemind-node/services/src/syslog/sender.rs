@@ -128,7 +128,8 @@ impl Sender {
             self.size.bytes().min(max_piece(&self.node)),
         ));
         let bytes: usize = events.iter().map(Vec::len).sum();
-        let (count, started) = (events.len(), Instant::now());
+        let count = events.len();
+        let started = Instant::now();
         let begin = move |outbox: &mut Outbox| {
             outbox
                 .begin_sending(count)

@@ -129,7 +129,8 @@ pub fn parse_list<T: FromStr<Err = String>>(
     texts: &[String],
     keys: impl Fn(&T) -> Vec<String>,
 ) -> Result<Vec<T>, String> {
-    let (mut entries, mut known) = (Vec::new(), BTreeSet::new());
+    let mut entries = Vec::new();
+    let mut known = BTreeSet::new();
     for text in texts {
         let entry = text.parse()?;
         if let Some(twice) = keys(&entry)

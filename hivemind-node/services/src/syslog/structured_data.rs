@@ -38,7 +38,8 @@ fn split_name(text: &str) -> Option<(&str, &str)> {
 /// Reads a value up to its closing quote. A backslash is an ordinary character unless it escapes
 /// one of three others.
 fn split_value(text: &str) -> Option<(String, &str)> {
-    let (mut value, mut chars) = (String::new(), text.char_indices().peekable());
+    let mut value = String::new();
+    let mut chars = text.char_indices().peekable();
     loop {
         match chars.next()? {
             (end, '"') => return Some((value, &text[end + 1..])),

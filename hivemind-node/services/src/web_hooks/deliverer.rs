@@ -117,7 +117,9 @@ impl WebHookDeliveries {
     pub async fn run(self, node: NodeHandle, tasks: TaskTracker) {
         // Reading hooks must not create a copy of the table on each host.
         let region = node.region(RegionName::GLOBAL).without_copies();
-        let (hooks, workers, former_orphans) = (BTreeMap::new(), BTreeMap::new(), BTreeSet::new());
+        let hooks = BTreeMap::new();
+        let workers = BTreeMap::new();
+        let former_orphans = BTreeSet::new();
         let mut deliverer = Deliverer {
             node,
             region,
@@ -137,7 +139,8 @@ impl WebHookDeliveries {
                 deliverer.hooks.clear();
                 deliverer.assign_all();
             }
-            let (region, is_voter) = (&deliverer.region, deliverer.is_voter());
+            let region = &deliverer.region;
+            let is_voter = deliverer.is_voter();
             let is_denied = matches!(&result, Err(error) if error.is_denial());
             let pause = match result {
                 _ if is_denied => RETRY_PAUSE,
@@ -256,10 +259,8 @@ impl Deliverer {
             .filter_map(|record| Some((record.subject.clone(), WebHook::of(&record)?)))
             .collect();
         self.assign_all();
-        let (mut assign, mut cleanup) = (
-            interval(ASSIGN_INTERVAL),
-            interval_at(Instant::now() + CLEANUP_INTERVAL, CLEANUP_INTERVAL),
-        );
+        let mut assign = interval(ASSIGN_INTERVAL);
+        let mut cleanup = interval_at(Instant::now() + CLEANUP_INTERVAL, CLEANUP_INTERVAL);
         assign.set_missed_tick_behavior(MissedTickBehavior::Delay);
         cleanup.set_missed_tick_behavior(MissedTickBehavior::Delay);
         while self.is_involved() {
@@ -404,12 +405,10 @@ impl Deliverer {
             .values()
             .filter(|hook| hook.is_parked() && is_delivered_here(hook, &view));
         let problem = summary(hooks, "parked", |hook| {
-            let (name, resource, id, reason) = (
-                hook.short_name(),
-                hook.resource(),
-                hook.id(),
-                hook.parked_reason().unwrap_or_default(),
-            );
+            let name = hook.short_name();
+            let resource = hook.resource();
+            let id = hook.id();
+            let reason = hook.parked_reason().unwrap_or_default();
             format!(
                 "the web-hook {name} of /{resource} is parked: {reason:.150}; to continue, run `hivemind hook resume {resource} {id}`"
             )
@@ -424,7 +423,9 @@ impl Deliverer {
             hooks.filter_map(|hook| Some((hook, obstacle(hook, &view)?))),
             "waiting",
             |(hook, obstacle)| {
-                let (name, resource, id) = (hook.short_name(), hook.resource(), hook.id());
+                let name = hook.short_name();
+                let resource = hook.resource();
+                let id = hook.id();
                 format!(
                     "the web-hook {name} of /{resource} {obstacle}, run `hivemind hook delete {resource} {id}`"
                 )
@@ -439,7 +440,8 @@ impl Deliverer {
             Some((self.hooks.get(key)?, worker.lasting_error.borrow().clone()?))
         });
         let problem = summary(failing, "failing", |(hook, error)| {
-            let (name, resource) = (hook.short_name(), hook.resource());
+            let name = hook.short_name();
+            let resource = hook.resource();
             format!(
                 "the web-hook {name} of /{resource} is failing: {error:.150}; check its receiver. No change is lost"
             )

@@ -142,8 +142,10 @@ impl WebHook {
                 .filter(|text| !text.is_empty())
                 .ok_or(WebHookError::Field { field })
         };
-        let (name, endpoint) = (text_of("name")?, text_of("endpoint")?);
-        let (url, endpoint) = (ReceiverUrl::parse(&endpoint)?, hide_password(&endpoint));
+        let name = text_of("name")?;
+        let endpoint = text_of("endpoint")?;
+        let url = ReceiverUrl::parse(&endpoint)?;
+        let endpoint = hide_password(&endpoint);
         let secrets = HookSecrets::new(secret, &url)?;
         // Programs on several machines can have the same name and URL on `localhost`.
         let machine = origin
@@ -691,10 +693,8 @@ mod tests {
 
     #[test]
     fn only_the_node_can_mark_a_url_as_local() {
-        let (keys, other) = (
-            Ed25519Keys::generate().unwrap(),
-            Ed25519Keys::generate().unwrap(),
-        );
+        let keys = Ed25519Keys::generate().unwrap();
+        let other = Ed25519Keys::generate().unwrap();
         let (mut hook, _) = parse(r#"{"name":"a","endpoint":"http://localhost:1/"}"#).unwrap();
         assert!(!hook.is_local(&keys));
         hook.set_local(&keys);

@@ -328,10 +328,8 @@ mod tests {
             .map(|error| std::mem::discriminant(&error))
         };
         let ip = IpAddr::from([0; 4]);
-        let (loopback, special) = (
-            ForbiddenAddress::Loopback(ip),
-            ForbiddenAddress::Special(ip),
-        );
+        let loopback = ForbiddenAddress::Loopback(ip);
+        let special = ForbiddenAddress::Special(ip);
         let [loopback, special] =
             [loopback, special].map(|error| Some(std::mem::discriminant(&error)));
         let own_port = Some(std::mem::discriminant(&ForbiddenAddress::OwnPort(

@@ -168,7 +168,8 @@ impl NotificationSender {
         let (mut connection, answer) = timeout(ATTEMPT_TIMEOUT, attempt)
             .await
             .unwrap_or(Err(AttemptError::Timeout))?;
-        let (status, pause) = (answer.status, retry_after(&answer.headers, now));
+        let status = answer.status;
+        let pause = retry_after(&answer.headers, now);
         let is_read = timeout(ANSWER_TIMEOUT, answer.skip_body()).await.is_ok();
         if status.is_redirection() {
             return Err(AttemptError::Redirect(status));

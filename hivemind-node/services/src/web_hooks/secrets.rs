@@ -96,10 +96,8 @@ impl HookSecrets {
     /// # Errors
     /// `MissingSecret`: they were for another server, or are lost.
     pub fn or(self, former: HookSecrets, now: Timestamp) -> Result<Self, MissingSecret> {
-        let (is_hidden, keeps_secret) = (
-            self.credentials.as_deref() == Some(HIDDEN),
-            self.secret.is_none() && former.secret.is_some(),
-        );
+        let is_hidden = self.credentials.as_deref() == Some(HIDDEN);
+        let keeps_secret = self.secret.is_none() && former.secret.is_some();
         if (is_hidden || keeps_secret) && self.server != former.server {
             return Err(MissingSecret);
         }

@@ -22,12 +22,11 @@ impl WebHookTask {
     /// Starts to deliver. Call it in a tokio runtime with time and io enabled.
     pub fn start(node: NodeHandle, settings: DelivererSettings) -> Self {
         let (stop, stopped) = oneshot::channel();
-        let (deliveries, tasks) = (WebHookDeliveries::new(settings), TaskTracker::new());
-        let (shared, workers, mut supervisor) = (
-            deliveries.clone(),
-            tasks.clone(),
-            node.supervisor("assigns web-hooks"),
-        );
+        let deliveries = WebHookDeliveries::new(settings);
+        let tasks = TaskTracker::new();
+        let shared = deliveries.clone();
+        let workers = tasks.clone();
+        let mut supervisor = node.supervisor("assigns web-hooks");
         tasks.spawn(async move {
             tokio::select! {
                 () = async { while supervisor.must_restart(shared.clone().run(node.clone(), workers.clone()), node.stopping()).await {} } => {}

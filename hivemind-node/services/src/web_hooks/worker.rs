@@ -119,7 +119,8 @@ impl Worker {
             self.hook.short_name(),
             self.hook.resource()
         );
-        let (mut supervisor, mut stop) = (self.node.supervisor(&job), self.stop.clone());
+        let mut supervisor = self.node.supervisor(&job);
+        let mut stop = self.stop.clone();
         while supervisor.must_restart(self.run(), stop.changed()).await {}
     }
 
@@ -386,7 +387,8 @@ mod tests {
             (10, 300),
             (u32::MAX, 300),
         ] {
-            let (pause, expected) = (PAUSES.delay_after(attempts), Duration::from_secs(expected));
+            let pause = PAUSES.delay_after(attempts);
+            let expected = Duration::from_secs(expected);
             assert!(
                 pause >= expected / 2 && pause <= expected * 3 / 2,
                 "{attempts}: {pause:?}"

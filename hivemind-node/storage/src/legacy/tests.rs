@@ -166,10 +166,8 @@ fn a_converted_log_keeps_its_vote_and_the_positions_of_its_entries() {
 fn a_host_keeps_its_config_and_finds_the_members_that_it_knew() {
     let (_root, data) = old_folder("web1");
     let (state, key) = open(&data);
-    let (own, keys) = (
-        state.own_config.unwrap(),
-        Ed25519Keys::from_pkcs8(key.as_pkcs8()).unwrap(),
-    );
+    let own = state.own_config.unwrap();
+    let keys = Ed25519Keys::from_pkcs8(key.as_pkcs8()).unwrap();
     assert!(own.is_signed_by(&keys.public(), &keys));
     assert_eq!(HostSection::of(&own.config).unwrap().addresses.len(), 2);
     assert_eq!(
@@ -211,7 +209,8 @@ fn the_old_ca_issues_certificates_that_it_verifies() {
 #[test]
 fn a_conversion_that_is_interrupted_at_any_step_continues_and_keeps_the_original() {
     let (_root, data) = old_folder("eu3");
-    let (original, expected) = (files(&data), open(&data));
+    let original = files(&data);
+    let expected = open(&data);
     assert!(files(&data.join("before-upgrade")) == original);
     for steps in 0.. {
         let (_root, data) = old_folder("eu3");

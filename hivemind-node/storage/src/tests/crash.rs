@@ -143,7 +143,8 @@ fn step(log: &mut RaftLog<CrashFileSystem>, all_before: &Models, rng: &mut Rng) 
                 .snapshot_id
                 .map_or(0, |snapshot_id| snapshot_id.index);
             let from = before.last_index() + 1 - rng.below(3).min(before.last_index() - floor);
-            let (state, entries) = (hard_state(from, 0), some_entries(rng, from));
+            let state = hard_state(from, 0);
+            let entries = some_entries(rng, from);
             let state = (rng.below(2) == 0).then_some(state);
             after.append(state.as_ref(), &entries);
             log.append(group, state.as_ref(), &entries)
@@ -274,7 +275,8 @@ fn acknowledged_entries_survive_any_crash() {
 
 #[test]
 fn a_log_with_flipped_bits_is_refused_or_has_the_acknowledged_entries() {
-    let (mut refused, mut accepted) = (0, 0);
+    let mut refused = 0;
+    let mut accepted = 0;
     for seed in 2200..2500 {
         let crashed = crash(seed);
         if !crashed.log().is_dir() || crashed.valid_states[0].is_empty() {

@@ -424,7 +424,8 @@ fn a_log_without_its_last_committed_entry_is_set_aside() {
 
 #[test]
 fn the_log_of_another_member_is_ignored_and_then_replaced() {
-    let (dir, other) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
+    let dir = tempfile::tempdir().unwrap();
+    let other = tempfile::tempdir().unwrap();
     drop(create_voter(dir.path()));
     let (mut storage, _) = reopen(other.path());
     storage.write(&[Write::Identity(identity(4))]).unwrap();
@@ -482,7 +483,8 @@ fn temporary_files_of_interrupted_writes_are_ignored() {
 
 #[test]
 fn a_crash_after_a_snapshot_was_written_and_before_the_log_was_updated_loses_nothing() {
-    let (dir, later) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
+    let dir = tempfile::tempdir().unwrap();
+    let later = tempfile::tempdir().unwrap();
     drop(create_voter(dir.path()));
     let (mut storage, _) = reopen(later.path());
     // The snapshot came from another voter, so the log before it is obsolete.

@@ -273,7 +273,8 @@ fn if_the_cache_and_its_spare_are_damaged_the_node_starts_without_them() {
 
 #[test]
 fn a_copied_folder_has_the_same_content() {
-    let (dir, copy) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
+    let dir = tempfile::tempdir().unwrap();
+    let copy = tempfile::tempdir().unwrap();
     let mut storage = create_voter(dir.path());
     storage
         .write(&[Write::OwnConfig(Some(config(1))), cached("view", "1")])
@@ -468,7 +469,8 @@ fn a_voter_that_left_a_region_keeps_only_its_vote() {
 #[test]
 fn the_data_of_a_region_is_not_dropped_with_the_id_of_the_node() {
     for is_cleared in [false, true] {
-        let (dir, region) = (tempfile::tempdir().unwrap(), (1 << 16) + 1);
+        let dir = tempfile::tempdir().unwrap();
+        let region = (1 << 16) + 1;
         let mut storage = create_voter(dir.path());
         storage
             .write(&[in_group(region, RaftWrite::Snapshot(snapshot(3, 1)))])
@@ -518,7 +520,9 @@ fn the_data_of_global_is_not_dropped_with_the_id_of_the_node() {
 fn a_copy_that_is_set_aside_stays_until_it_is_deleted() {
     let dir = tempfile::tempdir().unwrap();
     let mut storage = create_voter(dir.path());
-    let (kept, deleted, copy) = (GroupId::slot(1), GroupId::slot(2), snapshot(3, 1));
+    let kept = GroupId::slot(1);
+    let deleted = GroupId::slot(2);
+    let copy = snapshot(3, 1);
     let writes = [kept, deleted].map(|group| Write::Raft {
         group,
         write: RaftWrite::Snapshot(copy.clone()),

@@ -55,7 +55,8 @@ pub(super) fn parse_duration(text: &str) -> Option<Duration> {
         ("m", 60.0),
         ("h", 3600.0),
     ];
-    let (mut rest, mut seconds) = (if text == "0" { "0s" } else { text }, 0.0);
+    let mut rest = if text == "0" { "0s" } else { text };
+    let mut seconds = 0.0;
     loop {
         let (number, after) =
             rest.split_at(rest.find(|char: char| !char.is_ascii_digit() && char != '.')?);

@@ -102,7 +102,9 @@ impl Parser<'_> {
             return self.expression().filter(|_| self.takes(")"));
         }
         if matches!(self.0, [_, "in", ..] | [_, "not", "in", ..]) {
-            let (value, is_negated, _) = (self.value()?, self.takes("not"), self.takes("in"));
+            let value = self.value()?;
+            let is_negated = self.takes("not");
+            let _ = self.takes("in");
             return Some(Filter::Field(
                 self.path()?,
                 Test::Contains(value),

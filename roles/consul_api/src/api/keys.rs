@@ -136,10 +136,8 @@ async fn redirect(
 }
 
 pub(super) async fn get(request: &Request<'_>, reader: &KeyReader, key: &str) -> Reply {
-    let (is_prefix, with_values) = (
-        request.has("recurse") || request.has("keys"),
-        !request.has("keys"),
-    );
+    let is_prefix = request.has("recurse") || request.has("keys");
+    let with_values = !request.has("keys");
     if let Some(response) = Box::pin(redirect(request, key, is_prefix, Right::Read)).await? {
         return Ok(response);
     }

@@ -67,10 +67,8 @@ impl Api {
     }
 
     async fn route(&self, call: ApiCall<'_>) -> Reply {
-        let (method, path) = (
-            &call.head.method,
-            percent_encoding::percent_decode_str(call.head.uri.path()).decode_utf8(),
-        );
+        let method = &call.head.method;
+        let path = percent_encoding::percent_decode_str(call.head.uri.path()).decode_utf8();
         let path = path.map_err(|_| Refusal::bad("the path is not valid UTF-8"))?;
         if path == "/" {
             return Ok(text(

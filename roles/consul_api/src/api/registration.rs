@@ -323,12 +323,10 @@ pub(super) async fn add_service(request: &Request<'_>) -> Reply {
 
 pub(super) async fn add_check(request: &Request<'_>) -> Reply {
     let fields: Fields = decode(&request.body)?;
-    let (name, instance) = (
-        fields
-            .text("Name")?
-            .ok_or_else(|| Refusal::bad("Missing check name"))?,
-        fields.get::<String>("ServiceID")?,
-    );
+    let name = fields
+        .text("Name")?
+        .ok_or_else(|| Refusal::bad("Missing check name"))?;
+    let instance = fields.get::<String>("ServiceID")?;
     let id = fields
         .text("ID")?
         .or(fields.text("CheckID")?)
@@ -428,10 +426,8 @@ async fn set_host_drain(request: &Request<'_>, reason: Option<String>) -> Reply 
         ));
     }
     let view = request.view()?;
-    let (own, is_drained) = (
-        view.member(view.node).ok_or_else(Refusal::no_leader)?,
-        reason.is_some(),
-    );
+    let own = view.member(view.node).ok_or_else(Refusal::no_leader)?;
+    let is_drained = reason.is_some();
     let reason = reason.and_then(|text| {
         Label::new(
             &text
@@ -464,7 +460,8 @@ async fn set_host_drain(request: &Request<'_>, reason: Option<String>) -> Reply 
             ));
         }
     }
-    let (key, mut directory) = ((own.name.to_string(), own.node), request.directory.clone());
+    let key = (own.name.to_string(), own.node);
+    let mut directory = request.directory.clone();
     let shows_it =
         |host: &std::sync::Arc<Host>| host.checks.contains_key(DRAIN_CHECK) == is_drained;
     drop(

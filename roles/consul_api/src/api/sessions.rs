@@ -55,20 +55,16 @@ fn host_named(view: &View, node: &str) -> Option<NodeName> {
 }
 
 pub(super) async fn create(request: &Request<'_>) -> Reply {
-    let (keys, view, fields) = (
-        request.keys(Right::Write)?,
-        request.view()?,
-        decode::<Fields>(&request.body)?,
-    );
+    let keys = request.keys(Right::Write)?;
+    let view = request.view()?;
+    let fields = decode::<Fields>(&request.body)?;
     let missing = || Refusal::failed("Missing node registration");
     let member = match fields.text("Node")? {
         Some(name) => host_named(&view, &name).and_then(|name| view.member_by_name(&name)),
         None => view.member(view.node),
     };
-    let (node, ttl) = (
-        member.ok_or_else(missing)?.name.to_string(),
-        fields.get::<String>("TTL")?,
-    );
+    let node = member.ok_or_else(missing)?.name.to_string();
+    let ttl = fields.get::<String>("TTL")?;
     let lock_delay = match fields.value("LockDelay").and_then(Value::as_f64) {
         Some(seconds @ 0.0..1_000.0) => Duration::from_secs(seconds as u64),
         _ => fields
@@ -117,7 +113,8 @@ fn session_json(Entry { record, .. }: &Entry) -> Value {
 }
 
 pub(super) async fn renew(request: &Request<'_>, text: &str) -> Reply {
-    let (keys, id) = (request.keys(Right::Write)?, session_id(text));
+    let keys = request.keys(Right::Write)?;
+    let id = session_id(text);
     if keys.renew_session(id).await?
         && let [entry] = &keys
             .entries(KeyClient::session_query(Some(id)), Consistency::Latest)

@@ -47,7 +47,8 @@ impl Operation {
     }
 
     fn step(&self) -> Result<(String, Step), String> {
-        let (value, session) = (self.value.clone(), session_id(&self.session));
+        let value = self.value.clone();
+        let session = session_id(&self.session);
         let step = match self.verb.as_str() {
             "get" => Step::Get,
             "get-tree" => Step::List,

@@ -103,11 +103,13 @@ pub(super) fn parse(message: &[u8]) -> Result<Query<'_>, ParseFailure<'_>> {
         return Err(ParseFailure::TooShort);
     }
     let section = HeaderSection::for_message_slice(message);
-    let (header, counts) = (*section.header(), *section.counts());
+    let header = *section.header();
+    let counts = *section.counts();
     if header.qr() {
         return Err(ParseFailure::Response);
     }
-    let (mut only_question, mut edns) = (None, None);
+    let mut only_question = None;
+    let mut edns = None;
     let is_valid = parse_sections(
         &message[HEADER_SIZE..],
         counts,

@@ -288,7 +288,8 @@ impl<'q, 'o> Response<'q, 'o> {
             .rev()
             .zip(self.query.question.offsets().iter().rev())
         {
-            let (mine, asked) = (&name[*ours as usize..], &question[*theirs as usize..]);
+            let mine = &name[*ours as usize..];
+            let asked = &question[*theirs as usize..];
             let length = mine[0] as usize + 1;
             if asked[0] != mine[0] || !asked[1..length].eq_ignore_ascii_case(&mine[1..length]) {
                 break;

@@ -160,8 +160,10 @@ impl Server {
         addresses: &[SocketAddr],
         waits_for_zone: bool,
     ) -> Result<(), DnsBindError> {
-        let (mut sockets, mut missing) = (Vec::new(), 0);
-        let (given, addresses) = (addresses, usable_addresses(addresses));
+        let mut sockets = Vec::new();
+        let mut missing = 0;
+        let given = addresses;
+        let addresses = usable_addresses(addresses);
         for address in given.iter().filter(|address| !addresses.contains(address)) {
             tracing::warn!(%address, "not answering DNS at this address, because the kernel has no IPv6");
         }
@@ -214,11 +216,10 @@ impl Server {
     ) {
         tracing::info!(%address, "answering DNS over UDP and TCP");
         self.addresses.push(address);
-        let (mut supervisor, shared) = (
-            self.problems
-                .supervisor(format!("answers DNS over UDP at {address}")),
-            self.shared.clone(),
-        );
+        let mut supervisor = self
+            .problems
+            .supervisor(format!("answers DNS over UDP at {address}"));
+        let shared = self.shared.clone();
         self.tasks.spawn(async move {
             if waits_for_zone {
                 closed_port::refuse_until_ready(&udp, &shared).await;
@@ -228,11 +229,10 @@ impl Server {
                 .await
             {}
         });
-        let (mut supervisor, shared) = (
-            self.problems
-                .supervisor(format!("answers DNS over TCP at {address}")),
-            self.shared.clone(),
-        );
+        let mut supervisor = self
+            .problems
+            .supervisor(format!("answers DNS over TCP at {address}"));
+        let shared = self.shared.clone();
         self.tasks.spawn(async move {
             while supervisor
                 .must_restart(tcp::serve(&tcp, &shared), shared.stopped())
@@ -261,11 +261,9 @@ impl Server {
         if std::mem::replace(&mut self.is_reporting, true) {
             return;
         }
-        let (shared, addresses, reporter) = (
-            self.shared.clone(),
-            self.addresses.clone(),
-            self.problems.source(),
-        );
+        let shared = self.shared.clone();
+        let addresses = self.addresses.clone();
+        let reporter = self.problems.source();
         let mut supervisor = self.problems.supervisor("reports ignored DNS data");
         self.tasks.spawn(async move {
             while supervisor

@@ -18,7 +18,8 @@ const ADDRESS_INTERVAL: Duration = Duration::from_secs(2);
 /// Reports the data that the current zone ignores, and those `addresses` that the machine does not
 /// have. Ends when the server stops.
 pub(super) async fn report(shared: &Shared, addresses: &[SocketAddr], reporter: &ProblemReporter) {
-    let (mut zones, mut checks) = (shared.zone.subscribe(), interval(ADDRESS_INTERVAL));
+    let mut zones = shared.zone.subscribe();
+    let mut checks = interval(ADDRESS_INTERVAL);
     checks.set_missed_tick_behavior(MissedTickBehavior::Delay);
     let mut missing: Vec<String> = Vec::new();
     loop {
@@ -99,14 +100,12 @@ mod tests {
             ttl: 60,
             data: RecordData::Txt(vec![vec![b'a' + number; 250]; 16]),
         };
-        let (dns, services) = (
-            DnsSection {
-                records: (0..20).map(record).collect(),
-            },
-            ServiceSection {
-                services: vec![Service::new("web", 80)],
-            },
-        );
+        let dns = DnsSection {
+            records: (0..20).map(record).collect(),
+        };
+        let services = ServiceSection {
+            services: vec![Service::new("web", 80)],
+        };
         let sections = [
             (DnsSection::kind(), dns.encode().into()),
             (ServiceSection::kind(), services.encode().into()),

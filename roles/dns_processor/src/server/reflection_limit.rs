@@ -69,7 +69,8 @@ impl ReflectionLimiter {
         let bytes = u64::from(network.bytes).saturating_sub(expired) + extra_bytes as u64;
         let is_allowed = bytes <= u64::from(per_second) * BURST_SECONDS;
         if is_allowed {
-            (network.bytes, network.at) = (u32::try_from(bytes).unwrap_or(u32::MAX), at);
+            network.bytes = u32::try_from(bytes).unwrap_or(u32::MAX);
+            network.at = at;
         }
         is_allowed
     }
@@ -108,7 +109,8 @@ mod tests {
 
     #[test]
     fn a_network_gets_a_burst_and_then_the_configured_rate() {
-        let (mut reflection_limiter, now) = (ReflectionLimiter::default(), Instant::now());
+        let mut reflection_limiter = ReflectionLimiter::default();
+        let now = Instant::now();
         assert_eq!(sent(&mut reflection_limiter, "203.0.113.7", now), 20);
         assert_eq!(
             sent(&mut reflection_limiter, "203.0.113.8", now),
@@ -140,7 +142,8 @@ mod tests {
 
     #[test]
     fn loopback_and_private_networks_have_no_limit() {
-        let (mut reflection_limiter, now) = (ReflectionLimiter::default(), Instant::now());
+        let mut reflection_limiter = ReflectionLimiter::default();
+        let now = Instant::now();
         for near in [
             "127.0.0.1",
             "10.1.2.3",

@@ -150,7 +150,8 @@ async fn connection(stream: TcpStream, last_activity: LastActivity, shared: Arc<
     // Send small responses at once, without waiting for the acknowledgement of the previous one.
     let _ = stream.set_nodelay(true);
     let mut stream = BufReader::with_capacity(READ_BUFFER, stream);
-    let (mut query, mut responses) = (Vec::new(), Vec::new());
+    let mut query = Vec::new();
+    let mut responses = Vec::new();
     loop {
         let next = tokio::select! {
             () = &mut stopped => return,

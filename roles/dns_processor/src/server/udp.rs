@@ -419,7 +419,8 @@ mod tests {
         for _ in 0..5_000 {
             batch.queries[..query.len()].copy_from_slice(&query);
             batch.metas[0].addr = (sender, 53).into();
-            (batch.metas[0].len, batch.metas[0].stride) = (query.len(), query.len());
+            batch.metas[0].len = query.len();
+            batch.metas[0].stride = query.len();
             batch.answer(1, &shared.zone(), &shared);
             assert_eq!(
                 batch.responder.responses.len(),

@@ -286,7 +286,8 @@ mod tests {
     proptest! {
         #[test]
         fn the_order_of_changes_does_not_matter(changes in vec((0..60u64, any::<u8>(), 0..3u8, 0..3u8), 0..200)) {
-            let (mut contributions, mut model) = (Contributions::default(), BTreeMap::new());
+            let mut contributions = Contributions::default();
+            let mut model = BTreeMap::new();
             for (number, kind, standing, change) in changes {
                 let contribution = contribution(number, kind, standing);
                 if change == 0 {

@@ -97,10 +97,8 @@ fn read_method(field: &Field<'_>, errors: &mut ErrorList) -> Option<&'static str
         .into_iter()
         .find(|method| method.eq_ignore_ascii_case(text));
     if method.is_none() {
-        let (found, known) = (
-            text.chars().take(32).collect(),
-            "GET, HEAD, POST, PUT, PATCH, DELETE or OPTIONS",
-        );
+        let found = text.chars().take(32).collect();
+        let known = "GET, HEAD, POST, PUT, PATCH, DELETE or OPTIONS";
         field.error(FileProblem::UnknownValue { found, known }, errors);
     }
     method

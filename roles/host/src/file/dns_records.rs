@@ -234,7 +234,9 @@ fn parse_srv(text: &str) -> Result<RecordData, FileProblem> {
     let [priority, weight, port, target] = parts.as_slice() else {
         return Err(invalid());
     };
-    let (priority, weight, port) = (number(priority)?, number(weight)?, number(port)?);
+    let priority = number(priority)?;
+    let weight = number(weight)?;
+    let port = number(port)?;
     let target = match *target {
         "." => ".".to_owned(),
         _ if port == 0 => {

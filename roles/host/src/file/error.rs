@@ -41,10 +41,8 @@ impl HostFileError {
 
 impl fmt::Display for HostFileError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let (file, separator) = (
-            self.file.display(),
-            if self.key.is_empty() { "" } else { ": " },
-        );
+        let file = self.file.display();
+        let separator = if self.key.is_empty() { "" } else { ": " };
         match self.problem {
             // Folders have no lines.
             FileProblem::UnreadableFolder { .. } | FileProblem::NoHostFiles => {

@@ -255,7 +255,8 @@ fn merge_services(files: &[&ParsedFile], errors: &mut Vec<HostFileError>) -> Ser
 
 fn merge_routes(files: &[&ParsedFile], errors: &mut Vec<HostFileError>) -> HttpRoutes {
     let mut merged = HttpRoutes::default();
-    let (mut name_count, mut header_count) = (0, 0);
+    let mut name_count = 0;
+    let mut header_count = 0;
     let mut seen: BTreeMap<(&str, &str), (&ParsedFile, usize)> = BTreeMap::new();
     for file in files {
         for (index, (route, offset)) in file
@@ -296,10 +297,8 @@ fn merge_routes(files: &[&ParsedFile], errors: &mut Vec<HostFileError>) -> HttpR
                 if let Some((first_file, first_offset)) =
                     seen.insert((name, &route.path), (*file, *offset))
                 {
-                    let (route, location) = (
-                        format!("{name}{}", route.path),
-                        first_file.location(first_offset),
-                    );
+                    let route = format!("{name}{}", route.path);
+                    let location = first_file.location(first_offset);
                     errors.push(file.error(
                         *offset,
                         key.clone(),
@@ -360,7 +359,8 @@ fn sort_and_limit(errors: Vec<HostFileError>) -> Vec<HostFileError> {
             let count = errors.len() - (MAX_ERRORS - 1);
             errors.truncate(MAX_ERRORS);
             if let Some(last) = errors.last_mut() {
-                (last.key, last.problem) = (String::new(), FileProblem::MoreErrors { count });
+                last.key = String::new();
+                last.problem = FileProblem::MoreErrors { count };
             }
         }
     }

@@ -105,8 +105,9 @@ impl FolderPaths<'_> {
 /// Resolves `name` in `folder` like the kernel. Returns each link on the way and the target, even
 /// if it does not exist. `folder` must not contain links.
 fn follow(folder: &Path, name: OsString) -> Vec<PathBuf> {
-    let (mut current, mut remaining, mut paths) =
-        (folder.to_owned(), VecDeque::from([name]), Vec::new());
+    let mut current = folder.to_owned();
+    let mut remaining = VecDeque::from([name]);
+    let mut paths = Vec::new();
     let mut link_count = 0;
     while let Some(name) = remaining.pop_front() {
         if name == ".." {
@@ -157,7 +158,8 @@ mod tests {
     fn each_link_and_the_target_are_found_with_their_folders() {
         let root = tempfile::tempdir().expect("create a temporary folder");
         let root = root.path().canonicalize().expect("the folder exists");
-        let (folder, volume) = (root.join("etc/hosts.d"), root.join("volume"));
+        let folder = root.join("etc/hosts.d");
+        let volume = root.join("volume");
         fs::create_dir_all(&folder).expect("create a folder");
         fs::create_dir_all(volume.join("..v1")).expect("create a folder");
         fs::write(volume.join("..v1/web1.toml"), "").expect("write a file");

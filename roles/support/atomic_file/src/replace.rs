@@ -152,7 +152,8 @@ mod tests {
     #[test]
     fn a_leftover_of_a_crash_gives_the_file_neither_its_content_nor_its_mode() {
         let folder = tempfile::tempdir().unwrap();
-        let (path, leftover) = (folder.path().join("a.key"), folder.path().join("a.key.tmp"));
+        let path = folder.path().join("a.key");
+        let leftover = folder.path().join("a.key.tmp");
         replace_with_mode(&leftover, b"a long leftover", 0o666).unwrap();
         assert_eq!(mode(&leftover), 0o666);
         replace(&path, b"new").unwrap();

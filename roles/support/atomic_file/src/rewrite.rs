@@ -93,7 +93,8 @@ impl<'a> Rewrite<'a> {
         {
             file.set_permissions(Permissions::from_mode(mode))?;
         }
-        let (length, mode) = (self.content.len() as u64, file.metadata()?.permissions());
+        let length = self.content.len() as u64;
+        let mode = file.metadata()?.permissions();
         // A full disk must not leave half of each content. Not every file system can reserve room.
         if let Err(error @ (Errno::NOSPC | Errno::DQUOT)) =
             fallocate(&file, FallocateFlags::KEEP_SIZE, 0, length)
@@ -114,13 +115,15 @@ pub fn rewrite(path: &Path, content: &[u8]) -> io::Result<()> {
 }
 
 fn copy_properties(old: &File, new: &File, mode: Option<u32>) -> io::Result<()> {
-    let (wanted, own) = (old.metadata()?, new.metadata()?);
+    let wanted = old.metadata()?;
+    let own = new.metadata()?;
     if (wanted.uid(), wanted.gid()) != (own.uid(), own.gid()) {
         fchown(new, Some(wanted.uid()), Some(wanted.gid()))?;
     }
     // Fails if it has none.
     let _ = fremovexattr(new, ACL);
-    let (mut names, mut value) = (vec![0; MAX_ATTRIBUTE_BYTES], vec![0; MAX_ATTRIBUTE_BYTES]);
+    let mut names = vec![0; MAX_ATTRIBUTE_BYTES];
+    let mut value = vec![0; MAX_ATTRIBUTE_BYTES];
     let length = flistxattr(old, &mut names[..]).or_else(|error| {
         if error == Errno::NOTSUP {
             Ok(0)

@@ -38,11 +38,10 @@ impl RepairedFile {
     /// Starts to look at the file. A failed repair is a problem of the role. Returns the reporter
     /// for the role's other problems.
     pub fn start(&mut self, problems: ProblemReporter) -> ProblemReporter {
-        let (sources, state) = (ProblemSources::new(problems), Arc::clone(&self.state));
-        let (mut supervisor, problems) = (
-            sources.supervisor("repairs a generated file"),
-            sources.source(),
-        );
+        let sources = ProblemSources::new(problems);
+        let state = Arc::clone(&self.state);
+        let mut supervisor = sources.supervisor("repairs a generated file");
+        let problems = sources.source();
         self.repairs.spawn(async move {
             while supervisor
                 .must_restart(repair(&state, &problems), pending::<()>())

@@ -51,7 +51,8 @@ pub async fn connect_to(server: &str) -> io::Result<TcpStream> {
 /// Connects to the first of these addresses that answers, without a time limit. The connection
 /// notices if its peer vanishes.
 pub async fn connect(addresses: &[SocketAddr]) -> io::Result<TcpStream> {
-    let (mut untried, mut attempts) = (alternating(addresses).into_iter(), JoinSet::new());
+    let mut untried = alternating(addresses).into_iter();
+    let mut attempts = JoinSet::new();
     let mut last_error: Option<io::Error> = None;
     loop {
         if let Some(address) = untried.next() {
@@ -119,7 +120,8 @@ mod tests {
             (socket.local_addr().unwrap(), socket)
         };
         // The kernel drops the packets for a listener whose queue is full.
-        let ((silent, socket), (closed, _reserved)) = (bound(), bound());
+        let (silent, socket) = bound();
+        let (closed, _reserved) = bound();
         let _listener = socket.listen(0).unwrap();
         let _queued = TcpStream::connect(silent).await.unwrap();
         let open = TcpListener::bind("127.0.0.1:0").await.unwrap();

@@ -74,7 +74,8 @@ impl<O: Copy + Ord> FairSlotPool<O> {
     }
 
     fn add(&self, state: &mut PoolState<O>, owner: O) -> PoolSlot<O> {
-        let (slot_number, revoked) = (state.next_number, Arc::new(Notify::new()));
+        let slot_number = state.next_number;
+        let revoked = Arc::new(Notify::new());
         state.next_number += 1;
         state.slots.insert(
             slot_number,
@@ -161,10 +162,8 @@ mod tests {
     #[test]
     fn an_owner_has_a_limit_and_a_dropped_slot_is_free_again() {
         let pool = FairSlotPool::new(3, 2);
-        let (first, _second) = (
-            pool.try_acquire('a').unwrap(),
-            pool.try_acquire('a').unwrap(),
-        );
+        let first = pool.try_acquire('a').unwrap();
+        let _second = pool.try_acquire('a').unwrap();
         assert!(
             pool.try_acquire('a').is_none(),
             "the owner has reached its limit"

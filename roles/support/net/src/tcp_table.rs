@@ -20,11 +20,9 @@ pub struct TcpSocketEntry<'t> {
 /// Parses a line of a table. Returns `None` for the header.
 pub fn parse_entry(line: &str) -> Option<TcpSocketEntry<'_>> {
     let mut fields = line.split_ascii_whitespace();
-    let (local, remote, state) = (
-        parse_address(fields.nth(1)?)?,
-        parse_address(fields.next()?)?,
-        fields.next()?,
-    );
+    let local = parse_address(fields.nth(1)?)?;
+    let remote = parse_address(fields.next()?)?;
+    let state = fields.next()?;
     let send_queue = u32::from_str_radix(fields.next()?.split(':').next()?, 16).ok()?;
     let user = fields.nth(2)?.parse().ok()?;
     Some(TcpSocketEntry {

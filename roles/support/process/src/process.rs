@@ -168,7 +168,8 @@ impl Process {
             .await?;
         let stdout = child.stdout.take().expect("the output is a pipe");
         let stderr = child.stderr.take().expect("the output is a pipe");
-        let (mut printed, mut errors) = (Vec::new(), Vec::new());
+        let mut printed = Vec::new();
+        let mut errors = Vec::new();
         let limit = self.limits.output;
         let end = {
             let mut read = pin!(async {
@@ -260,8 +261,10 @@ impl Process {
             room: self.limits.output,
             is_open: true,
         };
-        let (mut stop, mut deadline) = (pin!(stop), pin!(sleep(self.deadline)));
-        let (mut stopped, mut other_groups) = (None, Vec::new());
+        let mut stop = pin!(stop);
+        let mut deadline = pin!(sleep(self.deadline));
+        let mut stopped = None;
+        let mut other_groups = Vec::new();
         let end = loop {
             let reason = tokio::select! {
                 result = printed.pass_on(), if printed.is_open => match result {
@@ -420,7 +423,8 @@ struct ProcessGroup(Pid);
 impl ProcessGroup {
     /// Waits until only the guard is left, but not for long. Returns the names of the others.
     async fn leftovers(&self) -> Vec<String> {
-        let (group, start) = (self.0, Instant::now());
+        let group = self.0;
+        let start = Instant::now();
         let is_guard = |process| {
             std::fs::read(format!("/proc/{process}/cmdline"))
                 .is_ok_and(|line| String::from_utf8_lossy(&line).contains(LAUNCHER))

@@ -68,7 +68,8 @@ pub fn signal_all(signal: Signal) -> bool {
 /// Removes adopted processes that have ended from the kernel's table. `child` is the one for which
 /// the caller waits.
 pub fn reap_orphans(child: Option<u32>) {
-    let (own, child) = (getpid().as_raw_pid(), child.map(u32::cast_signed));
+    let own = getpid().as_raw_pid();
+    let child = child.map(u32::cast_signed);
     for (process, status) in processes() {
         if status.has_ended && status.parent == own && Some(process) != child {
             // Fails if it was removed meanwhile.
@@ -79,7 +80,8 @@ pub fn reap_orphans(child: Option<u32>) {
 
 /// The processes below `root` that have not ended yet.
 pub(crate) fn descendants(root: Pid) -> Vec<Pid> {
-    let (root, processes) = (root.as_raw_pid(), processes());
+    let root = root.as_raw_pid();
+    let processes = processes();
     let is_below = |process: i32| {
         let parent_of = |process: &i32| processes.get(process).map(|status| status.parent);
         // Process ids can be reused while they are read, so the chain could be a circle.

@@ -23,7 +23,8 @@ pub(crate) struct EncodedRecord {
 
 impl From<DnsRecord> for EncodedRecord {
     fn from(record: DnsRecord) -> Self {
-        let (record_type, data) = (record.data.type_name().to_owned(), record.data.to_string());
+        let record_type = record.data.type_name().to_owned();
+        let data = record.data.to_string();
         EncodedRecord {
             name: record.name,
             ttl: record.ttl,
@@ -82,7 +83,9 @@ fn parse(record_type: &str, data: &str) -> Parsed {
 fn parse_srv(data: &str) -> Option<RecordData> {
     let mut parts = data.split(' ');
     let mut number = || parts.next()?.parse().ok();
-    let (priority, weight, port) = (number()?, number()?, number()?);
+    let priority = number()?;
+    let weight = number()?;
+    let port = number()?;
     let target = parts.next()?.to_owned();
     parts.next().is_none().then_some(RecordData::Srv {
         priority,

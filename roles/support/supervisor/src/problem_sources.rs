@@ -41,7 +41,8 @@ impl ProblemSources {
     pub fn source(&self) -> ProblemReporter {
         let mut state = self.state();
         state.sources += 1;
-        let (sources, number) = (self.clone(), state.sources);
+        let sources = self.clone();
+        let number = state.sources;
         ProblemReporter::of_symptoms(move |problems| {
             let mut state = sources.state();
             state.problems.insert(number, problems);
@@ -80,7 +81,8 @@ mod tests {
     #[test]
     fn a_source_replaces_only_its_own_problems() {
         let sources = ProblemSources::default();
-        let (first, second) = (sources.source(), sources.source());
+        let first = sources.source();
+        let second = sources.source();
         first.set(vec!["a".to_owned(), "b".to_owned()]);
         let (sender, problems) = watch::channel(Vec::new());
         sources.report_to(ProblemReporter::new(move |problems| {

@@ -139,11 +139,9 @@ async fn a_ca_rotation_under_load_refuses_no_connection() {
 
     // Hosts join, restart and leave all the time, each with new connections.
     let is_finished = Arc::new(AtomicBool::new(false));
-    let (stop_load, load_token, first_voter) = (
-        is_finished.clone(),
-        token.clone(),
-        three.cluster.voter.handle().clone(),
-    );
+    let stop_load = is_finished.clone();
+    let load_token = token.clone();
+    let first_voter = three.cluster.voter.handle().clone();
     let load = tokio::spawn(async move {
         let mut rounds = 0;
         while !stop_load.load(Ordering::Relaxed) {
@@ -269,17 +267,15 @@ async fn a_host_that_was_off_during_the_rotation_rejoins() {
     })
     .await;
     let token = three.cluster.token(admit_hosts(), 1).await;
-    let (after, folder) = (
-        three
-            .cluster
-            .voter
-            .handle()
-            .view()
-            .unwrap()
-            .cluster_state
-            .position(),
-        tempfile::tempdir().unwrap(),
-    );
+    let after = three
+        .cluster
+        .voter
+        .handle()
+        .view()
+        .unwrap()
+        .cluster_state
+        .position();
+    let folder = tempfile::tempdir().unwrap();
     let other = host(folder.path(), "web2", &token).await;
     within(
         "the node sees new events",
@@ -326,17 +322,15 @@ async fn a_host_that_stopped_before_its_renewal_rejoins_after_the_retirement() {
     })
     .await;
     let token = three.cluster.token(admit_hosts(), 1).await;
-    let (after, folder) = (
-        three
-            .cluster
-            .voter
-            .handle()
-            .view()
-            .unwrap()
-            .cluster_state
-            .position(),
-        tempfile::tempdir().unwrap(),
-    );
+    let after = three
+        .cluster
+        .voter
+        .handle()
+        .view()
+        .unwrap()
+        .cluster_state
+        .position();
+    let folder = tempfile::tempdir().unwrap();
     let other = host(folder.path(), "web2", &token).await;
     within(
         "the node sees new events",
@@ -354,7 +348,8 @@ async fn a_host_that_stopped_before_its_renewal_rejoins_after_the_retirement() {
 async fn a_voter_that_was_off_during_the_rotation_gets_the_new_ca_key() {
     let mut three = ThreeVoters::new().await;
     let (away, folder) = three.voters.pop().unwrap();
-    let (former, seeds) = (certificate_issuer(folder.path()), [three.cluster.address()]);
+    let former = certificate_issuer(folder.path());
+    let seeds = [three.cluster.address()];
     away.kill().await;
     three.rotate_and_retire(&former).await;
     let back = in_folder(folder.path(), "v3")

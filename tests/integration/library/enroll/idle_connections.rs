@@ -39,7 +39,8 @@ async fn idle_connections_from_two_addresses_do_not_block_enrollment() {
         idle_connections.extend(open_idle_connection(endpoint, cluster.address()).await);
     }
     let folder = tempfile::tempdir().unwrap();
-    let (node, roles) = (name("web1"), [Host.spec()]);
+    let node = name("web1");
+    let roles = [Host.spec()];
     let enrolled = enroll(folder.path(), &token, &node, &roles, false);
     tokio::time::timeout(Duration::from_secs(8), enrolled)
         .await

@@ -343,7 +343,8 @@ async fn certificate_renewals_keep_all_connections_open() {
 async fn a_new_voter_gets_the_ca_key_and_can_replace_the_first_voter() {
     let cluster = Cluster::with_enrollment(DAY).await;
     let token = cluster.token(admit_voters(), 2).await;
-    let (one, two) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
+    let one = tempfile::tempdir().unwrap();
+    let two = tempfile::tempdir().unwrap();
     let mut nodes = Vec::new();
     for (folder, node) in [(&one, "v2"), (&two, "v3")] {
         let node = in_folder(folder.path(), node)

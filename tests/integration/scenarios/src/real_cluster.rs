@@ -147,11 +147,10 @@ impl ClusterHarness for RealCluster {
             .enable_all()
             .build()
             .expect("threads can be started");
-        let (folder, specs) = (
-            tempfile::tempdir().expect("a test folder can be created"),
-            Arc::<Mutex<Specs>>::default(),
-        );
-        let (folders, current_specs) = (folder.path().to_owned(), Arc::clone(&specs));
+        let folder = tempfile::tempdir().expect("a test folder can be created");
+        let specs = Arc::<Mutex<Specs>>::default();
+        let folders = folder.path().to_owned();
+        let current_specs = Arc::clone(&specs);
         let configure = move |name: &NodeName, builder: NodeBuilder| {
             let (NodeSpec { kind, sections, .. }, seed) =
                 current_specs.lock().expect("no thread has panicked")[name.as_str()].clone();

@@ -29,7 +29,8 @@ for_each_scenario!(simulated);
 
 #[test]
 fn simulated_nodes_have_the_limits_of_the_real_transport() {
-    let (limits, real) = (TransportLimits::default(), TransportSettings::default());
+    let limits = TransportLimits::default();
+    let real = TransportSettings::default();
     assert_eq!(
         (
             limits.max_connections,

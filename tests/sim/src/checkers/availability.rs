@@ -59,11 +59,9 @@ impl AvailabilityChecker {
         settings: &Settings,
     ) {
         let bounds = TimeBounds::new(settings, 1);
-        (self.takeover, self.response, self.leader_announcement) = (
-            bounds.takeover(),
-            bounds.response(),
-            bounds.leader_announcement(),
-        );
+        self.takeover = bounds.takeover();
+        self.response = bounds.response();
+        self.leader_announcement = bounds.leader_announcement();
         self.period = Some(FaultPeriod {
             since: now,
             impaired_voter,
@@ -215,7 +213,8 @@ mod tests {
 
     #[test]
     fn an_unanswered_read_is_found_when_a_new_leader_had_enough_time() {
-        let (host, mut checker) = (name("host1"), AvailabilityChecker::default());
+        let host = name("host1");
+        let mut checker = AvailabilityChecker::default();
         checker
             .check_waiting(at(&host, 1_000), &read(1))
             .expect("checking has not started");
@@ -256,7 +255,8 @@ mod tests {
 
     #[test]
     fn a_failed_read_is_found_after_the_time_limit_for_a_new_leader() {
-        let (host, mut checker) = (name("host1"), AvailabilityChecker::default());
+        let host = name("host1");
+        let mut checker = AvailabilityChecker::default();
         checker.start(
             seconds(100),
             Some(Slot(0)),

@@ -39,7 +39,8 @@ mod tests {
 
     #[test]
     fn a_sequence_number_that_goes_back_is_found_unless_the_disk_was_lost() {
-        let (host, mut checker) = (name("host1"), ConfigSeqChecker::default());
+        let host = name("host1");
+        let mut checker = ConfigSeqChecker::default();
         for seq in [1, 9, 9] {
             checker
                 .acknowledged(at(&host), Seq(seq))

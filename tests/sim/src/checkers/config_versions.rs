@@ -64,7 +64,8 @@ impl ConfigVersionChecker {
         let Some(signed) = view.configs.get(&member) else {
             return Ok(());
         };
-        let (node, seq) = (signed.config.node, signed.config.seq);
+        let node = signed.config.node;
+        let seq = signed.config.seq;
         let Some(owner) = view.cluster_state.member(member) else {
             return Err(at.violation(
                 Invariant::S4,

@@ -204,7 +204,9 @@ mod tests {
 
     #[test]
     fn a_member_that_disappears_from_dns_is_found() {
-        let (node, view, history) = (name("dns1"), view(bootstrap()), history(1));
+        let node = name("dns1");
+        let view = view(bootstrap());
+        let history = history(1);
         let mut checker = DnsAnswerChecker::default();
         checker
             .directory_changed(at(&node), &history, &view, &directory(&["gone", "n1"]))
@@ -223,7 +225,9 @@ mod tests {
 
     #[test]
     fn a_host_with_an_active_config_but_no_dns_answer_is_found() {
-        let (node, view, history) = (name("dns1"), view(bootstrap()), history(1));
+        let node = name("dns1");
+        let view = view(bootstrap());
+        let history = history(1);
         let zone = Zone::new(ZoneSettings::new(&["hive."]).expect("a valid zone"));
         let mut checker = DnsAnswerChecker::default();
         checker

@@ -189,7 +189,8 @@ mod tests {
 
     #[test]
     fn an_acknowledged_proposal_that_a_minority_could_lose_is_found() {
-        let (with_command, without_command) = (log(3..8, Some(6)), log(3..6, None));
+        let with_command = log(3..8, Some(6));
+        let without_command = log(3..6, None);
         let position = history(3)
             .at(Index(2))
             .expect("committed")
@@ -235,7 +236,8 @@ mod tests {
 
     #[test]
     fn an_uncommitted_copy_does_not_count() {
-        let (with_command, mut stale) = (log(3..8, Some(6)), log(3..5, Some(4)));
+        let with_command = log(3..8, Some(6));
+        let mut stale = log(3..5, Some(4));
         // An entry of a leader that lost the next election.
         stale.entries[1].term = 2;
         assert!(
@@ -283,7 +285,8 @@ mod tests {
 
     #[test]
     fn an_acknowledged_event_that_is_replaced_is_found() {
-        let (node, history) = (name("voter1"), history(3));
+        let node = name("voter1");
+        let history = history(3);
         let position = history
             .at(Index(2))
             .expect("committed")

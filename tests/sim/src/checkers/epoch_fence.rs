@@ -162,11 +162,9 @@ mod tests {
 
     #[test]
     fn an_accepted_config_from_another_history_is_found() {
-        let (mut fence, cluster_state, node) = (
-            EpochFenceChecker::default(),
-            compacted_state(),
-            name("dns1"),
-        );
+        let mut fence = EpochFenceChecker::default();
+        let cluster_state = compacted_state();
+        let node = name("dns1");
         let request = kind(Message::Configs(ConfigsMessage::SeqRequest));
         for sender in [from(1, 0, 9), from(4, 1, 8)] {
             assert!(fence.forbids(&cluster_state, &sender, request));
@@ -195,7 +193,8 @@ mod tests {
 
     #[test]
     fn senders_at_the_floor_and_resync_requests_are_allowed() {
-        let (fence, cluster_state) = (EpochFenceChecker::default(), compacted_state());
+        let fence = EpochFenceChecker::default();
+        let cluster_state = compacted_state();
         assert!(!fence.forbids(
             &cluster_state,
             &from(2, 0, 9),

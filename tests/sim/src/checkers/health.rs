@@ -230,7 +230,8 @@ fn position_problem(node: &SimNode, cluster_state: &ClusterState) -> Option<(Slo
     let Some(view) = &process.view else {
         return problem(format!("it has no view ({phase:?})"));
     };
-    let (at, last) = (view.cluster_state.position(), cluster_state.position());
+    let at = view.cluster_state.position();
+    let last = cluster_state.position();
     if phase != Phase::Member || at != last || view.condition != Default::default() {
         return problem(format!(
             "it is {phase:?}, at {at} of {last}, {:?}",
@@ -341,10 +342,8 @@ fn voter_problem(
         .count();
     // An even number may remain for a while, for example if a voter left that no member can
     // replace.
-    let (min, max) = (
-        settings.voters_among(available).min(available),
-        available.min(settings.voters + added),
-    );
+    let min = settings.voters_among(available).min(available);
+    let max = available.min(settings.voters + added);
     if (min..=max).contains(&voting) {
         None
     } else {

@@ -102,7 +102,8 @@ mod tests {
 
     #[test]
     fn only_a_copy_whose_records_are_elsewhere_may_be_deleted() {
-        let (node, later) = (name("eu1"), Time::ZERO + CONFIRMATION_AGE * 2);
+        let node = name("eu1");
+        let later = Time::ZERO + CONFIRMATION_AGE * 2;
         let at = CheckContext {
             time: later,
             ..at(&node)
@@ -115,7 +116,8 @@ mod tests {
             }],
             ..Default::default()
         };
-        let (removed, mut checker) = ([log.clone()], KeptCopiesChecker::default());
+        let removed = [log.clone()];
+        let mut checker = KeptCopiesChecker::default();
         checker.record_acknowledged("precious".into(), Time::ZERO);
         assert_eq!(
             checker

@@ -234,7 +234,8 @@ mod tests {
 
     #[test]
     fn a_read_that_misses_an_acknowledged_proposal_is_found() {
-        let (node, mut checker) = (name("voter1"), LinearizabilityChecker::default());
+        let node = name("voter1");
+        let mut checker = LinearizabilityChecker::default();
         checker.request_sent(RequestId(1), Slot(0), 1, NODE, RegisterOperation::Raise(4));
         checker
             .reply_received(at(&node), RequestId(1), &committed(), None)
@@ -249,7 +250,8 @@ mod tests {
     #[test]
     fn a_request_to_a_stopped_process_may_have_taken_effect_or_not() {
         for seen in [0, 4] {
-            let (node, mut checker) = (name("voter1"), LinearizabilityChecker::default());
+            let node = name("voter1");
+            let mut checker = LinearizabilityChecker::default();
             checker.request_sent(RequestId(1), Slot(0), 1, NODE, RegisterOperation::Raise(4));
             checker.process_gone(Slot(0));
             checker.request_sent(RequestId(2), Slot(1), 2, NODE, RegisterOperation::Read);
@@ -261,7 +263,8 @@ mod tests {
 
     #[test]
     fn a_register_ends_with_the_membership() {
-        let (node, mut checker) = (name("voter1"), LinearizabilityChecker::default());
+        let node = name("voter1");
+        let mut checker = LinearizabilityChecker::default();
         checker.request_sent(RequestId(1), Slot(0), 1, NODE, RegisterOperation::Raise(4));
         let left = Event::Left {
             node: NODE,

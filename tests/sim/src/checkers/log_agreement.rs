@@ -88,7 +88,8 @@ mod tests {
 
     #[test]
     fn another_event_at_the_same_index_is_found() {
-        let (history, node) = (history(3), name("web1"));
+        let history = history(3);
+        let node = name("web1");
         let position = history
             .at(Index(2))
             .expect("committed")
@@ -113,7 +114,8 @@ mod tests {
 
     #[test]
     fn another_chain_hash_at_the_same_index_is_found() {
-        let (history, node) = (history(3), name("web1"));
+        let history = history(3);
+        let node = name("web1");
         let mut position = history
             .at(Index(2))
             .expect("committed")

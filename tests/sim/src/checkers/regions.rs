@@ -381,7 +381,8 @@ impl RegionChecker {
                 ));
             }
             if let Some(replicas) = self.history.unsafe_replicas(revision) {
-                let (on_disk, voters) = (replicas.on_disk, replicas.voters);
+                let on_disk = replicas.on_disk;
+                let voters = replicas.voters;
                 let details = format!(
                     "record {revision} is acknowledged, but only {on_disk} of {voters} voters had it on disk"
                 );

@@ -95,7 +95,8 @@ impl RunChecker {
         }
         self.version = table.version();
         for run in table.runs() {
-            let (summary, nonce) = (run.summary(), run.summary().signed.request.nonce);
+            let summary = run.summary();
+            let nonce = run.summary().signed.request.nonce;
             let violation = |details: String| {
                 Err(at.violation(Invariant::S10, format!("run {}: {details}", summary.id)))
             };
@@ -153,7 +154,8 @@ impl RunChecker {
         order: &Order,
         mut running: impl Iterator<Item = &'a Order>,
     ) -> Result<(), Violation> {
-        let (nonce, spec) = (order.run.request.nonce, &order.run.request.spec);
+        let nonce = order.run.request.nonce;
+        let spec = &order.run.request.spec;
         let violation = |invariant, details: &str| {
             Err(at.violation(invariant, format!("run {} started {details}", order.id)))
         };

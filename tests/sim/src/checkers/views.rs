@@ -276,10 +276,8 @@ fn difference_of_neighborhood(
     if !found.is_full() && own_neighborhood(found).is_none_or(|(own, _)| own != number) {
         return None;
     }
-    let (is, should) = (
-        found.neighborhoods().get(&number),
-        expected.neighborhoods().get(&number),
-    );
+    let is = found.neighborhoods().get(&number);
+    let should = expected.neighborhoods().get(&number);
     (is != should).then(|| format!("{number:?} is {is:?}, not {should:?}"))
 }
 
@@ -350,7 +348,8 @@ mod tests {
 
     #[test]
     fn a_view_that_equals_the_committed_state_passes() {
-        let (history, node) = (history(4), name("web1"));
+        let history = history(4);
+        let node = name("web1");
         let mut views = ViewChecker::default();
         for last in 2..=4 {
             views
@@ -366,7 +365,8 @@ mod tests {
 
     #[test]
     fn a_wrong_event_after_a_verified_view_is_found_among_the_changed_items() {
-        let (history, node) = (history(4), name("web1"));
+        let history = history(4);
+        let node = name("web1");
         let mut views = ViewChecker::default();
         views
             .view_changed(
@@ -492,7 +492,8 @@ mod tests {
 
     #[test]
     fn a_first_view_older_than_the_history_is_compared_completely_later() {
-        let (history, node) = (history(3), name("web1"));
+        let history = history(3);
+        let node = name("web1");
         let mut late = EventHistory::default();
         late.begin(
             history.last().expect("begun").cluster_state.clone(),
@@ -521,7 +522,8 @@ mod tests {
 
     #[test]
     fn a_view_of_other_events_is_found() {
-        let (history, node) = (history(4), name("web1"));
+        let history = history(4);
+        let node = name("web1");
         let mut other = cluster_state(2);
         other
             .apply(&LogEvent {
@@ -538,7 +540,8 @@ mod tests {
 
     #[test]
     fn a_view_ahead_of_all_voters_is_found() {
-        let (history, node) = (history(3), name("web1"));
+        let history = history(3);
+        let node = name("web1");
         let violation = ViewChecker::default()
             .view_changed(
                 at(&node),
@@ -555,7 +558,8 @@ mod tests {
 
     #[test]
     fn a_view_that_goes_back_without_a_resync_is_found() {
-        let (history, node) = (history(4), name("web1"));
+        let history = history(4);
+        let node = name("web1");
         let mut views = ViewChecker::default();
         views
             .view_changed(

@@ -37,7 +37,8 @@ impl ScenarioRun<'_> {
             self.run_for(CLIENT_TIME)?;
             self.damage_copy_of_voter()?;
             self.run_for(CLIENT_TIME)?;
-            (self.chaos.clients, self.chaos.region_clients) = (None, None);
+            self.chaos.clients = None;
+            self.chaos.region_clients = None;
             self.wait_until_healthy()?;
         }
         Ok(())

@@ -33,10 +33,8 @@ impl ScenarioRun<'_> {
     /// when all of them have ended.
     pub(super) fn run_with_delays(&mut self, duration: Duration) -> Result<(), Violation> {
         let rates = self.world.profile().rates;
-        let (holds, pauses) = (
-            rates.of_kind(FaultKind::HoldLinks),
-            rates.of_kind(FaultKind::PauseLeader),
-        );
+        let holds = rates.of_kind(FaultKind::HoldLinks);
+        let pauses = rates.of_kind(FaultKind::PauseLeader);
         let end = self.world.now() + duration;
         if let Some(max_pause) = Duration::from_secs(2 * 60).checked_div(holds + pauses) {
             // The first one may come at once.

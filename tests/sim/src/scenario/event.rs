@@ -15,7 +15,8 @@ const DEFAULT_ROUNDS: u32 = 20;
 
 impl ScenarioRun<'_> {
     pub(super) fn run_single_events(&mut self) -> Result<(), Violation> {
-        let (begin, mut rounds) = (self.world.now(), 0);
+        let begin = self.world.now();
+        let mut rounds = 0;
         while !self.has_enough_rounds(begin, rounds, DEFAULT_ROUNDS) {
             rounds += 1;
             let index = self.commit_event()?;
@@ -33,11 +34,9 @@ impl ScenarioRun<'_> {
     /// Lets a host announce its addresses again. Returns within a millisecond after the next
     /// commit.
     pub(super) fn commit_event(&mut self) -> Result<Index, Violation> {
-        let (host, last, begin) = (
-            self.random_host().unwrap_or(Slot(0)),
-            self.world.last_committed(),
-            self.world.now(),
-        );
+        let host = self.random_host().unwrap_or(Slot(0));
+        let last = self.world.last_committed();
+        let begin = self.world.now();
         self.world.renew_own_addresses(host)?;
         while self.world.last_committed() == last {
             if self.world.now().since(begin) > CONVERGENCE_TIMEOUT {

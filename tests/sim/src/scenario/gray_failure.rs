@@ -102,8 +102,10 @@ impl ScenarioRun<'_> {
         id: NodeId,
         impairment: Impairment,
     ) -> Result<(), Violation> {
-        let (begin, bounds) = (self.world.now(), self.world.bounds());
-        let (report, replacement) = (bounds.report(), bounds.replacement());
+        let begin = self.world.now();
+        let bounds = self.world.bounds();
+        let report = bounds.report();
+        let replacement = bounds.replacement();
         // If only the link to the leader is cut, the voter answers again once another voter leads.
         let leader = self
             .world

@@ -24,7 +24,8 @@ impl ScenarioRun<'_> {
             world.region_voters().map(|(voters, _)| voters) == world.wanted_region_voters()
         };
         self.wait_until(LIMIT, has_voters)?;
-        let (begin, mut runs) = (self.world.now(), 0);
+        let begin = self.world.now();
+        let mut runs = 0;
         let targets: Vec<NodeName> = self
             .world
             .nodes()
@@ -35,7 +36,8 @@ impl ScenarioRun<'_> {
             runs += 1;
             self.run_for(Duration::from_secs(1))?;
             let leader = self.world.region_leader().unwrap_or(Slot(0));
-            let (start, sent_before) = (self.world.now(), self.world.node(leader).sent_messages);
+            let start = self.world.now();
+            let sent_before = self.world.node(leader).sent_messages;
             let run = self
                 .world
                 .sign_run(runs.into(), RunSpec::program(["1"]), &targets);

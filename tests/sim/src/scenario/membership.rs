@@ -74,7 +74,8 @@ impl ScenarioRun<'_> {
                 .map(drop),
             _ => {
                 let restarting = self.world.nodes().iter().find_map(|node| {
-                    let (view, id) = (node.view()?, node.id()?);
+                    let view = node.view()?;
+                    let id = node.id()?;
                     view.cluster_state
                         .restarting_until(id)
                         .map(|_| (node.slot, id))

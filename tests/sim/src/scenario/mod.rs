@@ -121,7 +121,8 @@ impl SimRunOptions {
         let duration = self.duration.map_or_else(String::new, |duration| {
             format!(" --duration {}", duration.as_secs())
         });
-        let (scenario, faults) = (self.scenario.name(), self.faults.name());
+        let scenario = self.scenario.name();
+        let faults = self.faults.name();
         format!(
             "hivemind-sim --nodes {} --seed {}{duration} --scenario {scenario} --faults {faults}",
             self.nodes, self.seed
@@ -345,7 +346,8 @@ fn run_seed(
 impl ScenarioRun<'_> {
     fn execute(&mut self) -> Result<(), Violation> {
         self.form_cluster()?;
-        let (begin, before) = (self.world.now(), self.world.traffic().clone());
+        let begin = self.world.now();
+        let before = self.world.traffic().clone();
         let leader = self.world.leader();
         let sent = leader.map_or(0, |leader| self.world.node(leader).sent_bytes);
         let costs_before = self.costs(leader);
@@ -651,10 +653,11 @@ impl ScenarioRun<'_> {
 
     /// Waits until the cluster is healthy, without requests from clients.
     fn wait_until_healthy_without_clients(&mut self) -> Result<(), Violation> {
-        let (clients, region_clients) =
-            (self.chaos.clients.take(), self.chaos.region_clients.take());
+        let clients = self.chaos.clients.take();
+        let region_clients = self.chaos.region_clients.take();
         self.wait_until_healthy()?;
-        (self.chaos.clients, self.chaos.region_clients) = (clients, region_clients);
+        self.chaos.clients = clients;
+        self.chaos.region_clients = region_clients;
         Ok(())
     }
 

@@ -11,8 +11,9 @@ const DEFAULT_ROUNDS: u32 = 3;
 
 impl ScenarioRun<'_> {
     pub(super) fn run_nat(&mut self) -> Result<(), Violation> {
-        let (begin, hosts, mut rounds) =
-            (self.world.now(), self.slots(|node| node.is_behind_nat), 0);
+        let begin = self.world.now();
+        let hosts = self.slots(|node| node.is_behind_nat);
+        let mut rounds = 0;
         while !self.has_enough_rounds(begin, rounds, DEFAULT_ROUNDS) {
             rounds += 1;
             self.world.forget_nat_mappings();

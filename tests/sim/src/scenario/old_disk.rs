@@ -75,7 +75,8 @@ impl ScenarioRun<'_> {
         self.chaos.clients = Some(Clients::new(self.rng.fork()));
         self.chaos.region_clients = Some(RegionClients::new(self.rng.fork()));
         let used = run(self);
-        (self.chaos.clients, self.chaos.region_clients) = (None, None);
+        self.chaos.clients = None;
+        self.chaos.region_clients = None;
         used
     }
 }

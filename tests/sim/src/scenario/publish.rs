@@ -13,10 +13,8 @@ impl ScenarioRun<'_> {
     pub(super) fn run_mass_publish(&mut self) -> Result<(), Violation> {
         // A measurement for each config would cost more than the configs.
         self.world.set_measuring(false);
-        let (begin, hosts) = (
-            self.world.now(),
-            self.slots(|node| node.kind == NodeKind::Host),
-        );
+        let begin = self.world.now();
+        let hosts = self.slots(|node| node.kind == NodeKind::Host);
         for &host in &hosts {
             self.world.publish(host, roles::host_sections(host.0, 1))?;
             self.run_for(Duration::from_secs(1) / hosts.len() as u32)?;

@@ -57,10 +57,8 @@ impl ScenarioRun<'_> {
                 .and_then(|voter| self.world.backup(*voter));
             self.use_cluster(&mut region_clients)?;
             self.change_region()?;
-            let (backup, region) = (
-                backup.filter(|_| self.rng.below(3) == 0),
-                settled_region(&self.world),
-            );
+            let backup = backup.filter(|_| self.rng.below(3) == 0);
+            let region = settled_region(&self.world);
             self.lose_majority_and_recover(backup)?;
             self.continue_region(region)?;
             self.wait_until_healthy()?;

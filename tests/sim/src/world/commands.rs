@@ -59,10 +59,8 @@ impl World {
 
     /// Signs a run. Its first argument is the longest time that its command takes, in milliseconds.
     pub fn sign_run(&mut self, nonce: u128, spec: RunSpec, targets: &[NodeName]) -> Arc<SignedRun> {
-        let (cluster, created) = (
-            self.shared.bootstrap.cluster,
-            SimClock::default().read(self.now).wall,
-        );
+        let cluster = self.shared.bootstrap.cluster;
+        let created = SimClock::default().read(self.now).wall;
         let request = RunRequest {
             cluster,
             nonce,
@@ -193,7 +191,8 @@ impl World {
         event: CommandEvent,
     ) -> Result<(), Violation> {
         let node = &mut self.nodes[slot.index()];
-        let (is_hung, boot_count) = (node.is_disk_hung(self.now), node.boot_count);
+        let is_hung = node.is_disk_hung(self.now);
+        let boot_count = node.boot_count;
         let Some(runner) = node
             .process
             .as_mut()

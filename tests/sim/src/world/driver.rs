@@ -125,10 +125,8 @@ impl World {
             }
             SimEvent::WriteCompletes { .. } if self.nodes[slot.index()].is_disk_hung(self.now) => {
                 let node = &mut self.nodes[slot.index()];
-                let (boot_count, write_id) = (
-                    node.boot_count,
-                    node.disk.pending_write(node.hung_writes as usize),
-                );
+                let boot_count = node.boot_count;
+                let write_id = node.disk.pending_write(node.hung_writes as usize);
                 node.hung_writes += 1;
                 if let Some(write_id) = write_id {
                     self.schedule(
@@ -207,7 +205,8 @@ impl World {
     ) -> Result<(), Violation> {
         self.greet(slot, from);
         let sender = &self.nodes[from.index()];
-        let (peer, source) = (sender.key(), sender.address);
+        let peer = sender.key();
+        let source = sender.address;
         let mut fenced = None;
         if let Some((header, kind)) = read_frame_kind(&bytes) {
             self.record(slot, TraceEntry::Received(kind, from));
@@ -542,10 +541,8 @@ impl World {
             && recipient.by_key
             && channel == Channel::Datagram
         {
-            let (boot_count, peer) = (
-                self.nodes[slot.index()].boot_count,
-                self.nodes[recipient.slot.index()].key(),
-            );
+            let boot_count = self.nodes[slot.index()].boot_count;
+            let peer = self.nodes[recipient.slot.index()].key();
             self.schedule(
                 self.now,
                 SimEvent::DriverInput {
@@ -592,7 +589,8 @@ impl World {
         let delay = self.profile.disk_delay(&mut self.disks_rng) + self.extra_disk_delay(slot);
         let node = &mut self.nodes[slot.index()];
         node.disk_busy_until = node.disk_busy_until.max(self.now + delay);
-        let (done, boot_count) = (node.disk_busy_until, node.boot_count);
+        let done = node.disk_busy_until;
+        let boot_count = node.boot_count;
         let completion = match node.disk.submit(write_id, writes) {
             true => SimEvent::WriteCompletes { slot, boot_count },
             false => SimEvent::WriteFails {

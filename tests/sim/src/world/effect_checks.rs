@@ -317,7 +317,8 @@ impl World {
     /// Measures how long a started process takes to become a member and to catch up.
     fn measure_startup(&mut self, slot: Slot, view: &View) {
         let committed = self.checkers.last_committed();
-        let (now, is_measuring) = (self.now, self.is_measuring);
+        let now = self.now;
+        let is_measuring = self.is_measuring;
         let process = self.nodes[slot.index()]
             .process
             .as_mut()

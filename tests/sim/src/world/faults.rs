@@ -281,7 +281,8 @@ impl World {
     pub(super) fn resume_hung_writes(&mut self, slot: Slot) {
         let node = &mut self.nodes[slot.index()];
         if !node.is_disk_hung(self.now) {
-            let (hung, boot_count) = (std::mem::take(&mut node.hung_writes), node.boot_count);
+            let hung = std::mem::take(&mut node.hung_writes);
+            let boot_count = node.boot_count;
             (0..hung).for_each(|_| {
                 self.schedule(self.now, SimEvent::WriteCompletes { slot, boot_count })
             });

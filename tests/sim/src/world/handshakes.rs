@@ -200,10 +200,8 @@ impl World {
             }
             StepKind::NotifyUnanswered if self.network.dialer(slot).is_unanswered(peer, number) => {
                 if self.network.dialer(slot).is_by_key(peer) {
-                    let (boot_count, peer) = (
-                        self.nodes[slot.index()].boot_count,
-                        self.nodes[peer.index()].key(),
-                    );
+                    let boot_count = self.nodes[slot.index()].boot_count;
+                    let peer = self.nodes[peer.index()].key();
                     self.schedule(
                         self.now,
                         SimEvent::DriverInput {

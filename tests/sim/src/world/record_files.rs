@@ -134,7 +134,8 @@ impl World {
     /// Schedules the end of each job that a machine has started.
     pub(super) fn schedule_jobs(&mut self, slot: Slot) {
         let node = &mut self.nodes[slot.index()];
-        let (boot_count, jobs) = (node.boot_count, node.disk.files.jobs());
+        let boot_count = node.boot_count;
+        let jobs = node.disk.files.jobs();
         let Some(process) = &mut node.process else {
             return;
         };

@@ -87,15 +87,11 @@ impl KeyClients {
 
     fn send_request(&mut self, index: usize, world: &mut World) -> Result<(), Violation> {
         self.started += 1;
-        let (client, value, key) = (
-            &mut self.clients[index],
-            self.started,
-            format!("checked/{}", self.checked_keys),
-        );
-        let (stream, subject) = (
-            StreamName::new(DEFAULT_TABLE).expect("a valid name"),
-            Subject::new(&key).expect("a valid key"),
-        );
+        let client = &mut self.clients[index];
+        let value = self.started;
+        let key = format!("checked/{}", self.checked_keys);
+        let stream = StreamName::new(DEFAULT_TABLE).expect("a valid name");
+        let subject = Subject::new(&key).expect("a valid key");
         let put = NewRecord::new(subject.clone(), value.to_string().into());
         let (operation, record) = match self.rng.below(6) {
             0 => (Operation::Put(value), Some(put)),
@@ -184,10 +180,8 @@ impl KeyClients {
     }
 
     fn check(&mut self, world: &World) -> Result<(), Violation> {
-        let (history, mut tester) = (
-            std::mem::take(&mut self.history),
-            LinearizabilityTester::new(Key::default()),
-        );
+        let history = std::mem::take(&mut self.history);
+        let mut tester = LinearizabilityTester::new(Key::default());
         for &(number, step) in &history {
             let added = match step {
                 Step::Start(operation) => tester.on_invoke(number, operation),

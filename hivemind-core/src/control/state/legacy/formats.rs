@@ -94,7 +94,9 @@ impl Member {
         } else {
             host_grants()
         };
-        let (is_drained, drain_reason, first_joined) = (false, None, joined);
+        let is_drained = false;
+        let drain_reason = None;
+        let first_joined = joined;
         MemberInfo {
             node,
             name,

@@ -143,8 +143,10 @@ fn convert_state(bytes: &[u8]) -> Result<ReplicatedState, SnapshotError> {
         .into_iter()
         .map(|(id, credential)| (id, credential.convert()))
         .collect();
-    let (listed, recovery, regions, are_grants_on) =
-        (nothing, [nothing; 3], (nothing, GroupId::CONTROL), true);
+    let listed = nothing;
+    let recovery = [nothing; 3];
+    let regions = (nothing, GroupId::CONTROL);
+    let are_grants_on = true;
     let members = (
         members,
         state.neighborhoods,
@@ -196,7 +198,8 @@ fn convert_state(bytes: &[u8]) -> Result<ReplicatedState, SnapshotError> {
         .into_iter()
         .map(|(key, old)| (key, enrolled(old)))
         .collect();
-    let (drained_keys, events) = (nothing, [nothing; 2]);
+    let drained_keys = nothing;
+    let events = [nothing; 2];
     let admission = (
         old.policy,
         tokens,

@@ -120,7 +120,8 @@ impl Network {
 
     pub(in crate::control::tests) fn join_with(&mut self, join_request: JoinRequest) -> NodeId {
         let through = self.leader().unwrap_or(V1);
-        let (key, nonce) = (join_request.key, join_request.nonce);
+        let key = join_request.key;
+        let nonce = join_request.nonce;
         let outcome = self.propose_and_wait(through, signed(join_request));
         assert!(matches!(outcome, Outcome::Committed { .. }), "{outcome:?}");
         let node = self

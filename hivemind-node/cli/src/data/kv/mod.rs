@@ -373,7 +373,8 @@ impl Table {
                     )),
                 }
             }
-            (page, revision) = (self.client.get_exact_records(&path).await?, None);
+            page = self.client.get_exact_records(&path).await?;
+            revision = None;
         }
         Ok(())
     }
@@ -388,7 +389,8 @@ impl Table {
                 for entry in &mut page.records {
                     restore_key(&mut entry.record);
                 }
-                let (is_first, revision) = (first.is_none(), *first.get_or_insert(page.revision));
+                let is_first = first.is_none();
+                let revision = *first.get_or_insert(page.revision);
                 if printer.json {
                     let records = page
                         .records

@@ -30,7 +30,8 @@ impl Table {
     /// The versions of a key, the oldest first. Their texts are as they were written.
     async fn versions(&self, key: &str) -> Result<Vec<Record>, CliError> {
         let stored = Subject::key(&stored_key(key)).map_err(CliError::refused)?;
-        let (mut versions, mut from) = (Vec::new(), "start".to_owned());
+        let mut versions = Vec::new();
+        let mut from = "start".to_owned();
         loop {
             let path = routes::records(&self.name)
                 .with("filter", &stored)

@@ -105,10 +105,8 @@ async fn watch_consumer(
             .await?
             .max(1),
     );
-    let (reader, signals) = (
-        Reader::new(client, &args.stream, consumer, ack_timeout, printer)?,
-        StopSignals::all()?,
-    );
+    let reader = Reader::new(client, &args.stream, consumer, ack_timeout, printer)?;
+    let signals = StopSignals::all()?;
     let work = async {
         match &args.exec {
             Some(command) => worker::run(&reader, (args, command), signals, printer).await,

@@ -48,15 +48,14 @@ async fn print(
     in_pipe: &Cell<Option<u64>>,
     printer: &Printer,
 ) -> Result<(), CliError> {
-    let (mut left, mut batch) = (args.count.unwrap_or(u64::MAX), 1);
+    let mut left = args.count.unwrap_or(u64::MAX);
+    let mut batch = 1;
     while left > 0 {
-        let (mut records, start) = (
-            reader
-                .fetch(u16::try_from(left).map_or(batch, |left| left.min(batch)))
-                .await?
-                .into_iter(),
-            Instant::now(),
-        );
+        let mut records = reader
+            .fetch(u16::try_from(left).map_or(batch, |left| left.min(batch)))
+            .await?
+            .into_iter();
+        let start = Instant::now();
         while let Some(delivered) = records.next() {
             if !printer.line(&delivered, |delivered| record_line(&delivered.record))? {
                 return Ok(());

@@ -56,11 +56,9 @@ impl<'a> Reader<'a> {
         ack_timeout: Duration,
         printer: &'a Printer,
     ) -> Result<Self, CliError> {
-        let (id, held, settled) = (
-            format!("{:032x}", random_id()?),
-            RefCell::default(),
-            RefCell::default(),
-        );
+        let id = format!("{:032x}", random_id()?);
+        let held = RefCell::default();
+        let settled = RefCell::default();
         Ok(Reader {
             client,
             printer,
@@ -178,7 +176,8 @@ impl<'a> Reader<'a> {
     pub(super) async fn report(&self) -> CliError {
         let policy = RetryPolicy::UNTIL_ANSWERED.with_delays(RETRY_DELAYS);
         let interval = self.ack_timeout / 3;
-        let (mut next_extension, mut can_extend) = (Instant::now() + interval, true);
+        let mut next_extension = Instant::now() + interval;
+        let mut can_extend = true;
         loop {
             let _ = timeout_at(next_extension, self.has_settled.notified()).await;
             if let Err(refusal) = policy
@@ -204,10 +203,8 @@ impl<'a> Reader<'a> {
 
     async fn extend(&self) -> Result<(), CliError> {
         let mut body = ExtendBody::default();
-        (body.revisions, body.reader) = (
-            self.held.borrow().iter().copied().collect(),
-            Some(self.id.clone()),
-        );
+        body.revisions = self.held.borrow().iter().copied().collect();
+        body.reader = Some(self.id.clone());
         if body.revisions.is_empty() {
             Ok(())
         } else {

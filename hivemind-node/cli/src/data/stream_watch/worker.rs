@@ -50,12 +50,10 @@ pub(super) async fn run(
     mut signals: StopSignals,
     printer: &Printer,
 ) -> Result<(), CliError> {
-    let (waiting, running, busy, left) = (
-        VecDeque::new(),
-        JoinSet::new(),
-        BTreeSet::new(),
-        args.count.unwrap_or(u64::MAX),
-    );
+    let waiting = VecDeque::new();
+    let running = JoinSet::new();
+    let busy = BTreeSet::new();
+    let left = args.count.unwrap_or(u64::MAX);
     let mut worker = Worker {
         reader,
         args,
@@ -69,7 +67,9 @@ pub(super) async fn run(
         has_failed: false,
         end: None,
     };
-    let (mut closed, mut fetch, mut has_explained) = (pin!(printer.closed()), None, false);
+    let mut closed = pin!(printer.closed());
+    let mut fetch = None;
+    let mut has_explained = false;
     loop {
         worker.start_waiting();
         if !worker.waiting.is_empty() && !std::mem::replace(&mut has_explained, true) {
@@ -130,7 +130,8 @@ impl Worker<'_> {
     }
 
     fn start(&mut self, delivered: DeliveredRecord) -> Result<(), CliError> {
-        let (record, mut shell) = (&delivered.record, Command::new("/bin/sh"));
+        let record = &delivered.record;
+        let mut shell = Command::new("/bin/sh");
         let content = content_of(record)?;
         shell.arg("-c").arg(self.command).stdin(Stdio::piped());
         shell

@@ -112,7 +112,8 @@ impl Follower {
     /// lost, and keeps the last list meanwhile. With `--once`, returns an error instead if the node
     /// does not answer.
     async fn run(self) -> CliError {
-        let (args, printer) = (&self.shared.args, Printer::new(false));
+        let args = &self.shared.args;
+        let printer = Printer::new(false);
         // Templates and commands need the passwords. The printed list may end up in a log.
         let path = self
             .source
@@ -173,7 +174,8 @@ impl Follower {
         path: &str,
         reconnection: &mut Reconnection<'_>,
     ) -> Result<Infallible, CliError> {
-        let (client, mut revision) = (&self.shared.client, 0);
+        let client = &self.shared.client;
+        let mut revision = 0;
         loop {
             let state = client
                 .find_content(&with_parameter(

@@ -83,7 +83,8 @@ impl Watcher<'_> {
         // The source for which the output waits, and when to report that.
         let mut waiting: Option<(Source, Option<Instant>)> = None;
         loop {
-            let (lists, mut used) = (self.lists.borrow_and_update().clone(), BTreeSet::new());
+            let lists = self.lists.borrow_and_update().clone();
+            let mut used = BTreeSet::new();
             // A list that arrives during the rendering counts only for the next one.
             let answered: BTreeSet<_> = lists.keys().cloned().collect();
             let update = self
@@ -92,11 +93,9 @@ impl Watcher<'_> {
             let (applied, stop) =
                 finish(self.stuck.during(update, self.args.timeout), &mut signals).await;
             used.iter().for_each(|source| self.followers.add(source));
-            let (has_output, is_failing, former) = (
-                applied.is_ok(),
-                matches!(applied, Err(NoOutput::Failed(_))),
-                waiting.take(),
-            );
+            let has_output = applied.is_ok();
+            let is_failing = matches!(applied, Err(NoOutput::Failed(_)));
+            let former = waiting.take();
             self.stuck.set(match &applied {
                 Ok(()) => OutputState::Current,
                 Err(NoOutput::WaitsFor(_)) => OutputState::Waiting,
@@ -169,7 +168,8 @@ impl Watcher<'_> {
 /// Waits for the end of `work`, and also returns the last signal. A first SIGTERM lets a command
 /// finish; other signals are passed on to it.
 async fn finish<T>(work: impl Future<Output = T>, signals: &mut StopSignals) -> (T, Option<Stop>) {
-    let (mut work, mut last) = (std::pin::pin!(work), None);
+    let mut work = std::pin::pin!(work);
+    let mut last = None;
     loop {
         tokio::select! {
             result = &mut work => return (result, signals.try_next().or(last)),

@@ -124,7 +124,8 @@ impl Output {
                 if *last == json {
                     return Ok(());
                 }
-                let (command, input) = (command.clone(), json.clone());
+                let command = command.clone();
+                let input = json.clone();
                 tokio::task::spawn_blocking(move || command.run(&[], input))
                     .await
                     .map_err(failed)?

@@ -251,7 +251,8 @@ pub(super) fn render(
             .render(&data)
             .map_err(|error| format!("{error}; correct the template: the last output stays"))
     };
-    let (rendered, reads) = (render(), std::mem::take(&mut *reader.state()));
+    let rendered = render();
+    let reads = std::mem::take(&mut *reader.state());
     let of_keys = reads
         .used
         .iter()

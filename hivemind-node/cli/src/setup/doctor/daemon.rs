@@ -238,7 +238,8 @@ async fn check_unit(is_daemon_running: bool) -> Option<CheckResult> {
     .ok()?;
     let text = String::from_utf8_lossy(&output.stdout).into_owned();
     let mut lines = text.lines();
-    let (load_state, active_state) = (lines.next()?, lines.next()?);
+    let load_state = lines.next()?;
+    let active_state = lines.next()?;
     Some(match (load_state, active_state) {
         ("loaded", "active") => ok("systemd", format!("{UNIT} is active")),
         ("loaded", "failed") => fail(

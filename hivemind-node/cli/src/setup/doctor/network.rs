@@ -178,7 +178,8 @@ pub(super) async fn check_seeds(
     settings: &NodeSettings,
     identity: Option<&NodeIdentity>,
 ) -> Vec<CheckResult> {
-    let (mut checks, mut reachable) = (Vec::new(), Vec::new());
+    let mut checks = Vec::new();
+    let mut reachable = Vec::new();
     for seed in &settings.seeds {
         let addresses = match seed.resolve().await {
             Ok(addresses) => addresses,
@@ -260,7 +261,8 @@ pub(super) async fn check_other_instance(
     addresses.dedup();
     for address in addresses {
         if check_reachable(identity, address).await == Ok(Some(key)) {
-            let (name, folder) = (&settings.name, settings.data_dir.display());
+            let name = &settings.name;
+            let folder = settings.data_dir.display();
             let message = format!(
                 "the machine at {} runs with the key of {name}, so the daemon does not start here: one of the two has a copy of the other's data \
                  folder. If this machine is not {name}, delete {folder} and node.toml, and join under another name",

@@ -167,7 +167,9 @@ impl Follower {
     /// Follows the table until the copy is not needed any more.
     async fn run_supervised(mut self) {
         let node = self.node.clone();
-        let (copies, id, number) = (self.copies.clone(), self.id.clone(), self.number);
+        let copies = self.copies.clone();
+        let id = self.id.clone();
+        let number = self.number;
         let mut supervisor = node.supervisor(&format!(
             "copies the table {} of the region {}",
             id.table, id.region
@@ -345,7 +347,8 @@ impl Follower {
     /// Whether the voters would send only some keys. Such a copy would give wrong answers to
     /// readers with more rights.
     fn reads_only_paths(&self, view: &View) -> bool {
-        let (region, table) = (&*self.id.region, self.id.table.as_str());
+        let region = &*self.id.region;
+        let table = self.id.table.as_str();
         let has_paths = |grants: &Grants| grants.paths(Right::Read, region, table).next().is_some();
         view.member(view.node).is_some_and(|own| {
             has_paths(&own.grants)

@@ -448,7 +448,8 @@ impl TableCopies {
             table: stream.clone(),
         };
         let mut changed = self.entries().tables.get(&id)?.changed.subscribe();
-        let (mut from, deadline) = (*from, Instant::now() + MAX_WAIT);
+        let mut from = *from;
+        let deadline = Instant::now() + MAX_WAIT;
         loop {
             let query = Query::Records {
                 stream: stream.clone(),
@@ -483,8 +484,11 @@ impl TableCopies {
         let entries = self.entries();
         let status = |(id, entry): (&TableId, &Entry)| {
             let copy = entry.copy.as_ref()?;
-            let (region, table) = (Arc::clone(&id.region), id.table.clone());
-            let (revision, keys, bytes) = (copy.revision(), copy.len(), copy.bytes());
+            let region = Arc::clone(&id.region);
+            let table = id.table.clone();
+            let revision = copy.revision();
+            let keys = copy.len();
+            let bytes = copy.bytes();
             Some(CopyStatus {
                 region,
                 table,

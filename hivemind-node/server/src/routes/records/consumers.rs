@@ -109,7 +109,8 @@ fn consumer_name(request: &RequestContext) -> Result<StreamName, ApiError> {
 /// The stream and the consumer in the path, if clients may change it. A web-hook would lose changes
 /// otherwise.
 fn changeable_consumer(request: &RequestContext) -> Result<(StreamName, StreamName), ApiError> {
-    let (stream, name) = (stream_name(request)?, consumer_name(request)?);
+    let stream = stream_name(request)?;
+    let name = consumer_name(request)?;
     if stream.as_str() == TABLE && WebHook::owns_consumer(&name) {
         let detail = format!(
             "the consumer {name} is reserved for a web-hook; `hivemind hook list` shows these"
@@ -156,7 +157,8 @@ async fn consumers(request: &RequestContext) -> Result<Response, ApiError> {
 }
 
 async fn consumer(request: &RequestContext) -> Result<Response, ApiError> {
-    let (view, name) = (request.view()?, consumer_name(request)?);
+    let view = request.view()?;
+    let name = consumer_name(request)?;
     let no_consumer = || {
         api_error(
             Refusal::NoSuchConsumer {
@@ -282,11 +284,9 @@ fn reader_id(reader: Option<&str>) -> Result<String, ApiError> {
 }
 
 async fn extend(request: &RequestContext) -> Result<Response, ApiError> {
-    let (view, region, body) = (
-        request.view()?,
-        RegionAccess::new(request).with_purpose("a longer time for records"),
-        request.body::<ExtendBody>()?,
-    );
+    let view = request.view()?;
+    let region = RegionAccess::new(request).with_purpose("a longer time for records");
+    let body = request.body::<ExtendBody>()?;
     if body.revisions.len() > MAX_EXTENDED {
         return Err(bad_body(format!(
             "`revisions` has more than {MAX_EXTENDED} entries"

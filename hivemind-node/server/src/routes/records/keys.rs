@@ -282,7 +282,8 @@ async fn delete_keys(
     request: &RequestContext,
     query: &DeleteKeysQuery,
 ) -> Result<Response, ApiError> {
-    let (view, region) = (request.view()?, RegionAccess::new(request));
+    let view = request.view()?;
+    let region = RegionAccess::new(request);
     if query.prefix.is_empty() && query.filter.is_none() {
         return Err(ApiError::new(
             ApiErrorKind::BadQuery,

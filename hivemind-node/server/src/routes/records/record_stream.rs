@@ -119,7 +119,8 @@ async fn start(
     let first = region.read_first(&selection, from).await?;
     request.reserve(memory_of(&first))?;
     let needs_list = keys.is_some() && from == ReadStart::Newest;
-    let (client, handle) = (region.client.clone(), request.app.handle.clone());
+    let client = region.client.clone();
+    let handle = request.app.handle.clone();
     let prefix = keys.map(|keys| keys.prefix.clone());
     let after_key = keys.and_then(|keys| keys.after.clone());
     let reads = Arc::clone(&request.app.record_reads);

@@ -226,7 +226,8 @@ async fn find(request: &RequestContext) -> Result<(SessionId, SessionInfo), ApiE
 }
 
 async fn renew(request: &RequestContext) -> Result<Response, ApiError> {
-    let ((keys, region), (id, session)) = (clients(request)?, find(request).await?);
+    let (keys, region) = clients(request)?;
+    let (id, session) = find(request).await?;
     region
         .in_time(keys.renew_session(id), ClientError::OutcomeUnknown)
         .await?
@@ -235,7 +236,8 @@ async fn renew(request: &RequestContext) -> Result<Response, ApiError> {
 }
 
 async fn end(request: &RequestContext) -> Result<Response, ApiError> {
-    let ((keys, region), (id, session)) = (clients(request)?, find(request).await?);
+    let (keys, region) = clients(request)?;
+    let (id, session) = find(request).await?;
     let mut response = json(request, &session);
     retries::answer_ahead(request, &mut response).await;
     region
@@ -308,10 +310,8 @@ fn step_of(
         session,
     }: StepBody,
 ) -> Result<(String, Step), Box<dyn std::error::Error>> {
-    let (has_content, session) = (
-        value.is_some() || flags.is_some(),
-        session.map(|id| id.parse::<SessionId>()).transpose()?,
-    );
+    let has_content = value.is_some() || flags.is_some();
+    let session = session.map(|id| id.parse::<SessionId>()).transpose()?;
     let body = match value {
         Some(Content::Bytes { base64 }) => STANDARD
             .decode(base64)
@@ -377,7 +377,8 @@ fn add_step(
 }
 
 async fn transact(request: &RequestContext, query: &TableQuery) -> Result<Response, ApiError> {
-    let ((keys, region), TransactionBody { steps }) = (clients(request)?, request.body()?);
+    let (keys, region) = clients(request)?;
+    let TransactionBody { steps } = request.body()?;
     let mut transaction = FencedTransaction::new(query.table.clone());
     for (place, step) in steps.into_iter().enumerate() {
         // Programs repeat a transaction after a conflict, so an invalid step must not look like

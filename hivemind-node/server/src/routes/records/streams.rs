@@ -143,7 +143,8 @@ async fn streams(request: &RequestContext) -> Result<Response, ApiError> {
 }
 
 async fn stream(request: &RequestContext) -> Result<Response, ApiError> {
-    let (view, name) = (request.view()?, stream_name(request)?);
+    let view = request.view()?;
+    let name = stream_name(request)?;
     let region = RegionAccess::new(request);
     // The list leaves out such a log, although the client knows it. This query fails with the
     // missing grant.
@@ -281,10 +282,8 @@ async fn delete_stream(request: &RequestContext) -> Result<Response, ApiError> {
 }
 
 async fn versions(request: &RequestContext) -> Result<Response, ApiError> {
-    let (view, region) = (
-        request.view()?,
-        RegionAccess::new(request).with_purpose("keeping versions"),
-    );
+    let view = request.view()?;
+    let region = RegionAccess::new(request).with_purpose("keeping versions");
     let versions = region
         .read(requests::Versions {
             stream: stream_name(request)?,
@@ -294,12 +293,10 @@ async fn versions(request: &RequestContext) -> Result<Response, ApiError> {
 }
 
 async fn rate(request: &RequestContext) -> Result<Response, ApiError> {
-    let (view, region, step_ms, steps) = (
-        request.view()?,
-        RegionAccess::new(request).with_purpose("the rate of a stream"),
-        10_000,
-        30,
-    );
+    let view = request.view()?;
+    let region = RegionAccess::new(request).with_purpose("the rate of a stream");
+    let step_ms = 10_000;
+    let steps = 30;
     let start_ms = request
         .app
         .handle
@@ -327,11 +324,9 @@ async fn rate(request: &RequestContext) -> Result<Response, ApiError> {
 }
 
 async fn put_versions(request: &RequestContext) -> Result<Response, ApiError> {
-    let (view, region, kept) = (
-        request.view()?,
-        RegionAccess::new(request).with_purpose("keeping versions"),
-        request.body::<KeptVersions>()?,
-    );
+    let view = request.view()?;
+    let region = RegionAccess::new(request).with_purpose("keeping versions");
+    let kept = request.body::<KeptVersions>()?;
     region
         .propose(requests::KeepVersions {
             stream: stream_name(request)?,
@@ -342,7 +337,8 @@ async fn put_versions(request: &RequestContext) -> Result<Response, ApiError> {
 }
 
 async fn records(request: &RequestContext, query: &RecordsQuery) -> Result<Response, ApiError> {
-    let (view, name) = (request.view()?, stream_name(request)?);
+    let view = request.view()?;
+    let name = stream_name(request)?;
     if request.wants_stream() {
         return record_stream::start_log(request, query, name).await;
     }

@@ -259,7 +259,9 @@ impl<'a> RegistryAccess<'a> {
         filter: &SubjectFilter,
         known: Revision,
     ) -> Result<bool, ApiError> {
-        let (stream, filter, from) = (self.table.clone(), filter.clone(), ReadStart::After(known));
+        let stream = self.table.clone();
+        let filter = filter.clone();
+        let from = ReadStart::After(known);
         let changes = self
             .region
             .records(&Query::Records {
@@ -469,8 +471,9 @@ impl<'a> RegistryAccess<'a> {
         if self.is_claim_outdated(former).await? {
             return Ok(None);
         }
-        let (stream, subject, revision) =
-            (self.table.clone(), record.subject.clone(), former.revision);
+        let stream = self.table.clone();
+        let subject = record.subject.clone();
+        let revision = former.revision;
         match self
             .region
             .propose(requests::Renew {
@@ -589,7 +592,8 @@ fn updated_at(time: Timestamp) -> String {
     let nanoseconds = i128::from(time.0) * 1_000_000;
     let time = OffsetDateTime::from_unix_timestamp_nanos(nanoseconds)
         .unwrap_or(OffsetDateTime::UNIX_EPOCH);
-    let (date, (hour, minute, second, micros)) = (time.date(), time.time().as_hms_micro());
+    let date = time.date();
+    let (hour, minute, second, micros) = time.time().as_hms_micro();
     format!(
         "{:04}-{:02}-{:02} {hour:02}:{minute:02}:{second:02}.{micros:06}",
         date.year(),
@@ -652,10 +656,8 @@ fn written(
 /// The scheme and host with which the client has reached this server. A client of the Unix socket gets the TCP address, because others read the URL
 /// too, such as the receivers of web-hooks.
 fn base_url(request: &RequestContext) -> String {
-    let (settings, is_socket) = (
-        &request.app.settings,
-        matches!(request.client, ClientAddr::Unix(_)),
-    );
+    let settings = &request.app.settings;
+    let is_socket = matches!(request.client, ClientAddr::Unix(_));
     let is_tls = settings.tls.is_some() && !matches!(request.client, ClientAddr::Plaintext(_));
     let host = host_header(&request.headers)
         .filter(|_| !is_socket)

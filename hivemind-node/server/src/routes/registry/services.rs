@@ -191,9 +191,11 @@ async fn create_host(
 }
 
 async fn delete_service(request: &RequestContext) -> Result<Response, ApiError> {
-    let (registry, service) = (RegistryAccess::new(request), name(request, 0)?);
+    let registry = RegistryAccess::new(request);
+    let service = name(request, 0)?;
     let filter = SubjectFilter::new(&format!("srv/{service}/*")).map_err(bad_path)?;
-    let (list, expected) = (registry.list(filter.as_str()).await?, request.expected);
+    let list = registry.list(filter.as_str()).await?;
+    let expected = request.expected;
     let expected = expected.filter(|expected| *expected != Revision::ANY);
     if let Some(known) = expected.filter(|_| !list.records.is_empty())
         && (known > list.through || !registry.is_unchanged(&filter, known).await?)
@@ -260,11 +262,9 @@ async fn deleted_or(
 }
 
 async fn host(request: &RequestContext) -> Result<Response, ApiError> {
-    let (registry, service, host) = (
-        RegistryAccess::new(request),
-        name(request, 0)?,
-        name(request, 1)?,
-    );
+    let registry = RegistryAccess::new(request);
+    let service = name(request, 0)?;
+    let host = name(request, 1)?;
     let path = EntryPath::Host {
         service: service.clone(),
         host,

@@ -535,7 +535,8 @@ impl RegistryAccess<'_> {
         former: Option<&WebHook>,
         expected: Option<Revision>,
     ) -> Result<(), ApiError> {
-        let (stream, consumer) = (self.table.clone(), hook.consumer());
+        let stream = self.table.clone();
+        let consumer = hook.consumer();
         // The consumer must not get the secrets of a request that is refused.
         let found = former.map(|former| former.revision).unwrap_or_default();
         if expected.is_some_and(|expected| !found.matches(expected)) {

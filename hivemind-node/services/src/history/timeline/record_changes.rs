@@ -178,7 +178,8 @@ impl RecordChanges {
     /// The selected changes since the last read, the oldest first, and whether there were too many
     /// to return them all.
     pub async fn new_entries(&mut self) -> (Vec<TimelineEntry>, bool) {
-        let (mut new, mut has_gap) = (Vec::new(), false);
+        let mut new = Vec::new();
+        let mut has_gap = false;
         for region in self.regions() {
             // After an error, the next call gets these changes.
             let (entries, rest) = self.read(&region, MAX_NEW).await.unwrap_or_default();
@@ -197,10 +198,8 @@ impl RecordChanges {
     pub async fn changed(&self) {
         let client = self.client(RegionName::GLOBAL);
         let change_of = async |name: &str| {
-            let (stream, from) = (
-                StreamName::new(name).ok()?,
-                ReadStart::After(*self.seen.get(RegionName::GLOBAL)?),
-            );
+            let stream = StreamName::new(name).ok()?;
+            let from = ReadStart::After(*self.seen.get(RegionName::GLOBAL)?);
             client
                 .page(
                     &Query::Records {
@@ -230,7 +229,8 @@ fn id_of((time, revision): Moment, region: &str) -> String {
 
 /// The moment before which the records of a region have smaller ids than this one.
 fn moment_of(id: &str, region: &str) -> Moment {
-    let ((time, rest), own) = (id.split_once('-').unwrap_or_default(), format!("{region}."));
+    let (time, rest) = id.split_once('-').unwrap_or_default();
+    let own = format!("{region}.");
     let revision = rest
         .strip_prefix(&own)
         .and_then(|revision| revision.parse().ok());
@@ -302,10 +302,8 @@ fn describe_run(record: &Record) -> TimelineEntry {
         }
         (Some(state), None) => format!("the run {run} ended on {}: {state}", part(0)),
     };
-    let (failure, host) = (
-        state.is_some() && exit_status != Some(0),
-        state.map(|_| part(0).to_owned()),
-    );
+    let failure = state.is_some() && exit_status != Some(0);
+    let host = state.map(|_| part(0).to_owned());
     TimelineEntry {
         failure,
         host,

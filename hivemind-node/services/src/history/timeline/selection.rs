@@ -65,12 +65,11 @@ impl Selection {
 
     /// The path and query that ask a node for this selection.
     pub fn path(&self) -> String {
-        let (until, after) = (
-            self.until_ms
-                .map(|until| until.to_string())
-                .unwrap_or_default(),
-            self.after.clone().unwrap_or_default(),
-        );
+        let until = self
+            .until_ms
+            .map(|until| until.to_string())
+            .unwrap_or_default();
+        let after = self.after.clone().unwrap_or_default();
         let optional = [
             ("host", &self.host),
             ("service", &self.service),
@@ -128,10 +127,8 @@ impl Selection {
                 .min(INTERVALS as u64 - 1) as usize;
             if let Some((count, failed)) = counts.get_mut(interval).zip(failures.get_mut(interval))
             {
-                (*count, *failed) = (
-                    count.saturating_add(1),
-                    failed.saturating_add(entry.failure.into()),
-                );
+                *count = count.saturating_add(1);
+                *failed = failed.saturating_add(entry.failure.into());
             }
             page.entries
                 .extend((number <= self.limit).then(|| entry.clone()));

@@ -17,10 +17,8 @@ pub fn a_killed_host_is_removed_and_rejoins_under_a_new_id<S: ClusterHarness>(
         vec![subscriber("dns1"), host("web1", 1), host("web2", 2)],
     );
     let before = cluster.id("web1");
-    let (leave, join) = (
-        timeouts::leave(cluster.settings(), 6),
-        timeouts::join(cluster.settings()),
-    );
+    let leave = timeouts::leave(cluster.settings(), 6);
+    let join = timeouts::join(cluster.settings());
     cluster.kill("web1");
     cluster.wait_until(
         "its removal is known, and its config is gone",

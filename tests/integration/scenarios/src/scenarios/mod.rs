@@ -232,7 +232,8 @@ pub(crate) fn describe_view(node: &str, view: &View) -> String {
         .hosts()
         .map(|(member, config)| format!("{}:{}", member.name, config.config.seq))
         .collect();
-    let (position, unreachable) = (view.cluster_state.position(), &view.unreachable);
+    let position = view.cluster_state.position();
+    let unreachable = &view.unreachable;
     format!(
         "{node} {} at {position}, {:?}, {} voters, members {}, configs {}, unreachable {unreachable:?}",
         view.node,

@@ -17,10 +17,8 @@ pub fn without_a_quorum_configs_still_spread_but_membership_is_frozen<S: Cluster
         options,
         vec![subscriber("dns1"), host("web1", 1), host("web2", 2)],
     );
-    let (degraded, join) = (
-        timeouts::degraded(cluster.settings()),
-        timeouts::join(cluster.settings()),
-    );
+    let degraded = timeouts::degraded(cluster.settings());
+    let join = timeouts::join(cluster.settings());
     let before = cluster.view("dns1");
     cluster.isolate(&["voter2", "voter3"]);
     cluster.wait_until(

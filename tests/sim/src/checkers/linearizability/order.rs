@@ -178,7 +178,8 @@ mod tests {
         let mut times: Vec<u64> = (1..=2 * count as u64).collect();
         times = rng.sample(&times, times.len());
         let operation = |at: usize| {
-            let (one, other) = (times[2 * at], times[2 * at + 1]);
+            let one = times[2 * at];
+            let other = times[2 * at + 1];
             let version = rng.below(5);
             let (kind, response) = match rng.below(5) {
                 0 | 1 => (RegisterOperation::Raise(version), RegisterResponse::Raised),
@@ -205,7 +206,8 @@ mod tests {
         let mut rng = Rng::new(1);
         let mut possible = 0;
         for _ in 0..40_000 {
-            let (first, operations) = (rng.below(2), random_operations(&mut rng));
+            let first = rng.below(2);
+            let operations = random_operations(&mut rng);
             let expected = search(first, &operations);
             possible += u32::from(expected);
             assert_eq!(

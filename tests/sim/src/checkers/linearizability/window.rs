@@ -293,10 +293,8 @@ mod tests {
             RegisterResponse::Read(1),
         )
         .expect("the first version");
-        let (raise, read) = (
-            window.start(1, RegisterOperation::Raise(2)),
-            window.start(2, RegisterOperation::Read),
-        );
+        let raise = window.start(1, RegisterOperation::Raise(2));
+        let read = window.start(2, RegisterOperation::Read);
         window
             .finish(read, RegisterResponse::Read(2))
             .expect("the raise came first");

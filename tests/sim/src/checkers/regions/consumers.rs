@@ -136,7 +136,8 @@ mod tests {
 
     #[test]
     fn a_subject_at_two_readers_is_found_until_the_timeout_of_the_first() {
-        let (node, subject) = (name("voter1"), Subject::new("a").expect("valid"));
+        let node = name("voter1");
+        let subject = Subject::new("a").expect("valid");
         let mut checker = ConsumerChecker::default();
         let mut receive = |reader, revision, asked_at, now| {
             let at = CheckContext {

@@ -124,7 +124,8 @@ impl RecordHistory {
         self.unseen.extend((first + 1..=last.0).map(Revision));
         for stream in names.iter().cloned() {
             // A voter can apply more at once than one answer has.
-            let (mut records, mut position) = (Vec::new(), Some(self.last));
+            let mut records = Vec::new();
+            let mut position = Some(self.last);
             while let Some(from) = position.map(ReadStart::After) {
                 let query = RegionQuery::Records {
                     stream: stream.clone(),

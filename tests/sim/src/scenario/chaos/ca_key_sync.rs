@@ -50,7 +50,8 @@ fn announcement(node: &SimNode) -> Option<Command> {
     let view = node
         .view()
         .filter(|_| node.kind == NodeKind::Voter && node.process.is_some())?;
-    let (cluster_state, trust) = (&view.cluster_state, view.cluster_state.trusted_cas());
+    let cluster_state = &view.cluster_state;
+    let trust = view.cluster_state.trusted_cas();
     let others = || {
         cluster_state
             .raft_members()

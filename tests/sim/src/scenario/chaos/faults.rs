@@ -309,7 +309,8 @@ impl ScenarioRun<'_> {
         let Some(slot) = self.random_slots(1, is_running).pop() else {
             return;
         };
-        let (by, length) = (self.millis(5, 100), self.millis(1_000, 10_000));
+        let by = self.millis(5, 100);
+        let length = self.millis(1_000, 10_000);
         self.world.slow_process(slot, by, length);
     }
 
@@ -317,11 +318,9 @@ impl ScenarioRun<'_> {
         let Some(slot) = self.random_slots(1, is_running).pop() else {
             return;
         };
-        let (burst, pause_length, length) = (
-            self.millis(10, 200),
-            self.millis(100, 2_500),
-            self.millis(1_000, 10_000),
-        );
+        let burst = self.millis(10, 200);
+        let pause_length = self.millis(100, 2_500);
+        let length = self.millis(1_000, 10_000);
         self.world.starve_process(slot, burst, pause_length, length);
     }
 

@@ -159,10 +159,8 @@ impl ScenarioRun<'_> {
 
     /// Evicts a host, if enough others remain. It stays stopped, even if the eviction fails.
     fn evict(&mut self) -> Result<(), Violation> {
-        let (host, by) = (
-            self.random_slots(1, is_running_host).pop(),
-            self.random_slots(1, is_running_voter).pop(),
-        );
+        let host = self.random_slots(1, is_running_host).pop();
+        let by = self.random_slots(1, is_running_voter).pop();
         let (Some(host), Some(by)) = (host, by) else {
             return Ok(());
         };

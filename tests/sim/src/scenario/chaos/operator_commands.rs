@@ -42,8 +42,10 @@ impl ScenarioRun<'_> {
             return Ok(());
         }
         let mut pick = || voters[rng.below(voters.len() as u64) as usize];
-        let (proposer, target_slot) = (pick(), pick());
-        let (choice, random) = (rng.below(10), rng.next());
+        let proposer = pick();
+        let target_slot = pick();
+        let choice = rng.below(10);
+        let random = rng.next();
         let Some(node) = self.world.node(target_slot).id() else {
             return Ok(());
         };
@@ -85,7 +87,8 @@ fn credential_command(random: u64, proposer: &SimNode) -> Command {
             }
         }
         _ => {
-            let (id, permissions) = (PublicKey(hash.0), NodePermissions::default());
+            let id = PublicKey(hash.0);
+            let permissions = NodePermissions::default();
             Command::CreateToken {
                 id,
                 label: label(),

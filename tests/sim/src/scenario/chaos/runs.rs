@@ -40,7 +40,8 @@ struct Operators {
 
 impl ScenarioRun<'_> {
     pub(in crate::scenario) fn run_runs(&mut self) -> Result<(), Violation> {
-        let (begin, rates) = (self.world.now(), self.world.profile().rates);
+        let begin = self.world.now();
+        let rates = self.world.profile().rates;
         let mut operators = Operators::default();
         self.world.set_measuring(false);
         while self.world.now().since(begin) < self.options.duration.unwrap_or(DEFAULT_DURATION) {
@@ -101,10 +102,8 @@ impl ScenarioRun<'_> {
             .sample(&runs[runs.len().saturating_sub(10)..], 1)
             .pop()
             .cloned();
-        let (id, secret) = (
-            CredentialId(operators.credential),
-            format!("secret {}", operators.credential),
-        );
+        let id = CredentialId(operators.credential);
+        let secret = format!("secret {}", operators.credential);
         let has_credential = self
             .world
             .cluster_state()
@@ -118,10 +117,8 @@ impl ScenarioRun<'_> {
                     .map(drop)
             }
             (0..4, _) if !has_credential => {
-                let (label, hash) = (
-                    Label::new(SENDER).expect("a short text"),
-                    PresentedSecret::from(secret.as_str()).hash(),
-                );
+                let label = Label::new(SENDER).expect("a short text");
+                let hash = PresentedSecret::from(secret.as_str()).hash();
                 let credential = Credential {
                     label,
                     hash,
@@ -189,8 +186,9 @@ impl ScenarioRun<'_> {
                 0
             }
         };
-        (spec.at_once, spec.stop_after, spec.retries) =
-            (sometimes(6) as u32, sometimes(3) as u32, sometimes(2) as u8);
+        spec.at_once = sometimes(6) as u32;
+        spec.stop_after = sometimes(3) as u32;
+        spec.retries = sometimes(2) as u8;
         spec.domain =
             MethodName::new(&format!("domain{}", self.rng.below(12))).expect("a valid name");
         spec.expires_ms = 1 + self.rng.below(LONGEST_EXPIRY_MS);
@@ -202,7 +200,8 @@ impl ScenarioRun<'_> {
         let Some(slot) = self.random_slots(1, is_running).pop() else {
             return Ok(());
         };
-        let (host, signed) = (self.world.node(slot).name.clone(), &run.summary().signed);
+        let host = self.world.node(slot).name.clone();
+        let signed = &run.summary().signed;
         let tree = TargetTree::new(run.targets().keys().cloned());
         let mut forged = SignedRun::clone(signed);
         let proof = match tree.proof(&host) {
