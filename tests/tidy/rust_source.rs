@@ -3,9 +3,10 @@
 
 use super::tracked_files::File;
 
-/// Returns the source with comments and literals replaced by spaces. Line numbers do not change.
+/// Returns the source with comments and literals replaced by spaces, and each method chain on its
+/// first line. Other lines keep their numbers.
 pub(crate) fn without_comments(file: &File) -> &str {
-    file.code.get_or_init(|| strip(&file.text))
+    file.code.get_or_init(|| join_chains(&strip(&file.text)))
 }
 
 /// Like `without_comments`, but without `#[cfg(test)]` items. Empty for a test file.
@@ -27,6 +28,26 @@ pub(crate) fn words(line: &str) -> impl Iterator<Item = &str> {
 pub(crate) fn has_word(line: &str, word: &str) -> bool {
     // The first search is much faster, and excludes most lines.
     line.contains(word) && words(line).any(|found| found == word)
+}
+
+/// Undoes rustfmt's line breaks before a dot, so that a rule finds `error.to_string().contains(`.
+fn join_chains(code: &str) -> String {
+    let mut lines: Vec<String> = Vec::new();
+    let mut chain_start: Option<usize> = None;
+    for line in code.split('\n') {
+        let call = line.trim_start();
+        if call.starts_with('.')
+            && !call.starts_with("..")
+            && let Some(start) = chain_start
+        {
+            lines[start] += call;
+            lines.push(String::new());
+        } else {
+            chain_start = Some(lines.len());
+            lines.push(line.to_owned());
+        }
+    }
+    lines.join("\n")
 }
 
 fn strip(text: &str) -> String {
@@ -125,6 +146,14 @@ fn comments_and_literals_become_spaces_on_the_same_lines() {
     let words: Vec<&str> = strip(text).leak().split_whitespace().collect();
     assert_eq!(words, ["a", "c", "f", "&'h", "i", "l", "o"]);
     assert_eq!(strip(text).lines().count(), text.lines().count());
+}
+
+#[test]
+fn a_method_chain_is_read_as_one_line() {
+    assert_eq!(
+        join_chains("a\n    .b()\n    .c();\nd"),
+        "a.b().c();\n\n\nd"
+    );
 }
 
 #[test]

@@ -8,7 +8,7 @@ const CHECKED_FOLDERS: [&str; 3] = ["hivemind-node/", "hivemind-lite/src/", "rol
 const UNCHECKED_FOLDERS: [&str; 2] = ["hivemind-node/cli/", "hivemind-node/runtime/src/testing/"];
 
 /// Finds tasks and threads that are started without a word about their supervisor in the line
-/// before, or in the next three.
+/// before, or in the next four.
 fn unsupervised_tasks(files: &[File]) -> Vec<Finding> {
     const WHY: &str = "run this task with a `hivemind_supervisor::Supervisor`, or write `// Not supervised: REASON` before it";
     let check = |file: &File| {
@@ -26,7 +26,7 @@ fn unsupervised_tasks(files: &[File]) -> Vec<Finding> {
         let is_explained = |at: usize| {
             lines
                 .iter()
-                .take(at + 4)
+                .take(at + 5)
                 .skip(at.saturating_sub(1))
                 .any(|line| line.contains("supervis"))
         };

@@ -52,7 +52,9 @@ fn waits_without_limit(files: &[File]) -> Vec<Finding> {
                     format!("this call has no time limit; use {REPLACEMENTS}"),
                 ));
             }
-            if line.contains("Stream::connect(") && !is_near(&["set_read_timeout"]) {
+            // With `err()`, the test keeps no connection.
+            let connects = line.contains("Stream::connect(") && !line.contains(".err()");
+            if connects && !is_near(&["set_read_timeout"]) {
                 findings
                     .push(file.finding(Some(at + 1), "call `set_read_timeout` on this connection"));
             }

@@ -402,8 +402,8 @@ impl Transport {
             Route::Queued { dropped } => shared
                 .counters
                 .discarded(DiscardReason::BacklogFull, dropped),
-            // Not supervised: after a failure, the next frame dials again.
             Route::Dial { target, addresses } => {
+                // Not supervised: after a failure, the next frame dials again.
                 shared
                     .tasks
                     .spawn(dialer::dial(shared.clone(), target, addresses))

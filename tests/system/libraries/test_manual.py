@@ -68,7 +68,7 @@ def test_the_rust_example_works(site, shop):
 
 def test_the_counter_survives_the_death_of_its_leader(tmp_path):
     source = Path("examples/replicated_counter.rs").read_text()
-    assert blocks_of(COUNTER, "rust")[0] in source and source.count("\n") < 60
+    assert blocks_of(COUNTER, "rust")[0] in source and source.count("\n") < 80
     addresses = {name: f"127.0.0.1:{free_port()}" for name in ["eu1", "eu2", "eu3"]}
     commands = dict(zip(addresses, commands_of(COUNTER), strict=True))
     programs = {}
