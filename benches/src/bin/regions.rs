@@ -563,7 +563,7 @@ async fn watch(client: &RegionClient) -> Result<()> {
         while count < WATCHERS {
             let (found, at) = seen.recv().await.context("all watchers ended")?;
             if found == revision {
-                count = count + 1;
+                count += 1;
                 last = last.max(at);
             }
         }
@@ -588,7 +588,7 @@ async fn fill(hosts: &mut [Host], client: &RegionClient) -> Result<()> {
             loop {
                 match next.fetch_add(1, Ordering::Relaxed) {
                     key @ 0..100_000 => {
-                        drop(client.put(&format!("fill/{key:08}"), BODY.to_vec()).await?)
+                        client.put(&format!("fill/{key:08}"), BODY.to_vec()).await?;
                     }
                     _ => return anyhow::Ok(()),
                 }

@@ -75,6 +75,7 @@ async fn cluster() -> TestCluster {
 )]
 async fn a_group_that_waits_for_its_disk_delays_neither_membership_nor_other_groups() {
     let mut cluster = cluster().await;
+    #[expect(clippy::readonly_write_lock, reason = "the lock must block readers")]
     let disk = DISK.write().unwrap();
     let voter = cluster.node("node1").unwrap().clone();
     let proposer = voter.clone();
