@@ -16,7 +16,8 @@ use hivemind_types::wire::command::{Command, Outcome};
 use hivemind_types::wire::grants::{Grants, Right};
 use tokio::time::timeout;
 
-use crate::handle::{NodeHandle, ask_later, propose_encoded};
+use crate::NodeHandle;
+use crate::handle::{ask_later, propose_encoded};
 
 /// A new session waits this long for the report of a reboot.
 const BOOT_REPORT_TIMEOUT: Duration = Duration::from_secs(5);

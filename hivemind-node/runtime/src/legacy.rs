@@ -5,7 +5,7 @@ use std::path::PathBuf;
 use hivemind_core::machine::Phase;
 use hivemind_storage::legacy::{ORIGINAL, remove_folder};
 
-use crate::handle::NodeHandle;
+use crate::NodeHandle;
 
 /// Removes the original when the node hears the leader of the upgraded cluster. The original may
 /// have the key of the CA.

@@ -5,66 +5,143 @@
 //! [`Node`] starts it, and all other parts use it through a [`NodeHandle`]. It knows no rule of the
 //! protocol, and no concrete role.
 
+mod announcements;
 mod api_node;
 pub mod audit;
 pub mod backup;
-mod ca_key_store;
 mod commands;
 mod driver;
 pub mod enroll;
+mod event_queue;
 mod feed;
+mod group_calls;
 mod handle;
 mod legacy;
 pub mod measurements;
 mod node;
 pub mod outbox;
+mod pipeline;
 mod port_trials;
 mod problem_board;
 mod reconciler;
 mod recovery;
 pub mod registry;
 mod rollout_messages;
+mod rpc;
+mod rpc_server;
 pub mod runs;
 mod seeds;
 mod services;
 mod state_machine;
+mod table_copies;
 #[cfg(any(test, feature = "testing"))]
 pub mod testing;
 
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
+use hivemind_core::context::Report;
+use hivemind_core::internal::BackupMessage;
+use hivemind_core::role::MetricsReader;
+use hivemind_core::view::View;
+use hivemind_storage::internal::DiskBudget;
+use hivemind_transport::Transport;
+use tokio::sync::{broadcast, mpsc, watch};
+
+use crate::announcements::SharedAnnouncements;
+use crate::backup::uploads::BackupUploads;
+use crate::commands::Commands;
+use crate::driver::{Clock, DriverStatus, Request};
+use crate::enroll::ca_key_store::CaKeyStore;
+use crate::event_queue::Queues;
+use crate::feed::FeedSubscriber;
+use crate::handle::recent_commit::RecentCommit;
+use crate::handle::shared_waits::SharedWaits;
+use crate::measurements::Measurements;
+use crate::problem_board::ProblemBoard;
+use crate::reconciler::LateHandle;
+use crate::rpc::tunnel::Tunnels;
+use crate::runs::local_files::RunFiles;
+use crate::table_copies::TableCopies;
+
+pub use backup::cluster::{NodeBackupError, StartBackupError};
 pub use driver::{AppliedEvent, NodeStatus, RoleReport, StopReason};
+pub use event_queue::{Disposal, EventQueue, Selection as SetAsideSelection};
 pub use feed::{Feed, FeedItem};
-pub use handle::event_queue::{Disposal, EventQueue, Selection as SetAsideSelection};
-pub use handle::table_copies::{CopyPrefixes, CopyPrefixesError, CopyStatus};
-pub use handle::tunnels::Tunnel;
 pub use handle::{
-    NodeHandle, NodePublishError, ReadError, RegionCopy, ask_later, propose_later, until_offline,
+    NodePublishError, ReadError, RegionCopy, ask_later, propose_later, until_offline,
 };
 pub use node::{
     CaRotationError, CredentialSecret, DEFAULT_RESTART_GRACE, Error, JoinError, JoinTokenRequest,
-    MembershipError, NewCredential, Node, NodeBackupError, NodeBuilder, NodeStartError,
-    SecretCreationError, StartBackupError, advertised_addresses, own_address,
+    MembershipError, NewCredential, Node, NodeBuilder, NodeStartError, SecretCreationError,
+    advertised_addresses, own_address,
 };
 pub use reconciler::ApplyStatus;
 pub use recovery::{RecoveryKey, RecoveryStatement, RecoveryTextError};
+pub use rpc::tunnel::Tunnel;
 pub use seeds::{DEFAULT_PORT, Seed, SeedError, resolve_concurrently};
 pub use services::Services;
 pub use state_machine::{
     Replicated, StateMachine, StateMachineError, StateMachineVersion, StateWatch,
 };
+pub use table_copies::{CopyPrefixes, CopyPrefixesError, CopyStatus};
+
+/// Reads a node's state and sends requests to it. Cheap to clone. A handle does not keep the node
+/// running.
+#[derive(Clone, Debug)]
+pub struct NodeHandle {
+    requests: mpsc::Sender<Request>,
+    view: watch::Receiver<Option<Arc<View>>>,
+    driver_status: watch::Receiver<DriverStatus>,
+    applies: Arc<[Option<watch::Receiver<ApplyStatus>>]>,
+    role_metrics: Arc<[MetricsReader]>,
+    role_handles: Arc<[LateHandle]>,
+    stopped: watch::Receiver<Option<StopReason>>,
+    events: FeedSubscriber<AppliedEvent>,
+    reports: FeedSubscriber<Arc<Report>>,
+    transport: Transport,
+    clock: Clock,
+    /// It is set before the start of the node returns.
+    is_ephemeral: Arc<std::sync::atomic::AtomicBool>,
+    disk_budget: DiskBudget,
+    measurements: Arc<Measurements>,
+    problems: ProblemBoard,
+    /// The seeds, for messages.
+    seeds: Arc<[Seed]>,
+    /// The CA keys of this node; `None` if it cannot have any.
+    ca_keys: Option<Arc<CaKeyStore>>,
+    /// The copies of tables that programs read through this node.
+    table_copies: TableCopies,
+    queues: Arc<Queues>,
+    announcements: Arc<SharedAnnouncements>,
+    shared_waits: SharedWaits,
+    recent_commit: RecentCommit,
+    commands: watch::Sender<Commands>,
+    run_files: RunFiles,
+    tunnels: Tunnels,
+    /// What other members send about the backups of regions.
+    backup_messages: broadcast::Sender<BackupMessage>,
+    backup_uploads: BackupUploads,
+    boot: Option<u64>,
+    /// Whether the cluster knows of the last reboot of this machine.
+    is_boot_reported: watch::Sender<bool>,
+    /// The regions of its site that have no sessions from before that reboot.
+    regions_knowing_boot: watch::Sender<BTreeSet<String>>,
+}
 
 /// What only other crates of hivemind need. It is not offered to programs, and may change with any
 /// version.
 #[doc(hidden)]
 pub mod internal {
+    pub use crate::announcements::Announcements;
     pub use crate::backup::offline::{backup_stream, sealed_ca_key, stored_trusted_cas};
     pub use crate::backup::one_region::{
         RegionBackupError, add_to_upload, head_for_upload, plan_region_restore, start_region_backup,
     };
     pub use crate::backup::sealed_text::MIN_PASSPHRASE;
     pub use crate::driver::ProtocolRuntime;
-    pub use crate::enroll::working_member::find_working_member;
-    pub use crate::handle::announcements::Announcements;
-    pub use crate::handle::pipeline::max_piece;
+    pub use crate::pipeline::max_piece;
+    pub use crate::rpc::member_checks::find_working_member;
     pub use crate::runs::upload::Upload;
     pub use hivemind_storage::internal::{DiskBudget, DiskUse};
 

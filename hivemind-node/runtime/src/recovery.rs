@@ -16,9 +16,9 @@ use ring::rand::{SecureRandom, SystemRandom};
 use thiserror::Error;
 use tokio::sync::oneshot;
 
+use crate::NodeHandle;
 use crate::driver::Request;
 use crate::enroll::ClusterStatus;
-use crate::handle::NodeHandle;
 
 /// Prefix of a recovery key, so that secret scanners recognize a leaked one.
 const KEY_PREFIX: &str = "hmr1-";

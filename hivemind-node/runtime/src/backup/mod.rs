@@ -5,14 +5,17 @@
 //! these follow: see `scanner.rs`. The snapshots can end with an outline for the tool of version
 //! 0.1.2, which repeats their groups.
 
+pub(crate) mod cluster;
 pub(crate) mod offline;
 pub(crate) mod one_region;
 mod region_fetch;
 pub(crate) mod region_source;
+pub(crate) mod remote_region;
 mod restored_voter;
 mod scanner;
 pub(crate) mod sealed_text;
 mod stream;
+pub(crate) mod uploads;
 
 use bytes::Bytes;
 use hivemind_core::ids::{GroupId, NodeName};

@@ -12,8 +12,8 @@ use rustls::pki_types::CertificateDer;
 use rustls::pki_types::pem::PemObject as _;
 
 use super::{BackupFile, BackupStream, FileSource, SealedText};
-use crate::ca_key_store;
 use crate::enroll::CERTIFICATE_FILE;
+use crate::enroll::ca_key_store;
 
 /// The CA with which the node of a data folder has issued certificates. `None` if it is missing or
 /// damaged.

@@ -18,7 +18,8 @@ use tokio::task::spawn_blocking;
 use super::region_fetch::{FetchError, RegionFetch};
 use super::region_source::own_backup;
 use super::{BackupFile, BackupStream};
-use crate::handle::{NodeHandle, ReadError};
+use crate::NodeHandle;
+use crate::handle::ReadError;
 
 /// A voter gives up after this many requests without an answer. That takes a minute, in which a
 /// flapping link returns.

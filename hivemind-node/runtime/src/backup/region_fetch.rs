@@ -15,7 +15,7 @@ use hivemind_records::internal::{Piece, PieceSize};
 use tokio::sync::broadcast;
 use tokio::time::{Instant, timeout};
 
-use crate::handle::NodeHandle;
+use crate::NodeHandle;
 
 /// A transfer outlasts an outage of the link of this length.
 pub(super) const MAX_SILENCE: Duration = Duration::from_mins(8);

@@ -16,7 +16,7 @@ use tokio::time::{Instant, timeout};
 use super::offline::backup_stream;
 use super::region_fetch::MAX_SILENCE;
 use super::{BackupFile, BackupStream};
-use crate::handle::NodeHandle;
+use crate::NodeHandle;
 
 /// The number of backups that a host sends at once. A further one ends the least recently used
 /// transfer.

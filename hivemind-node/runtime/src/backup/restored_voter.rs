@@ -26,7 +26,7 @@ use hivemind_storage::{OpenError, Storage, WriteError};
 use rustls::pki_types::CertificateDer;
 use thiserror::Error;
 
-use crate::ca_key_store::CaKeyStore;
+use crate::enroll::ca_key_store::CaKeyStore;
 use crate::enroll::save_certificate;
 use crate::recovery::{RecoveryKey, RecoveryStatement};
 

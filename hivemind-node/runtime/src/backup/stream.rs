@@ -7,8 +7,8 @@ use bytes::Bytes;
 use hivemind_core::storage::{File, FileError, FileId, FileReader};
 
 use super::region_fetch::RegionFetch;
+use super::remote_region::{RemoteFile, RemoteRegion};
 use super::scanner::{FILE_PREFIX_BYTES, file_prefix};
-use crate::enroll::{RemoteFile, RemoteRegion};
 
 /// Where a file of a backup is.
 pub(crate) enum FileSource {

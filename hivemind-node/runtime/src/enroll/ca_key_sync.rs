@@ -14,12 +14,12 @@ use hivemind_core::wire::control_operation::ControlOperation;
 use hivemind_pki::{CertificateAuthority, CertificateFileError};
 use tokio::time::timeout;
 
-use super::enrollment_client::{EnrollmentClient, REQUEST_TIMEOUT, voter_addresses};
-use super::error::EnrollError;
-use super::protocol::{EnrollmentRequest, EnrollmentResponse, MAX_VOTERS};
+use super::ca_key_store::CaKeyStore;
 use super::trusted_roots::is_trusted;
-use crate::ca_key_store::CaKeyStore;
-use crate::handle::NodeHandle;
+use crate::NodeHandle;
+use crate::rpc::client::{REQUEST_TIMEOUT, RpcClient, voter_addresses};
+use crate::rpc::enroll_error::EnrollError;
+use crate::rpc::protocol::{EnrollmentRequest, EnrollmentResponse, MAX_VOTERS};
 
 const RETRY_DELAY: Duration = Duration::from_secs(5);
 
@@ -179,7 +179,7 @@ impl CaKeySync {
         view: &View,
         digest: Option<Digest256>,
     ) -> Result<Arc<CertificateAuthority>, EnrollError> {
-        let client = EnrollmentClient::member(&self.handle.identity())?;
+        let client = RpcClient::member(&self.handle.identity())?;
         // Former voters still have the key until the other voters have it.
         let eligible = view
             .cluster_state

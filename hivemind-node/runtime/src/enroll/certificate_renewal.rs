@@ -23,15 +23,15 @@ use hivemind_transport::{ConnectionRefusal, Transport};
 use rustls::pki_types::CertificateDer;
 use tokio::time::Instant;
 
+use super::ca_key_store::CaKeyStore;
 use super::certificate_addresses::{certificate_addresses, missing_addresses};
 use super::distrust::{self, FailedHandshakes, distrusted_server};
-use super::enrollment_client::voter_addresses;
-use super::error::EnrollError;
 use super::trusted_roots::{ca_certificate, is_issued_by, updated_roots};
 use super::{renew_certificate, save_certificate};
-use crate::ca_key_store::CaKeyStore;
+use crate::NodeHandle;
 use crate::feed::FeedItem;
-use crate::handle::NodeHandle;
+use crate::rpc::client::voter_addresses;
+use crate::rpc::enroll_error::EnrollError;
 use crate::seeds::{Seed, resolve_all};
 
 const RETRIES: Backoff =

@@ -15,9 +15,9 @@ use hivemind_core::wire::feature::V0_1_3;
 use hivemind_pki::NodeIdentity;
 use tokio::time::Instant;
 
-use super::enrollment_client::{EnrollmentClient, ExpectedCa, OTHER_CLUSTER, VerifiedServer};
-use super::error::EnrollError;
-use super::protocol::EnrollmentRequest;
+use crate::rpc::client::{ExpectedCa, OTHER_CLUSTER, RpcClient, VerifiedServer};
+use crate::rpc::enroll_error::EnrollError;
+use crate::rpc::protocol::EnrollmentRequest;
 
 /// A host that has missed only one rotation renews its certificate within this time.
 const RENEWAL_TIME: Duration = Duration::from_secs(30);
@@ -27,7 +27,7 @@ const MAX_PAUSE: Duration = Duration::from_secs(60);
 const MAX_NAMED: usize = 5;
 
 /// What a host signs. The signature is of no use on another connection.
-pub(super) fn digest(channel: &Digest256) -> Digest256 {
+pub(crate) fn digest(channel: &Digest256) -> Digest256 {
     hash(&[b"hivemind distrust 1\0", &channel.0])
 }
 
@@ -46,7 +46,7 @@ pub(super) fn distrusted_server(error: &EnrollError) -> Option<SocketAddr> {
 /// Tells a server that this node does not trust its CA. If that fails, the next attempt to renew
 /// repeats it.
 pub(super) async fn report(identity: &NodeIdentity, address: SocketAddr) {
-    let Ok(client) = EnrollmentClient::anonymous(ExpectedCa::Any) else {
+    let Ok(client) = RpcClient::anonymous(ExpectedCa::Any) else {
         return;
     };
     let request = |server: &VerifiedServer| EnrollmentRequest::Distrust {

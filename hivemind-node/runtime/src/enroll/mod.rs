@@ -8,38 +8,37 @@
 //! node proves that it has the token with a signature of the token's key. This signature is bound
 //! to the connection, so an eavesdropper cannot use it.
 
+pub(crate) mod ca_key_store;
 mod ca_key_sync;
 mod certificate_addresses;
 mod certificate_file;
 mod certificate_renewal;
-mod distrust;
-mod enrollment_client;
-mod enrollment_limiter;
-mod enrollment_server;
-mod error;
-mod file_sharing;
+pub(crate) mod distrust;
+mod issuer;
 mod join_token;
-mod protocol;
-mod region_backup;
-mod region_copies;
 mod trusted_roots;
-mod tunnel;
-pub(crate) mod working_member;
 
 use std::net::SocketAddr;
 use std::path::Path;
 use std::sync::Arc;
-use std::time::Duration;
 
 use hivemind_core::ids::{NodeName, PublicKey};
 use hivemind_core::keys::Keys;
 use hivemind_core::wire::access::{Enrollment, SignedEnrollment};
 use hivemind_core::wire::member_info::RoleSpec;
 use hivemind_pki::node_keys::Ed25519Keys;
-use hivemind_pki::{CertificateAuthority, NodeIdentity, certificate_request, parse_spiffe_cluster};
+use hivemind_pki::{NodeIdentity, certificate_request, parse_spiffe_cluster};
 use hivemind_storage::Storage;
 use rustls::pki_types::CertificateDer;
 
+use crate::rpc::client::{ExpectedCa, REQUEST_TIMEOUT, RpcClient, VerifiedServer};
+pub use crate::rpc::enroll_error::EnrollError;
+pub use crate::rpc::member_checks::{ask_members, check_reachable, own_addresses};
+pub use crate::rpc::protocol::ClusterStatus;
+use crate::rpc::protocol::{EnrollmentRequest, EnrollmentResponse, MAX_CERTIFICATES, MAX_VOTERS};
+pub use crate::rpc::region_copies::{
+    ask_for_copies, ask_for_copies_of_group, likely_hosts_of_copies,
+};
 pub(crate) use ca_key_sync::CaKeySync;
 pub use certificate_addresses::certifiable_addresses;
 pub(crate) use certificate_file::{
@@ -50,156 +49,9 @@ pub use certificate_file::{
     save_certificate,
 };
 pub(crate) use certificate_renewal::CertificateRenewal;
-pub(crate) use enrollment_client::voter_addresses;
-use enrollment_client::{
-    EnrollmentClient, ExpectedCa, OTHER_CLUSTER, REQUEST_TIMEOUT, VerifiedServer,
-};
-pub(crate) use enrollment_limiter::MAX_CONCURRENT_CONNECTIONS;
-pub(crate) use enrollment_server::EnrollmentServer;
-pub use error::EnrollError;
-pub(crate) use file_sharing::{FilePeers, Share};
+pub(crate) use issuer::Issuer;
 pub use join_token::{JoinToken, MAX_TOKEN_ADDRESSES, OtherSiteError, TokenError, TokenFileError};
-pub use protocol::ClusterStatus;
-use protocol::{EnrollmentRequest, EnrollmentResponse, MAX_CERTIFICATES, MAX_VOTERS};
-pub(crate) use region_backup::{RemoteFile, RemoteRegion};
-pub use region_copies::{ask_for_copies, ask_for_copies_of_group, likely_hosts_of_copies};
 pub use trusted_roots::{ca_certificate, is_issued_by};
-
-/// The start of a node waits this long for members that may know another process with its key.
-const OWN_ADDRESSES_TIMEOUT: Duration = Duration::from_millis(500);
-
-/// Checks that a member of this cluster answers at an address, with a TLS handshake.
-///
-/// # Errors
-/// A description of the failure that continues "the address …".
-pub async fn check_reachable(
-    identity: &NodeIdentity,
-    address: SocketAddr,
-) -> Result<Option<PublicKey>, &'static str> {
-    let client = EnrollmentClient::member(identity)
-        .map_err(|_| "cannot be contacted with this certificate")?;
-    client.check_reachable(address).await
-}
-
-/// The first of these addresses at which a node answers that is not in the cluster of `authority`.
-pub(crate) async fn find_other_cluster(
-    authority: &CertificateAuthority,
-    addresses: Vec<SocketAddr>,
-) -> Option<SocketAddr> {
-    let client = Arc::new(
-        EnrollmentClient::anonymous(ExpectedCa::Fingerprint(authority.fingerprint()))
-            .ok()?
-            .for_short_waits(),
-    );
-    let mut requests = tokio::task::JoinSet::new();
-    for address in addresses {
-        let client = Arc::clone(&client);
-        // Not supervised: it ends with this function.
-        requests.spawn(async move {
-            (client.check_reachable(address).await == Err(OTHER_CLUSTER)).then_some(address)
-        });
-    }
-    while let Some(answer) = requests.join_next().await {
-        if let Ok(Some(address)) = answer {
-            return Some(address);
-        }
-    }
-    None
-}
-
-/// Whether the member with this key answers at an address. The timeout grows with `round_trip`.
-pub(crate) async fn answers_at(
-    identity: &NodeIdentity,
-    address: SocketAddr,
-    key: PublicKey,
-    round_trip: Duration,
-) -> bool {
-    let Ok(mut client) = EnrollmentClient::member(identity) else {
-        return false;
-    };
-    client.round_trip = round_trip;
-    client.connect_to_member(address, key).await.is_some()
-}
-
-/// Asks members for the addresses at which the cluster reaches this node. Returns the first answer.
-/// Empty if none answers soon.
-pub async fn own_addresses(identity: &NodeIdentity, members: Vec<SocketAddr>) -> Vec<SocketAddr> {
-    let Ok(client) = EnrollmentClient::member(identity) else {
-        return Vec::new();
-    };
-    ask_for_own_addresses(client.for_short_waits(), members).await
-}
-
-/// Like [`own_addresses`], with one member and no early repetitions. All hosts of a ship may start
-/// together, and would fill its link.
-pub(crate) async fn own_addresses_aboard(
-    identity: &NodeIdentity,
-    mut members: Vec<SocketAddr>,
-) -> Vec<SocketAddr> {
-    let Ok(client) = EnrollmentClient::member(identity) else {
-        return Vec::new();
-    };
-    members.truncate(1);
-    ask_for_own_addresses(client, members).await
-}
-
-async fn ask_for_own_addresses(
-    client: EnrollmentClient,
-    members: Vec<SocketAddr>,
-) -> Vec<SocketAddr> {
-    let client = Arc::new(client);
-    let mut requests = tokio::task::JoinSet::new();
-    for member in members {
-        let client = client.clone();
-        // Not supervised: this function waits for the result.
-        requests.spawn(async move { client.own_addresses(member).await });
-    }
-    let first = async {
-        while let Some(answer) = requests.join_next().await {
-            if let Ok(Some(addresses)) = answer {
-                return addresses;
-            }
-        }
-        Vec::new()
-    };
-    tokio::time::timeout(OWN_ADDRESSES_TIMEOUT, first)
-        .await
-        .unwrap_or_default()
-}
-
-/// Asks the members at these addresses, all at once, whether the cluster works. `roots` are the CAs
-/// that the cluster trusted. Returns the answers.
-pub async fn ask_members(
-    roots: &[CertificateDer<'static>],
-    addresses: impl IntoIterator<Item = SocketAddr>,
-) -> Result<Vec<(SocketAddr, ClusterStatus)>, EnrollError> {
-    let status = |(address, response)| match response {
-        EnrollmentResponse::Status(status) => Some((address, status)),
-        _ => None,
-    };
-    let client = EnrollmentClient::anonymous(ExpectedCa::Roots(roots.to_vec()))?;
-    Ok(ask_all(client, addresses, EnrollmentRequest::Status)
-        .await
-        .into_iter()
-        .filter_map(status)
-        .collect())
-}
-
-async fn ask_all(
-    client: EnrollmentClient,
-    addresses: impl IntoIterator<Item = SocketAddr>,
-    request: EnrollmentRequest,
-) -> Vec<(SocketAddr, EnrollmentResponse)> {
-    let client = Arc::new(client);
-    let mut requests = tokio::task::JoinSet::new();
-    for address in addresses {
-        let client = client.clone();
-        let request = request.clone();
-        // Not supervised: this function waits for the result.
-        requests.spawn(async move { Some((address, client.ask(address, &request).await?)) });
-    }
-    requests.join_all().await.into_iter().flatten().collect()
-}
 
 /// Enrolls a new host with a join token.
 ///
@@ -274,7 +126,7 @@ pub(crate) async fn enroll_with_token(
             request: request.clone(),
         }
     };
-    let client = EnrollmentClient::anonymous(ExpectedCa::Fingerprint(token.ca_fingerprint()))?;
+    let client = RpcClient::anonymous(ExpectedCa::Fingerprint(token.ca_fingerprint()))?;
     let (response, peer) = client
         .request_from_either(token.addresses(), &token.other_members, create_request)
         .await?;
@@ -293,7 +145,7 @@ pub async fn renew_certificate(
     addresses: &[SocketAddr],
 ) -> Result<NodeIdentity, EnrollError> {
     let request = certificate_request(identity.keys(), name)?;
-    let client = EnrollmentClient::member_or_anonymous(identity)?;
+    let client = RpcClient::member_or_anonymous(identity)?;
     let (response, peer) = client
         .request(
             addresses,
@@ -357,63 +209,6 @@ mod tests {
     use crate::node::{JoinTokenRequest, Node};
     use hivemind_pki::CertificateAuthority;
 
-    #[tokio::test]
-    async fn only_a_voter_of_the_cluster_gets_the_data_of_a_region() {
-        use hivemind_core::wire::command::Command;
-        use hivemind_core::wire::region::RegionName;
-
-        let authority = std::sync::Arc::new(CertificateAuthority::new(ClusterId(5)).unwrap());
-        let builder = |name: &str| {
-            let builder = Node::builder(NodeName::new(name).unwrap())
-                .in_memory()
-                .listen("127.0.0.1:0".parse().unwrap());
-            builder.certificate_authority(authority.clone())
-        };
-        let voter = builder("v1")
-            .bootstrap()
-            .region(RegionName::new("eu").unwrap())
-            .start()
-            .await
-            .unwrap();
-        voter
-            .handle()
-            .wait_for_status(|status| status.machine.leader.is_some())
-            .await
-            .unwrap();
-        let host = builder("web1")
-            .seeds([voter.local_addr()])
-            .start()
-            .await
-            .unwrap();
-        host.joined().await.unwrap();
-        voter
-            .handle()
-            .propose(Command::CreateRegion {
-                name: RegionName::new("eu").unwrap(),
-                voters: 1,
-            })
-            .await;
-        let has_started = |view: &hivemind_core::view::View| {
-            view.cluster_state
-                .regions()
-                .values()
-                .any(|region| region.has_started)
-        };
-        let view = voter.handle().wait_for_view(has_started).await.unwrap();
-        let group = *view.cluster_state.regions().keys().next().unwrap();
-        let member = view.member(view.node).unwrap();
-        assert!(
-            RemoteRegion::fetch(&voter.handle().identity(), member, group)
-                .await
-                .is_some()
-        );
-        assert!(
-            RemoteRegion::fetch(&host.handle().identity(), member, group)
-                .await
-                .is_none()
-        );
-    }
-
     /// The first server may be any member, and could replay the enrollment at another one.
     #[tokio::test]
     async fn a_replayed_enrollment_is_rejected_on_another_connection() {
@@ -458,8 +253,7 @@ mod tests {
             channel,
         };
         let signed = |channel| Box::new(SignedEnrollment::new(enrollment(channel), &secret, &keys));
-        let client =
-            EnrollmentClient::anonymous(ExpectedCa::Fingerprint(token.ca_fingerprint())).unwrap();
+        let client = RpcClient::anonymous(ExpectedCa::Fingerprint(token.ca_fingerprint())).unwrap();
         let replayed = |_: &VerifiedServer| EnrollmentRequest::Enroll {
             enrollment: signed(Digest256([7; 32])),
             request: request.clone(),

@@ -1,21 +1,13 @@
-//! The handle through which a program uses a running node.
+//! The methods of [`NodeHandle`] that read the state of a node, and send requests to its driver and
+//! to regions.
 
-pub(crate) mod announcements;
 mod answered_inputs;
-pub(crate) mod backup_uploads;
 mod error;
-pub(crate) mod event_queue;
-mod group_calls;
-pub(crate) mod pipeline;
 pub(crate) mod recent_commit;
 mod region_access;
 mod released;
-pub(crate) mod run_files;
 pub(crate) mod shared_waits;
-pub(crate) mod table_copies;
-pub(crate) mod tunnels;
 
-use std::collections::BTreeSet;
 use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
@@ -25,7 +17,7 @@ use hivemind_client::{NodeSide as _, RegionClient};
 use hivemind_core::context::Report;
 use hivemind_core::groups::{GroupStatus, ReplicatedData};
 use hivemind_core::ids::{GroupId, Index, NodeId, NodeName, Position, PublicKey, Seq};
-use hivemind_core::internal::{BackupMessage, ProblemList, Symptom, last_problem_list};
+use hivemind_core::internal::{ProblemList, Symptom, last_problem_list};
 use hivemind_core::machine::{Machine, MachineInput};
 use hivemind_core::message::{GroupOutcome, GroupRequest};
 use hivemind_core::problem::{MemberProblem, ProblemKind};
@@ -41,72 +33,24 @@ use hivemind_core::wire::run_order::{QuestionError, RunQuestion, RunResponse};
 use hivemind_core::wire::timing::Timing;
 use hivemind_pki::{NodeIdentity, Validity};
 use hivemind_sections::IntoSections;
-use hivemind_storage::internal::DiskBudget;
 use hivemind_supervisor::{Supervisor, TaskOwner};
-use hivemind_transport::{LinkBytes, Transport};
-use tokio::sync::{broadcast, mpsc, oneshot, watch};
+use hivemind_transport::LinkBytes;
+use tokio::sync::{oneshot, watch};
 use tokio::time::Instant;
 
 pub use error::{NodePublishError, ReadError};
-pub(crate) use group_calls::group_of;
 pub use region_access::until_offline;
 pub(crate) use released::propose_encoded;
 pub use released::{ask_later, propose_later};
-use table_copies::{CopyStatus, TableCopies};
 
-use crate::ca_key_store::CaKeyStore;
+use crate::NodeHandle;
 use crate::commands::Commands;
 use crate::driver::{
-    AppliedEvent, Clock, DriverStatus, MachineQuery, NodeStatus, Request, RoleReport, StopReason,
+    AppliedEvent, DriverStatus, MachineQuery, NodeStatus, Request, RoleReport, StopReason,
 };
-use crate::feed::{Feed, FeedSubscriber};
+use crate::feed::Feed;
 use crate::measurements::Measurements;
-use crate::problem_board::ProblemBoard;
-use crate::reconciler::{ApplyStatus, LateHandle};
-use crate::seeds::Seed;
-
-/// Reads a node's state and sends requests to it. Cheap to clone. A handle does not keep the node
-/// running.
-#[derive(Clone, Debug)]
-pub struct NodeHandle {
-    pub(crate) requests: mpsc::Sender<Request>,
-    pub(crate) view: watch::Receiver<Option<Arc<View>>>,
-    pub(crate) driver_status: watch::Receiver<DriverStatus>,
-    pub(crate) applies: Arc<[Option<watch::Receiver<ApplyStatus>>]>,
-    pub(crate) role_metrics: Arc<[MetricsReader]>,
-    pub(crate) role_handles: Arc<[LateHandle]>,
-    pub(crate) stopped: watch::Receiver<Option<StopReason>>,
-    pub(crate) events: FeedSubscriber<AppliedEvent>,
-    pub(crate) reports: FeedSubscriber<Arc<Report>>,
-    pub(crate) transport: Transport,
-    pub(crate) clock: Clock,
-    /// It is set before the start of the node returns.
-    pub(crate) is_ephemeral: Arc<std::sync::atomic::AtomicBool>,
-    pub(crate) disk_budget: DiskBudget,
-    pub(crate) measurements: Arc<Measurements>,
-    pub(crate) problems: ProblemBoard,
-    /// The seeds, for messages.
-    pub(crate) seeds: Arc<[Seed]>,
-    /// The CA keys of this node; `None` if it cannot have any.
-    pub(crate) ca_keys: Option<Arc<CaKeyStore>>,
-    /// The copies of tables that programs read through this node.
-    pub(crate) table_copies: TableCopies,
-    pub(crate) queues: Arc<event_queue::Queues>,
-    pub(crate) announcements: Arc<announcements::SharedAnnouncements>,
-    pub(crate) shared_waits: shared_waits::SharedWaits,
-    pub(crate) recent_commit: recent_commit::RecentCommit,
-    pub(crate) commands: watch::Sender<Commands>,
-    pub(crate) run_files: run_files::RunFiles,
-    pub(crate) tunnels: tunnels::Tunnels,
-    /// What other members send about the backups of regions.
-    pub(crate) backup_messages: broadcast::Sender<BackupMessage>,
-    pub(crate) backup_uploads: backup_uploads::BackupUploads,
-    pub(crate) boot: Option<u64>,
-    /// Whether the cluster knows of the last reboot of this machine.
-    pub(crate) is_boot_reported: watch::Sender<bool>,
-    /// The regions of its site that have no sessions from before that reboot.
-    pub(crate) regions_knowing_boot: watch::Sender<BTreeSet<String>>,
-}
+use crate::table_copies::CopyStatus;
 
 /// A node's copy of a region.
 pub struct RegionCopy {

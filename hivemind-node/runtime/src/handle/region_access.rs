@@ -20,9 +20,9 @@ use hivemind_core::wire::region::RegionName;
 use hivemind_records::internal::reads_in_pieces;
 use tokio::time::{Instant, sleep};
 
-use super::NodeHandle;
-use super::announcements::Announcements;
-use super::group_calls::{group_of, result_of};
+use crate::NodeHandle;
+use crate::announcements::Announcements;
+use crate::group_calls::{group_of, result_of};
 
 /// How long a node repeats an operation after a refusal that passes by itself.
 const PATIENCE: Duration = Duration::from_secs(4);

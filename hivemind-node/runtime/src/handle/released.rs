@@ -15,10 +15,10 @@ use hivemind_core::regions::{
 use hivemind_core::time::Timestamp;
 use hivemind_core::wire::access::PresentedSecret;
 
-use super::NodeHandle;
-use super::event_queue::EventQueue;
-use super::group_calls::{group_of, result_of};
 use super::region_access::{ask_voters, propose, request};
+use crate::NodeHandle;
+use crate::event_queue::EventQueue;
+use crate::group_calls::{group_of, result_of};
 
 impl NodeAccess for NodeHandle {
     fn region_link(&self) -> Option<&dyn Link> {

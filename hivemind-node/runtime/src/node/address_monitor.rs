@@ -16,8 +16,8 @@ use hivemind_net::{is_local_address, is_private};
 use hivemind_transport::has_listener;
 use tokio::time::sleep;
 
-use crate::enroll::answers_at;
-use crate::handle::NodeHandle;
+use crate::NodeHandle;
+use crate::rpc::member_checks::answers_at;
 
 /// The time between two checks. Each has one more member, those with new addresses, and all that
 /// did not answer before.

@@ -46,15 +46,16 @@ use super::startup::{
     spawn_own_services_report, spawn_port_prober, spawn_registry_tasks, spawn_seed_resolver,
     spawn_transfer_monitor,
 };
+use crate::announcements::Announcements;
 use crate::commands::Commands;
 use crate::driver::{Driver, DriverError, Errands};
-use crate::enroll::{JoinToken, own_addresses, own_addresses_aboard};
+use crate::enroll::JoinToken;
+use crate::event_queue::{DEFAULT_MAX_BYTES, EventQueue};
 use crate::handle::NodePublishError;
-use crate::handle::announcements::Announcements;
-use crate::handle::event_queue::{DEFAULT_MAX_BYTES, EventQueue};
-use crate::handle::table_copies::{CopyPrefixes, CopySettings};
+use crate::rpc::member_checks::{own_addresses, own_addresses_aboard};
 use crate::seeds::{DEFAULT_PORT, Seed};
 use crate::state_machine::{Installation, StateMachine};
+use crate::table_copies::{CopyPrefixes, CopySettings};
 
 /// Configures a node. [`Node::join`] creates a builder that needs only a join token:
 ///

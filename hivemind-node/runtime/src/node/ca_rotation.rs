@@ -13,8 +13,8 @@ use hivemind_pki::{
 };
 use thiserror::Error;
 
-use crate::ca_key_store::CaKeyStore;
-use crate::handle::NodeHandle;
+use crate::NodeHandle;
+use crate::enroll::ca_key_store::CaKeyStore;
 
 /// Why no new CA was announced. Nothing changed unless the variant says so.
 #[derive(Debug, Error)]

@@ -11,7 +11,7 @@ use hivemind_storage::internal::{Space, keep_start_reserve};
 use hivemind_storage::{RecordFiles, damaged_files_problem};
 use tokio::time::sleep;
 
-use crate::handle::NodeHandle;
+use crate::NodeHandle;
 use crate::measurements::DiskSpace;
 
 /// The time between two looks at the disk.

@@ -13,7 +13,7 @@ use hivemind_pki::{CertificateAuthority, NodeIdentity};
 use hivemind_storage::{NodeKey, Storage};
 
 use super::error::NodeStartError;
-use crate::ca_key_store::CaKeyStore;
+use crate::enroll::ca_key_store::CaKeyStore;
 use crate::enroll::{self, FirstVoters, JoinToken};
 use crate::seeds::{Seed, resolve_all};
 

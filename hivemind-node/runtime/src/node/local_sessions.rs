@@ -14,7 +14,7 @@ use hivemind_core::view::View;
 use tokio::task::spawn_blocking;
 use tokio::time::sleep;
 
-use crate::handle::NodeHandle;
+use crate::NodeHandle;
 
 /// The file in the data folder with the last boot that each region knows. A line has its name, and
 /// 16 hexadecimal digits.

@@ -18,7 +18,7 @@ use tokio::time::timeout;
 use super::{Error, Node, NodeHandle};
 use crate::driver::StopReason;
 use crate::enroll::remove_certificate;
-use crate::handle::event_queue::EventQueue;
+use crate::event_queue::EventQueue;
 use crate::seeds::Seed;
 
 /// How long [`Node::run_until_signal`] lets the cluster keep the services of a node that restarts.

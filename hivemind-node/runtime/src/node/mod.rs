@@ -2,7 +2,6 @@
 
 mod address_monitor;
 mod advertised_address;
-mod backup;
 mod builder;
 mod ca_rotation;
 mod disk_monitor;
@@ -29,7 +28,6 @@ use hivemind_core::wire::member_info::MemberInfo;
 use tokio::sync::oneshot;
 
 pub use advertised_address::{advertised_addresses, own_address};
-pub use backup::{NodeBackupError, StartBackupError};
 pub use builder::NodeBuilder;
 pub use ca_rotation::CaRotationError;
 pub use error::{Error, NodeStartError};
@@ -38,8 +36,8 @@ pub use tokens_and_credentials::{
     CredentialSecret, JoinTokenRequest, NewCredential, SecretCreationError,
 };
 
+use crate::NodeHandle;
 use crate::driver::{ShutdownMode, StopReason};
-use crate::handle::NodeHandle;
 use hivemind_supervisor::TaskTracker;
 use hivemind_transport::{PartitionFilter, Transport};
 

@@ -14,7 +14,7 @@ use tokio::task::spawn_blocking;
 use tokio::time::sleep;
 
 use super::local_sessions::end_sessions_of_former_boots;
-use crate::handle::NodeHandle;
+use crate::NodeHandle;
 
 const KERNEL_FILE: &str = "/proc/sys/kernel/random/boot_id";
 /// The file in the data folder with the last boot that the cluster knows: 16 hexadecimal digits.

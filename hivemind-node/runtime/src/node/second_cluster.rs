@@ -9,8 +9,8 @@ use hivemind_transport::ConnectionRefusal;
 use tokio::time::{sleep, timeout};
 
 use super::error::NodeStartError;
-use crate::enroll::find_other_cluster;
-use crate::handle::NodeHandle;
+use crate::NodeHandle;
+use crate::rpc::member_checks::find_other_cluster;
 use crate::seeds::{Seed, resolve_all};
 
 /// At the first start of a cluster, no seed answers, so it takes this much longer.

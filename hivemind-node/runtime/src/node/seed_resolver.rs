@@ -8,7 +8,7 @@ use hivemind_core::ids::NodeName;
 use hivemind_core::machine::{Phase, Status};
 use hivemind_supervisor::Backoff;
 
-use crate::handle::NodeHandle;
+use crate::NodeHandle;
 use crate::seeds::{Seed, resolve_concurrently};
 
 /// The times until the names are resolved again.

@@ -14,7 +14,7 @@ use hivemind_sections::{
     ServiceSection,
 };
 
-use crate::handle::NodeHandle;
+use crate::NodeHandle;
 
 /// The services that the program offers on this machine.
 pub(super) struct OfferedServices {

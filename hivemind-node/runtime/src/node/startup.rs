@@ -31,25 +31,26 @@ use super::service_registration::unique_addresses;
 use super::transfer_monitor::report_stalls;
 use super::{Node, NodeHandle};
 use crate::backup::region_source::serve_voters;
-use crate::ca_key_store::CaKeyStore;
+use crate::backup::uploads::BackupUploads;
 use crate::driver::{AppliedEvents, Driver, DriverInputs, DriverOutputs, Request};
-use crate::enroll::{self, CaKeySync, CertificateRenewal, EnrollmentServer};
+use crate::enroll::ca_key_store::CaKeyStore;
+use crate::enroll::{CaKeySync, CertificateRenewal};
+use crate::event_queue::Queues;
 use crate::feed::FeedSender;
-use crate::handle::backup_uploads::BackupUploads;
-use crate::handle::event_queue::Queues;
 use crate::handle::recent_commit::RecentCommit;
-use crate::handle::run_files::RunFiles;
 use crate::handle::shared_waits::SharedWaits;
-use crate::handle::table_copies::TableCopies;
-use crate::handle::tunnels::Tunnels;
 use crate::port_trials::PortProber;
 use crate::problem_board::{ProblemBoard, ProblemSubscriber};
 use crate::reconciler::{
     ApplyStatus, LateHandle, LateStart, ReconcilerChannels, describe, spawn_reconciler, stop_role,
 };
 use crate::registry;
+use crate::rpc::tunnel::Tunnels;
+use crate::rpc_server::{self, RpcServer};
+use crate::runs::local_files::RunFiles;
 use crate::runs::{AgentInputs, Commands, spawn_agent};
 use crate::seeds::Seed;
+use crate::table_copies::TableCopies;
 
 /// A refused copy of the data folder stays a problem for this time. The copy has stopped, but may
 /// be started again.
@@ -494,14 +495,14 @@ pub(super) fn spawn_certificate_tasks(node: &Node, parts: CertificateTasks) {
     let handle = &node.handle;
     let transport = &node.transport;
     let tasks = &node.tasks;
-    let server = EnrollmentServer {
+    let server = RpcServer {
         handle: handle.clone(),
         ca_keys: ca_keys.clone(),
         keys: identity.keys().clone(),
     };
     let state = (
         Arc::new(server),
-        transport.accept_enrollments(enroll::MAX_CONCURRENT_CONNECTIONS),
+        transport.accept_enrollments(rpc_server::MAX_CONCURRENT_CONNECTIONS),
         tasks.clone(),
     );
     tasks.supervise(

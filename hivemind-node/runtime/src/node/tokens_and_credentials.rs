@@ -22,8 +22,9 @@ use ring::rand::{SecureRandom, SystemRandom};
 use thiserror::Error;
 use tokio::time::timeout;
 
-use crate::enroll::{JoinToken, MAX_TOKEN_ADDRESSES, voter_addresses};
-use crate::handle::NodeHandle;
+use crate::NodeHandle;
+use crate::enroll::{JoinToken, MAX_TOKEN_ADDRESSES};
+use crate::rpc::client::voter_addresses;
 
 /// Prefix of every credential secret, so that secret scanners recognize a leaked one.
 const PREFIX: &str = "hmc1-";

@@ -9,7 +9,7 @@ use hivemind_core::problem::ProblemKind;
 use tokio::sync::watch;
 use tokio::time::{Instant, sleep};
 
-use crate::handle::NodeHandle;
+use crate::NodeHandle;
 
 /// A stall counts for this long. The transport reports a lasting one again before that.
 const LIFETIME: Duration = Duration::from_secs(40);

@@ -20,7 +20,7 @@ use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep, sleep_until, timeout};
 
 use self::schedule::{Schedule, Trial};
-use crate::handle::NodeHandle;
+use crate::NodeHandle;
 
 /// The least time between two rounds. The results of a round reach the roles together.
 const ROUND: Duration = Duration::from_millis(50);

@@ -1,4 +1,4 @@
-//! Reads the [announcements](crate::handle::announcements) in the configs of this node's site.
+//! Reads the [announcements](crate::announcements) in the configs of this node's site.
 //!
 //! A notice adds instances only to its own host, whatever its endpoints say.
 
@@ -16,7 +16,7 @@ use imbl::OrdMap;
 use imbl::ordmap::DiffItem;
 
 use super::instances::{EntryInstances, Target};
-use crate::handle::announcements::section::{self, Notice, Notices};
+use crate::announcements::section::{self, Notice, Notices};
 
 /// Joins a key and a host to the key of an announcement. Several hosts can announce one name, and
 /// no name has this character.

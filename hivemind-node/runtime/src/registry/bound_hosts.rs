@@ -17,7 +17,7 @@ use tokio::time::{Instant, sleep};
 
 use super::ephemeral_owner::EphemeralOwner;
 use super::instances::runs_on;
-use crate::handle::NodeHandle;
+use crate::NodeHandle;
 
 /// The interval at which the leader looks whether the members have changed. Changes within this
 /// time share one search of the registry.

@@ -12,8 +12,8 @@ use hivemind_core::wire::region::RegionName;
 use tokio::sync::watch;
 use tokio::time::sleep;
 
-use crate::handle::NodeHandle;
-use crate::handle::table_copies::KeptTable;
+use crate::NodeHandle;
+use crate::table_copies::KeptTable;
 
 /// The time between attempts while the region has no leader.
 const RETRY_DELAY: Duration = Duration::from_millis(200);

@@ -11,7 +11,7 @@ use hivemind_sections::catalog::{OutsideNode, Registration, ServiceEntry, names}
 use hivemind_sections::limits::{MAX_TAGS_PER_SERVICE, invalid_address_reason};
 
 use super::ephemeral_owner::EphemeralOwner;
-use crate::handle::announcements::section::member_in;
+use crate::announcements::section::member_in;
 
 /// The endpoint of a service that has several. The others are services of their own.
 const MAIN_ENDPOINT: &str = "http";

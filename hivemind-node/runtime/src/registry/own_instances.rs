@@ -10,7 +10,7 @@ use hivemind_core::wire::region::RegionName;
 use hivemind_sections::catalog::{ServiceEntry, names};
 
 use super::instances::{EntryInstances, Target};
-use crate::handle::NodeHandle;
+use crate::NodeHandle;
 
 /// The instances of a service that the registry has for the member `own`.
 ///

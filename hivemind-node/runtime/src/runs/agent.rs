@@ -25,9 +25,9 @@ use super::published_labels::publish_labels;
 use super::rollout::answer_rollouts;
 use super::root_service;
 use super::transfers::{Released, Transfers};
+use crate::NodeHandle;
 use crate::commands::Commands;
 use crate::driver::ToExecutor;
-use crate::handle::NodeHandle;
 use crate::rollout_messages::{RolloutReply, RolloutRequest};
 
 /// The time between two looks at the methods, and between two looks while no command can run.

@@ -25,7 +25,7 @@ use thiserror::Error;
 use super::http;
 use super::signing_key::SigningKey;
 use super::upload::Upload;
-use crate::handle::NodeHandle;
+use crate::NodeHandle;
 
 /// The clocks of the sender and of the node may differ by this much, in milliseconds.
 const MAX_CLOCK_DIFFERENCE_MS: u64 = 300_000;

@@ -23,10 +23,10 @@ use thiserror::Error;
 use tokio::sync::watch;
 use tokio::time::{Instant, sleep, timeout};
 
-use crate::enroll::{FilePeers, Share};
-use crate::handle::NodeHandle;
-use crate::handle::pipeline::{Pipeline, max_piece};
-use crate::handle::run_files::LocalFile;
+use super::file_sharing::{FilePeers, Share};
+use super::local_files::LocalFile;
+use crate::NodeHandle;
+use crate::pipeline::{Pipeline, max_piece};
 
 /// The pause while another host fetches, or the link is down. It is random, so that two hosts do
 /// not give way to each other for ever.

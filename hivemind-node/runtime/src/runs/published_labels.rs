@@ -5,8 +5,8 @@ use hivemind_sections::catalog::{ChangeRequest, HostServices};
 use hivemind_sections::{Section as _, ServiceRegistry};
 use tokio::sync::watch;
 
+use crate::NodeHandle;
 use crate::commands::Commands;
-use crate::handle::NodeHandle;
 
 /// Never returns. The role forgets the labels in a crash, so this looks at each new version of the
 /// config.

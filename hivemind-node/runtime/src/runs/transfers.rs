@@ -30,9 +30,9 @@ use tokio::task::{JoinError, JoinSet};
 use tokio::time::sleep;
 
 use super::download::{self, DownloadError, can_pass, has_link};
+use super::local_files::LocalFile;
+use crate::NodeHandle;
 use crate::driver::ToExecutor;
-use crate::handle::NodeHandle;
-use crate::handle::run_files::LocalFile;
 
 /// The folder for the files, in the data folder.
 const FOLDER: &str = "run-files";

@@ -12,7 +12,7 @@ use thiserror::Error;
 
 use super::replica::{MAX_QUERY_BYTES, Reply, group_of};
 use super::{StateMachine, json};
-use crate::handle::NodeHandle;
+use crate::NodeHandle;
 
 /// Why a command or a query has no result.
 #[derive(Clone, Debug, PartialEq, Eq, Error)]

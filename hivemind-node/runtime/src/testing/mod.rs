@@ -42,7 +42,7 @@ use options::DEFAULT_PATIENCE;
 pub use options::{MAX_NODES, TestClusterOptions};
 use test_node::{NodeFactory, TestNode};
 
-use crate::handle::NodeHandle;
+use crate::NodeHandle;
 use crate::node::{Node, NodeBuilder, NodeStartError};
 use hivemind_pki::CaError;
 

@@ -32,8 +32,8 @@ use super::announced::Announced;
 use super::catch_up::{until_caught_up, until_members_are_current};
 use super::instances::{EntryInstances, Target, service_in};
 use super::name_owners::NameOwners;
-use crate::handle::NodeHandle;
-use crate::handle::table_copies::KeptTable;
+use crate::NodeHandle;
+use crate::table_copies::KeptTable;
 
 /// The maximum number of registered endpoints on one host. After each change, the roles read all of
 /// them again.
@@ -51,7 +51,7 @@ pub(crate) struct ServiceDiscovery {
 }
 
 impl ServiceDiscovery {
-    /// Call it before [`TableCopies::load`](crate::handle::table_copies::TableCopies::load).
+    /// Call it before [`TableCopies::load`](crate::table_copies::TableCopies::load).
     pub(crate) fn new(node: NodeHandle, remote_services: RemoteServices) -> Self {
         let table = StreamName::new(TABLE).expect("a valid name");
         let copies = node.table_copies.keep_instances();

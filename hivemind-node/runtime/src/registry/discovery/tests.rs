@@ -70,7 +70,7 @@ impl Cluster {
             endpoint.map(|endpoint| format!(r#"{{"name":"x","endpoints":{{"x":"{endpoint}"}}}}"#));
         let body = serde_json::json!({ "srv/dm/x": { "entry": entry, "author": "ci", "revision": revision } }).to_string();
         let sections = vec![Section {
-            kind: crate::handle::announcements::section::kind(),
+            kind: crate::announcements::section::kind(),
             body: body.into(),
         }];
         let config = HostConfig {

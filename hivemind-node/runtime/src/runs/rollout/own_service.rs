@@ -15,7 +15,7 @@ use tokio::sync::mpsc;
 use tokio::task::{JoinSet, spawn_blocking};
 
 use super::readers::Readers;
-use crate::handle::NodeHandle;
+use crate::NodeHandle;
 use crate::rollout_messages::{
     Action, CheckResult, InstanceState, RolloutReply, RolloutRequest, ServiceState,
     UNKNOWN_CONNECTIONS,

@@ -18,7 +18,7 @@ use tokio::task::JoinSet;
 use tokio::time::timeout;
 
 use super::link::REPEAT_AFTER;
-use crate::handle::NodeHandle;
+use crate::NodeHandle;
 use crate::rollout_messages::{InstanceState, ReaderState, ServiceState};
 
 /// The number of readers that are asked. Each host of a fleet may be a DNS server.

@@ -12,9 +12,11 @@ use hivemind_core::view::View;
 use hivemind_pki::node_keys::KeyError;
 use thiserror::Error;
 
-use crate::backup::{BackupFile, BackupStream, FileSource, SealedText};
-use crate::enroll::{RemoteRegion, ask_for_copies};
-use crate::handle::{NodeHandle, ReadError};
+use super::remote_region::RemoteRegion;
+use super::{BackupFile, BackupStream, FileSource, SealedText};
+use crate::NodeHandle;
+use crate::handle::ReadError;
+use crate::rpc::region_copies::ask_for_copies;
 
 /// Why a node did not create a backup.
 #[derive(Debug, Error)]

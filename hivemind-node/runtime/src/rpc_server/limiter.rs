@@ -22,7 +22,7 @@ const WINDOW: Duration = Duration::from_secs(60);
 const MAX_SOURCES: usize = 1024;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) enum EnrollmentSource {
+pub(super) enum ConnectionSource {
     /// A client that is not a member, identified by its network.
     Network(IpAddr),
     /// A member of the cluster, identified by the key of its certificate.
@@ -30,14 +30,14 @@ pub(super) enum EnrollmentSource {
 }
 
 /// Permission to handle a connection. Dropping it makes room for another one.
-pub(super) type EnrollmentPermit = PoolSlot<EnrollmentSource>;
+pub(super) type ConnectionPermit = PoolSlot<ConnectionSource>;
 
 /// The limits of one enrollment server. Clones share the counts.
 #[derive(Clone, Debug)]
-pub(super) struct EnrollmentLimiter {
-    others: FairSlotPool<EnrollmentSource>,
-    members: FairSlotPool<EnrollmentSource>,
-    counts: Arc<Mutex<BTreeMap<EnrollmentSource, Count>>>,
+pub(super) struct ConnectionLimiter {
+    others: FairSlotPool<ConnectionSource>,
+    members: FairSlotPool<ConnectionSource>,
+    counts: Arc<Mutex<BTreeMap<ConnectionSource, Count>>>,
 }
 
 /// Number of connections from a source since the start of its window.
@@ -47,10 +47,10 @@ struct Count {
     connections: u32,
 }
 
-impl Default for EnrollmentLimiter {
+impl Default for ConnectionLimiter {
     fn default() -> Self {
         let pool = || FairSlotPool::new(MAX_CONCURRENT_CONNECTIONS, MAX_CONCURRENT_PER_SOURCE);
-        EnrollmentLimiter {
+        ConnectionLimiter {
             others: pool(),
             members: pool(),
             counts: Arc::default(),
@@ -58,26 +58,26 @@ impl Default for EnrollmentLimiter {
     }
 }
 
-impl EnrollmentLimiter {
+impl ConnectionLimiter {
     /// Returns a permit if the source is within its limits. Never waits.
     pub(super) fn try_acquire(
         &self,
-        source: EnrollmentSource,
+        source: ConnectionSource,
         now: Instant,
-    ) -> Option<EnrollmentPermit> {
+    ) -> Option<ConnectionPermit> {
         let (pool, source) = match source {
-            EnrollmentSource::Network(address) => (
+            ConnectionSource::Network(address) => (
                 &self.others,
-                EnrollmentSource::Network(source_network(address)),
+                ConnectionSource::Network(source_network(address)),
             ),
-            EnrollmentSource::Member(_) => (&self.members, source),
+            ConnectionSource::Member(_) => (&self.members, source),
         };
         let permit = pool.try_acquire(source)?;
         self.count(source, now).then_some(permit)
     }
 
     /// Counts a connection. Returns `false` if the source has reached its limit.
-    fn count(&self, source: EnrollmentSource, now: Instant) -> bool {
+    fn count(&self, source: ConnectionSource, now: Instant) -> bool {
         let mut counts = self.counts.lock().unwrap_or_else(PoisonError::into_inner);
         if counts.len() >= MAX_SOURCES && !counts.contains_key(&source) {
             let oldest = counts
@@ -106,18 +106,18 @@ impl EnrollmentLimiter {
 mod tests {
     use super::*;
 
-    fn network(text: &str) -> EnrollmentSource {
-        EnrollmentSource::Network(text.parse().unwrap())
+    fn network(text: &str) -> ConnectionSource {
+        ConnectionSource::Network(text.parse().unwrap())
     }
 
-    fn numbered(number: usize) -> EnrollmentSource {
+    fn numbered(number: usize) -> ConnectionSource {
         let [.., high, low] = number.to_be_bytes();
-        EnrollmentSource::Network(IpAddr::from([10, 0, high, low]))
+        ConnectionSource::Network(IpAddr::from([10, 0, high, low]))
     }
 
     #[tokio::test]
     async fn the_number_of_connections_per_source_is_limited_for_each_window() {
-        let limiter = EnrollmentLimiter::default();
+        let limiter = ConnectionLimiter::default();
         let now = Instant::now();
         let one = network("10.0.0.1");
         assert!((0..MAX_CONNECTIONS_PER_WINDOW).all(|_| limiter.try_acquire(one, now).is_some()));
@@ -128,7 +128,7 @@ mod tests {
 
     #[tokio::test]
     async fn the_addresses_of_one_ipv6_network_share_a_limit() {
-        let limiter = EnrollmentLimiter::default();
+        let limiter = ConnectionLimiter::default();
         let now = Instant::now();
         let mut permits: Vec<_> = (1..=9)
             .filter_map(|number| limiter.try_acquire(network(&format!("2001:db8::{number}")), now))
@@ -149,7 +149,7 @@ mod tests {
 
     #[tokio::test]
     async fn other_clients_never_block_members_and_refused_connections_are_not_counted() {
-        let limiter = EnrollmentLimiter::default();
+        let limiter = ConnectionLimiter::default();
         let now = Instant::now();
         let others: Vec<_> = (0..100)
             .filter_map(|number| limiter.try_acquire(numbered(number), now))
@@ -157,7 +157,7 @@ mod tests {
         assert_eq!(others.len(), MAX_CONCURRENT_CONNECTIONS);
         let members: Vec<_> = (0..100)
             .filter_map(|number| {
-                limiter.try_acquire(EnrollmentSource::Member(PublicKey([number; 32])), now)
+                limiter.try_acquire(ConnectionSource::Member(PublicKey([number; 32])), now)
             })
             .collect();
         assert_eq!(members.len(), MAX_CONCURRENT_CONNECTIONS);
@@ -171,7 +171,7 @@ mod tests {
 
     #[tokio::test]
     async fn the_number_of_counted_sources_is_bounded() {
-        let limiter = EnrollmentLimiter::default();
+        let limiter = ConnectionLimiter::default();
         let now = Instant::now();
         assert!(
             (0..2 * MAX_SOURCES).all(|number| limiter.try_acquire(numbered(number), now).is_some())

@@ -36,8 +36,8 @@ use self::cut_off::{can_be_cut_off, is_cut_off, until_cut_off};
 use self::keeper::Keeper;
 use self::own_entries::{NoRoom, OwnEntries, OwnEntry};
 use self::section::Notice;
-use super::NodeHandle;
-use super::event_queue::EventQueue;
+use crate::NodeHandle;
+use crate::event_queue::EventQueue;
 
 /// An announcement has a *tag* in place of a revision. No region reaches these numbers.
 const TAGS: std::ops::Range<u64> = (1 << 62)..(1 << 62) + (1 << 48);

@@ -25,7 +25,7 @@ use super::{
     Contact, CopyPrefixes, CopySettings, Entry, FollowerState, MAX_BYTES, TableCopies, TableId,
     database_thread, filter_for_voters, has_replica,
 };
-use crate::handle::NodeHandle;
+use crate::NodeHandle;
 
 /// The time between attempts while no voter answers.
 const RETRY_DELAY: Duration = Duration::from_secs(1);
@@ -276,7 +276,7 @@ impl Follower {
             if keys.registry_parts().is_none() && self.reads_only_paths(&view) {
                 return End::Impossible;
             }
-            let result = match crate::handle::group_of(&self.node, &self.id.region) {
+            let result = match crate::group_calls::group_of(&self.node, &self.id.region) {
                 Ok(group) => {
                     let wanted = Subscription {
                         group,

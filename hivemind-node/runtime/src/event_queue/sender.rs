@@ -31,10 +31,10 @@ use super::entry::Entry;
 use super::region_queue::RegionQueue;
 use super::stalls::{has_contact, report_stalls};
 use super::store::Store;
+use crate::NodeHandle;
 use crate::driver::Request;
-use crate::handle::NodeHandle;
-use crate::handle::group_calls::{group_of, result_of};
-use crate::handle::pipeline::{Pipeline, max_piece};
+use crate::group_calls::{group_of, result_of};
+use crate::pipeline::{Pipeline, max_piece};
 
 const RETRY_DELAYS: Backoff = Backoff::new(Duration::from_millis(250), Duration::from_secs(4));
 /// The approximate size of an event in a command, without its subject and body.

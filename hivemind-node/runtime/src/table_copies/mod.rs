@@ -38,7 +38,7 @@ pub use self::prefixes::{CopyPrefixes, CopyPrefixesError};
 use self::registry_parts::RegistryParts;
 use self::silence::Silence;
 use self::stored_copies::{CopyState, CopyStates};
-use super::NodeHandle;
+use crate::NodeHandle;
 
 /// The maximum number of tables that programs read.
 const MAX_TABLES: usize = 32;
@@ -88,7 +88,7 @@ pub(crate) struct TableCopies {
     /// Wakes the [saver], if the node has a data folder.
     unsaved: Arc<Notify>,
     settings: Arc<OnceLock<CopySettings>>,
-    pub(super) silence: Silence,
+    pub(crate) silence: Silence,
     tasks: TaskTracker,
 }
 
@@ -299,7 +299,7 @@ impl TableCopies {
     }
 
     /// The copy of the registry, with the keys that it has.
-    pub(super) fn registry(&self) -> Option<TableCopy> {
+    pub(crate) fn registry(&self) -> Option<TableCopy> {
         self.entries()
             .tables
             .get(&TableId::registry())?
@@ -308,7 +308,7 @@ impl TableCopies {
     }
 
     /// Checks whether the voters of the registry are silent, also without a copy.
-    pub(super) fn doubt_registry(&self, node: &NodeHandle) {
+    pub(crate) fn doubt_registry(&self, node: &NodeHandle) {
         self.silence
             .doubt(node, &TableId::registry().region, &self.tasks);
     }

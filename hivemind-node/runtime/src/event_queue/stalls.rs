@@ -9,7 +9,7 @@ use tokio::sync::Notify;
 use tokio::time::sleep;
 
 use super::region_queue::RegionQueue;
-use crate::handle::NodeHandle;
+use crate::NodeHandle;
 
 /// A queue has stalled after this many seconds of contact without progress. A ship can take 32 s to
 /// notice that a contact has ended.

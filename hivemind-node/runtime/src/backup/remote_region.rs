@@ -14,8 +14,8 @@ use hivemind_pki::NodeIdentity;
 use quinn::{Connection, RecvStream, SendStream, VarInt};
 use tokio::time::timeout;
 
-use super::enrollment_client::EnrollmentClient;
-use super::protocol::{BACKUP_TIMEOUT, EnrollmentRequest, receive_message, send_message};
+use crate::rpc::client::RpcClient;
+use crate::rpc::protocol::{BACKUP_TIMEOUT, EnrollmentRequest, receive_message, send_message};
 
 /// The maximum size of the snapshot of a region.
 const MAX_SNAPSHOT_BYTES: usize = 1 << 30;
@@ -23,7 +23,7 @@ const MAX_SNAPSHOT_BYTES: usize = 1 << 30;
 /// The connection to a voter that has sent a snapshot. It keeps the files until this is dropped.
 pub(crate) struct RemoteRegion {
     connection: Connection,
-    _client: EnrollmentClient,
+    _client: RpcClient,
 }
 
 /// A file that arrives.
@@ -59,7 +59,7 @@ impl RemoteRegion {
         group: GroupId,
     ) -> Option<(Vec<u8>, Self)> {
         // The voter reads all files with removed records before it sends the first byte.
-        let client = EnrollmentClient::member(identity).ok()?.with_keep_alive();
+        let client = RpcClient::member(identity).ok()?.with_keep_alive();
         let region = RemoteRegion {
             connection: client.connect_to_member(address, key).await?,
             _client: client,
@@ -125,7 +125,7 @@ impl RemoteFile {
 
 /// Sends a snapshot, and then each of its files that the client asks for. Returns when the client
 /// has closed the connection, or is too slow.
-pub(super) async fn send_region(
+pub(crate) async fn send_region(
     connection: &Connection,
     mut send: SendStream,
     snapshot: Bytes,
@@ -164,5 +164,71 @@ pub(super) async fn send_region(
                 .ok()?;
             reader = read.1;
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use hivemind_core::ids::{ClusterId, NodeName};
+    use hivemind_pki::CertificateAuthority;
+
+    use super::*;
+    use crate::Node;
+
+    #[tokio::test]
+    async fn only_a_voter_of_the_cluster_gets_the_data_of_a_region() {
+        use hivemind_core::wire::command::Command;
+        use hivemind_core::wire::region::RegionName;
+
+        let authority = std::sync::Arc::new(CertificateAuthority::new(ClusterId(5)).unwrap());
+        let builder = |name: &str| {
+            let builder = Node::builder(NodeName::new(name).unwrap())
+                .in_memory()
+                .listen("127.0.0.1:0".parse().unwrap());
+            builder.certificate_authority(authority.clone())
+        };
+        let voter = builder("v1")
+            .bootstrap()
+            .region(RegionName::new("eu").unwrap())
+            .start()
+            .await
+            .unwrap();
+        voter
+            .handle()
+            .wait_for_status(|status| status.machine.leader.is_some())
+            .await
+            .unwrap();
+        let host = builder("web1")
+            .seeds([voter.local_addr()])
+            .start()
+            .await
+            .unwrap();
+        host.joined().await.unwrap();
+        voter
+            .handle()
+            .propose(Command::CreateRegion {
+                name: RegionName::new("eu").unwrap(),
+                voters: 1,
+            })
+            .await;
+        let has_started = |view: &hivemind_core::view::View| {
+            view.cluster_state
+                .regions()
+                .values()
+                .any(|region| region.has_started)
+        };
+        let view = voter.handle().wait_for_view(has_started).await.unwrap();
+        let group = *view.cluster_state.regions().keys().next().unwrap();
+        let member = view.member(view.node).unwrap();
+        assert!(
+            RemoteRegion::fetch(&voter.handle().identity(), member, group)
+                .await
+                .is_some()
+        );
+        assert!(
+            RemoteRegion::fetch(&host.handle().identity(), member, group)
+                .await
+                .is_none()
+        );
     }
 }

@@ -12,9 +12,10 @@ use hivemind_core::wire::region::RegionName;
 use hivemind_pki::NodeIdentity;
 use rustls::pki_types::CertificateDer;
 
-use super::enrollment_client::{EnrollmentClient, ExpectedCa};
+use super::client::{ExpectedCa, RpcClient};
+use super::enroll_error::EnrollError;
+use super::member_checks::ask_all;
 use super::protocol::{CopyAnswer, EnrollmentRequest, EnrollmentResponse};
-use super::{EnrollError, ask_all};
 
 /// The maximum number of members to ask, unless more have a copy in use.
 const MAX_ASKED_HOSTS: usize = 256;
@@ -57,8 +58,8 @@ pub async fn ask_for_copies(
 ) -> Result<Vec<HostCopies>, EnrollError> {
     let client = match client {
         // Members that do not follow a restored cluster yet may not trust its CA.
-        Ok(identity) => EnrollmentClient::member_or_anonymous(identity)?,
-        Err(roots) => EnrollmentClient::anonymous(ExpectedCa::Roots(roots.to_vec()))?,
+        Ok(identity) => RpcClient::member_or_anonymous(identity)?,
+        Err(roots) => RpcClient::anonymous(ExpectedCa::Roots(roots.to_vec()))?,
     };
     let known = state
         .regions()
@@ -106,7 +107,7 @@ pub async fn ask_for_copies_of_group(
         .collect();
     let request = EnrollmentRequest::RegionCopy { group, generation };
     let answers = ask_all(
-        EnrollmentClient::member_or_anonymous(identity)?,
+        RpcClient::member_or_anonymous(identity)?,
         addresses,
         request,
     )

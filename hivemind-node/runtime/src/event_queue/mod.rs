@@ -2,7 +2,7 @@
 //! for them, and a [sender].
 
 mod credential_reports;
-pub(super) mod entry;
+pub(crate) mod entry;
 mod length_reports;
 mod listing;
 mod region_queue;
@@ -41,8 +41,8 @@ pub use self::listing::Selection;
 use self::region_queue::{Lengths, RegionQueue, total};
 use self::sender::Sender;
 use self::store::{Fate, NewEvents, Shortage, Store};
-use super::NodeHandle;
-use super::group_calls::group_of;
+use crate::NodeHandle;
+use crate::group_calls::group_of;
 use crate::outbox::{FOLDER, QUEUE_FOLDER};
 
 /// The default of the maximum size of the events for one region, in bytes.
@@ -302,7 +302,7 @@ impl<'a> EventQueue<'a> {
         Ok(batch.events)
     }
 
-    pub(super) fn caller_of(self, client: &RegionClient) -> Result<Caller, ClientError> {
+    pub(crate) fn caller_of(self, client: &RegionClient) -> Result<Caller, ClientError> {
         let author = Arc::clone(client.author());
         let Some(secret) = client.credential() else {
             return Ok(Caller {

@@ -17,7 +17,7 @@ use tokio::time::timeout;
 
 use super::own_entries::{OwnEntries, OwnEntry};
 use super::{Saved, cut_off, section, uptime_ms};
-use crate::handle::NodeHandle;
+use crate::NodeHandle;
 
 /// It has a [`SavedEntries`], and then its CRC-32.
 const FILE: &str = "announcements-1";

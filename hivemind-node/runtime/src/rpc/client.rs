@@ -1,4 +1,4 @@
-//! The client side of enrollment: sends a request to voters until one of them decides it.
+//! Connects to other nodes, and sends a request to one of them, or to voters until one decides it.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::net::{Ipv4Addr, Ipv6Addr, SocketAddr};
@@ -24,14 +24,14 @@ use rustls::crypto::ring::default_provider;
 use rustls::pki_types::{CertificateDer, PrivateKeyDer, PrivatePkcs8KeyDer, UnixTime};
 use tokio::time::{Instant, timeout};
 
-use super::error::EnrollError;
+use super::enroll_error::EnrollError;
 use super::protocol::{
     EnrollmentRequest, EnrollmentResponse, MAX_VOTERS, channel_binding, receive_message,
     send_message,
 };
 
 /// Maximum time to get a decision, over all servers. Long enough for a few leader elections.
-pub(super) const REQUEST_TIMEOUT: Duration = Duration::from_secs(20);
+pub(crate) const REQUEST_TIMEOUT: Duration = Duration::from_secs(20);
 /// Maximum time until the first answer of a server, whose round trip is still unknown.
 const CONNECT_TIMEOUT: Duration = Duration::from_millis(3_500);
 /// Maximum time to wait for a response. The Raft group gives up a proposal after 5 s.
@@ -40,20 +40,20 @@ const RETRY_DELAY: Duration = Duration::from_millis(300);
 /// The second list of servers is asked if the first one has not decided within this time.
 const HEAD_START: Duration = Duration::from_millis(500);
 const SILENT: &str = "does not answer";
-pub(super) const OTHER_CLUSTER: &str = "belongs to another cluster";
+pub(crate) const OTHER_CLUSTER: &str = "belongs to another cluster";
 
 /// The server of an enrollment connection, a verified member of a cluster.
-pub(super) struct VerifiedServer {
-    pub(super) address: SocketAddr,
-    pub(super) cluster: ClusterId,
+pub(crate) struct VerifiedServer {
+    pub(crate) address: SocketAddr,
+    pub(crate) cluster: ClusterId,
     /// Certificates of the CAs that verified the server.
-    pub(super) roots: Vec<CertificateDer<'static>>,
-    pub(super) channel: Digest256,
+    pub(crate) roots: Vec<CertificateDer<'static>>,
+    pub(crate) channel: Digest256,
 }
 
 /// How the client verifies that a server belongs to the cluster.
 #[derive(Clone, Debug)]
-pub(super) enum ExpectedCa {
+pub(crate) enum ExpectedCa {
     /// The server must send a CA certificate with this fingerprint.
     Fingerprint(Fingerprint),
     /// One of these CAs must have issued the server's certificate.
@@ -87,24 +87,24 @@ impl ExpectedCa {
     }
 }
 
-pub(super) struct EnrollmentClient {
+pub(crate) struct RpcClient {
     expected_ca: ExpectedCa,
     config: ClientConfig,
     /// Configuration without a client certificate, for servers that reject the node's certificate.
     anonymous_config: Option<ClientConfig>,
     endpoint: Endpoint,
-    /// The round trip that [`EnrollmentClient::connect_to_member`] expects.
-    pub(super) round_trip: Duration,
+    /// The round trip that [`RpcClient::connect_to_member`] expects.
+    pub(crate) round_trip: Duration,
 }
 
-impl EnrollmentClient {
-    pub(super) fn anonymous(expected_ca: ExpectedCa) -> Result<Self, EnrollError> {
-        EnrollmentClient::new(expected_ca, None)
+impl RpcClient {
+    pub(crate) fn anonymous(expected_ca: ExpectedCa) -> Result<Self, EnrollError> {
+        RpcClient::new(expected_ca, None)
     }
 
     /// Creates a client that authenticates with the node's certificate.
-    pub(super) fn member(identity: &NodeIdentity) -> Result<Self, EnrollError> {
-        EnrollmentClient::new(ExpectedCa::Roots(identity.roots().to_vec()), Some(identity))
+    pub(crate) fn member(identity: &NodeIdentity) -> Result<Self, EnrollError> {
+        RpcClient::new(ExpectedCa::Roots(identity.roots().to_vec()), Some(identity))
     }
 
     /// Creates a client for servers that may not trust the CA of this node.
@@ -112,21 +112,21 @@ impl EnrollmentClient {
     /// It authenticates with the node's certificate, because members have their own connection
     /// limit. If a server rejects the certificate, which happens after its CA was retired, the
     /// client connects without one.
-    pub(super) fn member_or_anonymous(identity: &NodeIdentity) -> Result<Self, EnrollError> {
+    pub(crate) fn member_or_anonymous(identity: &NodeIdentity) -> Result<Self, EnrollError> {
         let expected_ca = ExpectedCa::Roots(identity.roots().to_vec());
         if identity.validity().is_none() {
-            return EnrollmentClient::anonymous(expected_ca);
+            return RpcClient::anonymous(expected_ca);
         }
         let anonymous_config = Some(client_config(&expected_ca, None, identity.validity())?);
-        Ok(EnrollmentClient {
+        Ok(RpcClient {
             anonymous_config,
-            ..EnrollmentClient::member(identity)?
+            ..RpcClient::member(identity)?
         })
     }
 
     /// Repeats its first packet after 30 ms instead of a second. Voters that start together listen
     /// a moment after each other.
-    pub(super) fn for_short_waits(mut self) -> Self {
+    pub(crate) fn for_short_waits(mut self) -> Self {
         let mut transport = TransportConfig::default();
         transport.initial_rtt(Duration::from_millis(10));
         self.config.transport_config(Arc::new(transport));
@@ -134,7 +134,7 @@ impl EnrollmentClient {
     }
 
     /// Lets connections be idle for as long as the server allows, instead of 30 s.
-    pub(super) fn for_long_waits(mut self) -> Self {
+    pub(crate) fn for_long_waits(mut self) -> Self {
         let mut transport = TransportConfig::default();
         transport.max_idle_timeout(None);
         self.config.transport_config(Arc::new(transport));
@@ -143,7 +143,7 @@ impl EnrollmentClient {
 
     /// Keeps connections open while the server works on an answer. A dead server is still noticed
     /// after 30 s.
-    pub(super) fn with_keep_alive(mut self) -> Self {
+    pub(crate) fn with_keep_alive(mut self) -> Self {
         let mut transport = TransportConfig::default();
         transport.keep_alive_interval(Some(Duration::from_secs(5)));
         self.config.transport_config(Arc::new(transport));
@@ -160,7 +160,7 @@ impl EnrollmentClient {
         let endpoint = dual
             .or_else(|_no_ipv6| Endpoint::client((Ipv4Addr::UNSPECIFIED, 0).into()))
             .map_err(EnrollError::Socket)?;
-        Ok(EnrollmentClient {
+        Ok(RpcClient {
             expected_ca,
             config,
             anonymous_config: None,
@@ -171,7 +171,7 @@ impl EnrollmentClient {
 
     /// Sends the request to one server after the other, and to the voters that they redirect to.
     /// Repeats this until a server decides the request, or until the timeout.
-    pub(super) async fn request(
+    pub(crate) async fn request(
         &self,
         addresses: &[SocketAddr],
         create_request: impl Fn(&VerifiedServer) -> EnrollmentRequest,
@@ -240,7 +240,7 @@ impl EnrollmentClient {
 
     /// Like [`request`](Self::request), with two lists of servers. Silent servers in one list do
     /// not use up the time of the other.
-    pub(super) async fn request_from_either(
+    pub(crate) async fn request_from_either(
         &self,
         first: &[SocketAddr],
         second: &[SocketAddr],
@@ -284,7 +284,7 @@ impl EnrollmentClient {
     ///
     /// # Errors
     /// A description of the failure that continues "the address …".
-    pub(super) async fn check_reachable(
+    pub(crate) async fn check_reachable(
         &self,
         address: SocketAddr,
     ) -> Result<Option<PublicKey>, &'static str> {
@@ -302,7 +302,7 @@ impl EnrollmentClient {
 
     /// Sends a request to one member. `None` if it does not answer, or is not a member of the
     /// cluster.
-    pub(super) async fn ask(
+    pub(crate) async fn ask(
         &self,
         address: SocketAddr,
         request: &EnrollmentRequest,
@@ -314,7 +314,7 @@ impl EnrollmentClient {
     }
 
     /// Whether a server says that it belongs to this cluster, and hears a leader.
-    pub(super) async fn hears_leader(&self, address: SocketAddr, cluster: ClusterId) -> bool {
+    pub(crate) async fn hears_leader(&self, address: SocketAddr, cluster: ClusterId) -> bool {
         let answer = self
             .request_from(address, CONNECT_TIMEOUT, |_| EnrollmentRequest::Status)
             .await;
@@ -322,7 +322,7 @@ impl EnrollmentClient {
     }
 
     /// Sends a request to one server, and ignores the result.
-    pub(super) async fn tell(
+    pub(crate) async fn tell(
         &self,
         address: SocketAddr,
         create_request: impl Fn(&VerifiedServer) -> EnrollmentRequest,
@@ -333,7 +333,7 @@ impl EnrollmentClient {
     }
 
     /// Connects to the member with this key. `None` if it does not answer.
-    pub(super) async fn connect_to_member(
+    pub(crate) async fn connect_to_member(
         &self,
         address: SocketAddr,
         key: PublicKey,
@@ -346,7 +346,7 @@ impl EnrollmentClient {
 
     /// Asks one member for the addresses at which the cluster reaches this node. `None` if it does
     /// not answer.
-    pub(super) async fn own_addresses(&self, address: SocketAddr) -> Option<Vec<SocketAddr>> {
+    pub(crate) async fn own_addresses(&self, address: SocketAddr) -> Option<Vec<SocketAddr>> {
         match self.ask(address, &EnrollmentRequest::OwnAddresses).await? {
             EnrollmentResponse::OwnAddresses(addresses) => Some(addresses),
             _ => None,

@@ -15,7 +15,7 @@ use tokio::time::{sleep, timeout};
 
 use super::credential_reports::report_credentials;
 use super::region_queue::{Lengths, total};
-use crate::handle::NodeHandle;
+use crate::NodeHandle;
 
 /// The time from a change to its report. With a link, most events are delivered by then, and need
 /// none.

@@ -11,7 +11,7 @@ use hivemind_core::internal::may_overtake;
 use hivemind_records::internal::{Piece, PieceSize};
 use tokio::time::{Instant, sleep_until};
 
-use super::NodeHandle;
+use crate::NodeHandle;
 
 /// The link of a ship can become slow at any time, and a larger piece could then take a whole
 /// contact.

@@ -9,7 +9,7 @@ use hivemind_core::message::GroupOutcome;
 use hivemind_core::regions::GLOBAL;
 use hivemind_core::wire::region::RegionName;
 
-use super::NodeHandle;
+use crate::NodeHandle;
 
 /// The Raft group of a region. It changes if the region is recovered.
 pub(crate) fn group_of(node: &NodeHandle, region: &Arc<str>) -> Result<GroupId, ClientError> {
@@ -42,7 +42,7 @@ pub(crate) fn group_of(node: &NodeHandle, region: &Arc<str>) -> Result<GroupId, 
 }
 
 /// The encoded result of a command, which can be a refusal.
-pub(super) fn result_of(outcome: GroupOutcome) -> Result<Bytes, ClientError> {
+pub(crate) fn result_of(outcome: GroupOutcome) -> Result<Bytes, ClientError> {
     match outcome {
         GroupOutcome::Applied { result, .. } | GroupOutcome::Denied { result } => Ok(result),
         GroupOutcome::Full { bytes, limit } => Err(ClientError::Full { bytes, limit }),

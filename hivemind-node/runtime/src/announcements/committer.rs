@@ -17,7 +17,7 @@ use tokio::time::sleep;
 use super::cut_off::is_cut_off;
 use super::own_entries::{Outcome, OwnEntry};
 use super::uptime_ms;
-use crate::handle::NodeHandle;
+use crate::NodeHandle;
 
 /// Each commit takes two round trips. One after the other, the last entries would miss each short
 /// contact.

@@ -12,7 +12,7 @@ use hivemind_core::wire::access::CredentialId;
 use hivemind_core::wire::feature::V0_1_3;
 use tokio::time::sleep;
 
-use crate::handle::NodeHandle;
+use crate::NodeHandle;
 
 const RETRY_DELAY: Duration = Duration::from_secs(3);
 

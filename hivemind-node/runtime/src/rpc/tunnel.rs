@@ -1,10 +1,13 @@
-//! Opens and accepts [`Tunnel`]s. Each is a stream of an enrollment connection between two members.
+//! Byte streams over which one member forwards HTTP requests to another. Each [`Tunnel`] is a QUIC
+//! stream of an RPC connection.
 //!
 //! The client starts a stream with [`EnrollmentRequest::Tunnel`], and the server confirms it with
 //! one byte. Until then, the client can still choose another member, because it has sent no
 //! request.
 
+use std::collections::BTreeMap;
 use std::net::SocketAddr;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use hivemind_core::ids::PublicKey;
@@ -12,12 +15,12 @@ use hivemind_core::wire::codec;
 use hivemind_core::wire::member_info::MemberInfo;
 use hivemind_transport::{extended_timeout, round_trip};
 use quinn::{Connection, RecvStream, SendStream, VarInt};
+use tokio::sync::mpsc;
 use tokio::time::timeout;
 
-use super::enrollment_client::EnrollmentClient;
+use super::client::RpcClient;
 use super::protocol::EnrollmentRequest;
-use crate::handle::NodeHandle;
-use crate::handle::tunnels::Tunnel;
+use crate::NodeHandle;
 
 /// How long a member may take to accept a tunnel, and a client to begin one, besides some round
 /// trips.
@@ -31,8 +34,53 @@ const KEPT_CONNECTIONS: usize = 2;
 /// For each scrape of its metrics, a voter asks the voters of all regions.
 const KEPT_CONNECTIONS_OF_VOTER: usize = 1_024;
 
+/// The number of new tunnels that may wait for the server.
+const QUEUE: usize = 64;
+
+/// An encrypted byte stream to another member.
+pub struct Tunnel {
+    /// The address of the other member.
+    pub peer: SocketAddr,
+    /// Reads and writes the bytes.
+    pub stream: tokio::io::Join<RecvStream, SendStream>,
+}
+
+/// Both ends of the tunnels of a node. Clones are the same.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Tunnels(Arc<Mutex<TunnelEnds>>);
+
+#[derive(Debug, Default)]
+struct TunnelEnds {
+    /// Gets the tunnels that other members open.
+    server: Option<mpsc::Sender<Tunnel>>,
+    /// The last connections that this node has opened, each with the key of its member. Further
+    /// tunnels need no handshake.
+    connections: Vec<(PublicKey, Connection)>,
+    /// The members that have a connection to this node, by the [`Tunnel::peer`] of its tunnels.
+    clients: BTreeMap<SocketAddr, PublicKey>,
+}
+
+impl Tunnels {
+    fn lock(&self) -> MutexGuard<'_, TunnelEnds> {
+        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
 #[doc(hidden)]
 impl NodeHandle {
+    /// Returns the tunnels that members open from now on, instead of the former receiver. Without a
+    /// receiver, they are refused.
+    pub fn accept_tunnels(&self) -> mpsc::Receiver<Tunnel> {
+        let (sender, tunnels) = mpsc::channel(QUEUE);
+        self.tunnels.lock().server = Some(sender);
+        tunnels
+    }
+
+    /// The key of the member that has opened the tunnels with this [`Tunnel::peer`].
+    pub fn tunnel_client(&self, peer: SocketAddr) -> Option<PublicKey> {
+        self.tunnels.lock().clients.get(&peer).copied()
+    }
+
     /// Opens a tunnel to the first of these members that accepts one. Those to which this node has
     /// a connection come first. Tries at most `attempts` new connections.
     pub async fn open_tunnel(&self, members: &[&MemberInfo], attempts: usize) -> Option<Tunnel> {
@@ -47,9 +95,7 @@ impl NodeHandle {
                 .connections
                 .retain(|(_, other)| other.stable_id() != connection.stable_id());
         }
-        let mut client = EnrollmentClient::member(&self.identity())
-            .ok()?
-            .for_long_waits();
+        let mut client = RpcClient::member(&self.identity()).ok()?.for_long_waits();
         let addresses: Vec<_> = members
             .iter()
             .filter(|member| self.may_dial(member))
@@ -89,7 +135,7 @@ impl NodeHandle {
     /// Opens a tunnel whose connection ends with it. A voter has no room for a lasting connection
     /// of every host.
     pub async fn open_single_tunnel(&self, member: &MemberInfo) -> Option<Tunnel> {
-        let mut client = EnrollmentClient::member(&self.identity()).ok()?;
+        let mut client = RpcClient::member(&self.identity()).ok()?;
         client.round_trip = self.transport.round_trip_to(&member.key);
         for address in member.addresses.iter().filter(|_| self.may_dial(member)) {
             let connect =
@@ -130,7 +176,7 @@ async fn open(connection: &Connection) -> Option<Tunnel> {
 
 /// Passes the tunnels of a connection to the server, until the client is not a member any more.
 /// `first` has begun already.
-pub(super) async fn accept_tunnels(
+pub(crate) async fn accept_tunnels(
     node: &NodeHandle,
     key: PublicKey,
     connection: &Connection,

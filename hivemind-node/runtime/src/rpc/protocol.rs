@@ -17,22 +17,22 @@ use quinn::{Connection, RecvStream, SendStream};
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
-pub(super) const MAX_MESSAGE_LENGTH: usize = 16 << 10;
+pub(crate) const MAX_MESSAGE_LENGTH: usize = 16 << 10;
 /// Maximum number of certificates in a response: the node's own, and the cross certificate of the
 /// CA.
-pub(super) const MAX_CERTIFICATES: usize = 2;
-pub(super) const MAX_VOTERS: usize = 16;
+pub(crate) const MAX_CERTIFICATES: usize = 2;
+pub(crate) const MAX_VOTERS: usize = 16;
 /// A voter that a backup has restored has a copy of each region.
 const MAX_RESPONSE_LENGTH: usize = 64 << 10;
 /// The maximum number of copies of regions in a response to version 0.1.2.
-pub(super) const MAX_COPIES: usize = 64;
+pub(crate) const MAX_COPIES: usize = 64;
 /// The same for later versions.
-pub(super) const MAX_DETAILED_COPIES: usize = 400;
+pub(crate) const MAX_DETAILED_COPIES: usize = 400;
 /// The maximum time to transfer the snapshot of a region, or a chunk of one of its files.
-pub(super) const BACKUP_TIMEOUT: Duration = Duration::from_mins(5);
+pub(crate) const BACKUP_TIMEOUT: Duration = Duration::from_mins(5);
 
 #[derive(Clone, Debug, Serialize, Deserialize)]
-pub(super) enum EnrollmentRequest {
+pub(crate) enum EnrollmentRequest {
     /// Enroll a key with a join token and issue its first certificate.
     Enroll {
         /// Enrollment with the signatures of the token's key and the node's key, bound to this
@@ -90,12 +90,12 @@ pub(super) enum EnrollmentRequest {
 }
 
 #[derive(Clone, Debug, Serialize, Deserialize)]
-pub(super) struct PieceRequest {
+pub(crate) struct PieceRequest {
     /// The nonce of the run.
-    pub(super) nonce: u128,
+    pub(crate) nonce: u128,
     /// Proves that the client is a target.
-    pub(super) proof: TargetProof,
-    pub(super) offset: u64,
+    pub(crate) proof: TargetProof,
+    pub(crate) offset: u64,
 }
 
 /// What a member knows about the cluster.
@@ -127,7 +127,7 @@ pub(crate) enum CopyAnswer {
 }
 
 #[derive(Serialize, Deserialize)]
-pub(super) enum EnrollmentResponse {
+pub(crate) enum EnrollmentResponse {
     Issued {
         /// The certificate, followed by the cross certificate if there is one. At most
         /// [`MAX_CERTIFICATES`].
@@ -161,24 +161,24 @@ pub(super) enum EnrollmentResponse {
 
 /// The fields of a [`CopyInfo`] that its released encoding lacks.
 #[derive(Serialize, Deserialize)]
-pub(super) struct CopyDetails {
+pub(crate) struct CopyDetails {
     differs: bool,
 }
 
 impl CopyDetails {
-    pub(super) fn of(copy: &CopyInfo) -> Self {
+    pub(crate) fn of(copy: &CopyInfo) -> Self {
         CopyDetails {
             differs: copy.differs,
         }
     }
 
-    pub(super) fn add_to(self, copy: &mut CopyInfo) {
+    pub(crate) fn add_to(self, copy: &mut CopyInfo) {
         copy.differs = self.differs;
     }
 }
 
 /// Returns the TLS channel binding of a connection (RFC 9266). It is the same on both sides.
-pub(super) fn channel_binding(connection: &Connection) -> Option<Digest256> {
+pub(crate) fn channel_binding(connection: &Connection) -> Option<Digest256> {
     let mut binding = [0; 32];
     connection
         .export_keying_material(&mut binding, b"EXPORTER-Channel-Binding", b"")
@@ -188,9 +188,9 @@ pub(super) fn channel_binding(connection: &Connection) -> Option<Digest256> {
 
 /// The peer sent an invalid message, or the connection was lost.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) struct ProtocolError;
+pub(crate) struct ProtocolError;
 
-pub(super) async fn send_message<T: Serialize>(
+pub(crate) async fn send_message<T: Serialize>(
     stream: &mut SendStream,
     message: &T,
 ) -> Result<(), ProtocolError> {
@@ -202,7 +202,7 @@ pub(super) async fn send_message<T: Serialize>(
 }
 
 /// Receives the only message of a stream.
-pub(super) async fn receive_message<T: DeserializeOwned>(
+pub(crate) async fn receive_message<T: DeserializeOwned>(
     stream: &mut RecvStream,
 ) -> Result<T, ProtocolError> {
     let bytes = stream
@@ -213,7 +213,7 @@ pub(super) async fn receive_message<T: DeserializeOwned>(
 }
 
 /// Receives the first message of a connection. It ends with its stream, unless it begins a tunnel.
-pub(super) async fn receive_request(
+pub(crate) async fn receive_request(
     stream: &mut RecvStream,
 ) -> Result<EnrollmentRequest, ProtocolError> {
     let tunnel = codec::encode(&EnrollmentRequest::Tunnel);

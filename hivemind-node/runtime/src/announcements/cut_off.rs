@@ -6,7 +6,7 @@ use std::time::Duration;
 use hivemind_core::wire::region::RegionName;
 use tokio::time::{Instant, sleep};
 
-use crate::handle::NodeHandle;
+use crate::NodeHandle;
 
 /// A request without an answer makes the node probe the voters at this interval. An election is
 /// shorter.

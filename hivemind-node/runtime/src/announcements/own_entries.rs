@@ -20,7 +20,7 @@ use hivemind_core::time::Timestamp;
 use serde::{Deserialize, Serialize};
 
 use super::section::{self, Notice, Notices};
-use crate::handle::event_queue::entry::Caller;
+use crate::event_queue::entry::Caller;
 
 /// An entry that has ended stays until the link has worked for this time. By then, the readers have
 /// its deletion.

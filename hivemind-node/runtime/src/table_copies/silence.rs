@@ -17,7 +17,8 @@ use hivemind_supervisor::TaskTracker;
 use tokio::sync::watch;
 use tokio::time::{sleep, timeout};
 
-use crate::handle::{NodeHandle, group_of};
+use crate::NodeHandle;
+use crate::group_calls::group_of;
 
 /// The voters are silent if a probe has no answer for this time and two round trips.
 const PATIENCE: Duration = Duration::from_secs(1);

@@ -14,10 +14,10 @@ use quinn::{Connection, SendStream};
 use serde::{Deserialize, Serialize};
 use tokio::time::timeout;
 
-use super::enrollment_client::EnrollmentClient;
-use super::protocol::{EnrollmentRequest, PieceRequest, receive_message, send_message};
-use crate::handle::NodeHandle;
-use crate::handle::run_files::LocalFile;
+use super::local_files::LocalFile;
+use crate::NodeHandle;
+use crate::rpc::client::RpcClient;
+use crate::rpc::protocol::{EnrollmentRequest, PieceRequest, receive_message, send_message};
 
 /// The maximum time for one piece within a site.
 const PIECE_TIMEOUT: Duration = Duration::from_secs(5);
@@ -91,7 +91,7 @@ impl FilePeers {
 }
 
 async fn connect(node: &NodeHandle, peer: &MemberInfo) -> Option<Connection> {
-    let client = EnrollmentClient::member(&node.identity()).ok()?;
+    let client = RpcClient::member(&node.identity()).ok()?;
     for address in &peer.addresses {
         if let Some(connection) = client.connect_to_member(*address, peer.key).await {
             return Some(connection);
@@ -101,7 +101,7 @@ async fn connect(node: &NodeHandle, peer: &MemberInfo) -> Option<Connection> {
 }
 
 /// Answers the member with this key, until it closes the connection or is not a member any more.
-pub(super) async fn share_files(
+pub(crate) async fn share_files(
     node: &NodeHandle,
     key: PublicKey,
     connection: &Connection,

@@ -9,7 +9,7 @@ use tokio::time::{Instant, sleep, timeout_at};
 
 use super::stored_copies::{CopyStates, StoredCopies};
 use super::{TableCopies, database_thread};
-use crate::handle::NodeHandle;
+use crate::NodeHandle;
 
 /// Each save is followed by a pause that keeps this rate. Of a key that changes faster, the disk
 /// gets only some values.

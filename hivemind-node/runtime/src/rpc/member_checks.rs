@@ -1,0 +1,171 @@
+//! Finds out which node responds at an address, and what it knows about the cluster.
+
+use std::collections::BTreeSet;
+use std::net::SocketAddr;
+use std::sync::Arc;
+use std::time::Duration;
+
+use hivemind_core::ids::{ClusterId, PublicKey};
+use hivemind_pki::{CertificateAuthority, NodeIdentity};
+use rustls::pki_types::CertificateDer;
+
+use super::client::{ExpectedCa, OTHER_CLUSTER, RpcClient};
+use super::enroll_error::EnrollError;
+use super::protocol::{ClusterStatus, EnrollmentRequest, EnrollmentResponse};
+
+/// The start of a node waits this long for members that may know another process with its key.
+const OWN_ADDRESSES_TIMEOUT: Duration = Duration::from_millis(500);
+
+/// Checks that a member of this cluster answers at an address, with a TLS handshake.
+///
+/// # Errors
+/// A description of the failure that continues "the address …".
+pub async fn check_reachable(
+    identity: &NodeIdentity,
+    address: SocketAddr,
+) -> Result<Option<PublicKey>, &'static str> {
+    let client =
+        RpcClient::member(identity).map_err(|_| "cannot be contacted with this certificate")?;
+    client.check_reachable(address).await
+}
+
+/// The first of these addresses at which a node answers that is not in the cluster of `authority`.
+pub(crate) async fn find_other_cluster(
+    authority: &CertificateAuthority,
+    addresses: Vec<SocketAddr>,
+) -> Option<SocketAddr> {
+    let client = Arc::new(
+        RpcClient::anonymous(ExpectedCa::Fingerprint(authority.fingerprint()))
+            .ok()?
+            .for_short_waits(),
+    );
+    let mut requests = tokio::task::JoinSet::new();
+    for address in addresses {
+        let client = Arc::clone(&client);
+        // Not supervised: it ends with this function.
+        requests.spawn(async move {
+            (client.check_reachable(address).await == Err(OTHER_CLUSTER)).then_some(address)
+        });
+    }
+    while let Some(answer) = requests.join_next().await {
+        if let Ok(Some(address)) = answer {
+            return Some(address);
+        }
+    }
+    None
+}
+
+/// Whether the member with this key answers at an address. The timeout grows with `round_trip`.
+pub(crate) async fn answers_at(
+    identity: &NodeIdentity,
+    address: SocketAddr,
+    key: PublicKey,
+    round_trip: Duration,
+) -> bool {
+    let Ok(mut client) = RpcClient::member(identity) else {
+        return false;
+    };
+    client.round_trip = round_trip;
+    client.connect_to_member(address, key).await.is_some()
+}
+
+/// Asks members for the addresses at which the cluster reaches this node. Returns the first answer.
+/// Empty if none answers soon.
+pub async fn own_addresses(identity: &NodeIdentity, members: Vec<SocketAddr>) -> Vec<SocketAddr> {
+    let Ok(client) = RpcClient::member(identity) else {
+        return Vec::new();
+    };
+    ask_for_own_addresses(client.for_short_waits(), members).await
+}
+
+/// Like [`own_addresses`], with one member and no early repetitions. All hosts of a ship may start
+/// together, and would fill its link.
+pub(crate) async fn own_addresses_aboard(
+    identity: &NodeIdentity,
+    mut members: Vec<SocketAddr>,
+) -> Vec<SocketAddr> {
+    let Ok(client) = RpcClient::member(identity) else {
+        return Vec::new();
+    };
+    members.truncate(1);
+    ask_for_own_addresses(client, members).await
+}
+
+async fn ask_for_own_addresses(client: RpcClient, members: Vec<SocketAddr>) -> Vec<SocketAddr> {
+    let client = Arc::new(client);
+    let mut requests = tokio::task::JoinSet::new();
+    for member in members {
+        let client = client.clone();
+        // Not supervised: this function waits for the result.
+        requests.spawn(async move { client.own_addresses(member).await });
+    }
+    let first = async {
+        while let Some(answer) = requests.join_next().await {
+            if let Ok(Some(addresses)) = answer {
+                return addresses;
+            }
+        }
+        Vec::new()
+    };
+    tokio::time::timeout(OWN_ADDRESSES_TIMEOUT, first)
+        .await
+        .unwrap_or_default()
+}
+
+/// Asks the members at these addresses, all at once, whether the cluster works. `roots` are the CAs
+/// that the cluster trusted. Returns the answers.
+pub async fn ask_members(
+    roots: &[CertificateDer<'static>],
+    addresses: impl IntoIterator<Item = SocketAddr>,
+) -> Result<Vec<(SocketAddr, ClusterStatus)>, EnrollError> {
+    let status = |(address, response)| match response {
+        EnrollmentResponse::Status(status) => Some((address, status)),
+        _ => None,
+    };
+    let client = RpcClient::anonymous(ExpectedCa::Roots(roots.to_vec()))?;
+    Ok(ask_all(client, addresses, EnrollmentRequest::Status)
+        .await
+        .into_iter()
+        .filter_map(status)
+        .collect())
+}
+
+pub(super) async fn ask_all(
+    client: RpcClient,
+    addresses: impl IntoIterator<Item = SocketAddr>,
+    request: EnrollmentRequest,
+) -> Vec<(SocketAddr, EnrollmentResponse)> {
+    let client = Arc::new(client);
+    let mut requests = tokio::task::JoinSet::new();
+    for address in addresses {
+        let client = client.clone();
+        let request = request.clone();
+        // Not supervised: this function waits for the result.
+        requests.spawn(async move { Some((address, client.ask(address, &request).await?)) });
+    }
+    requests.join_all().await.into_iter().flatten().collect()
+}
+
+/// The first of these addresses at which a node of this cluster hears a leader. Any CA is accepted,
+/// so use the answer only to refuse.
+///
+/// # Errors
+/// [`EnrollError`] if a socket cannot be opened.
+pub async fn find_working_member(
+    cluster: ClusterId,
+    addresses: BTreeSet<SocketAddr>,
+) -> Result<Option<SocketAddr>, EnrollError> {
+    let client = Arc::new(RpcClient::anonymous(ExpectedCa::Any)?);
+    let mut requests = tokio::task::JoinSet::new();
+    for address in addresses {
+        let client = Arc::clone(&client);
+        // Not supervised: this function waits for the result.
+        requests.spawn(async move {
+            client
+                .hears_leader(address, cluster)
+                .await
+                .then_some(address)
+        });
+    }
+    Ok(requests.join_all().await.into_iter().flatten().next())
+}
