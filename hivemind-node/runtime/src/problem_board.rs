@@ -67,7 +67,9 @@ impl ProblemBoard {
 
     /// A reporter for a part of a role, such as its `Apply`.
     pub(crate) fn reporter(&self, role: &str, part: &str) -> ProblemReporter {
-        let (board, role, source) = (self.clone(), role.to_owned(), format!("{role} {part}"));
+        let board = self.clone();
+        let source = format!("{role} {part}");
+        let role = role.to_owned();
         ProblemReporter::of_symptoms(move |mut symptoms| {
             for symptom in &mut symptoms {
                 symptom.message = format!("the role {role} reports: {}", symptom.message);

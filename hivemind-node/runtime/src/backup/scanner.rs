@@ -117,7 +117,7 @@ impl BackupScanner {
                 self.head_place = self.intact..self.intact + size;
             }
         }
-        self.intact = self.intact + size;
+        self.intact += size;
         self.buffer = Vec::new();
         Ok(())
     }

@@ -136,14 +136,14 @@ impl MachineQuery {
         match self {
             MachineQuery::Tokens { response } => drop(response.send(machine.queries().tokens())),
             MachineQuery::Admitted { response } => {
-                drop(response.send(machine.queries().enrolled_keys()))
+                let _ = response.send(machine.queries().enrolled_keys());
             }
             MachineQuery::VoterOverrides { response } => {
-                drop(response.send(machine.queries().voter_overrides()))
+                let _ = response.send(machine.queries().voter_overrides());
             }
             MachineQuery::History { response } => drop(response.send(machine.queries().history())),
             MachineQuery::AdmittedName { key, response } => {
-                drop(response.send(machine.queries().admitted_name(&key)))
+                let _ = response.send(machine.queries().admitted_name(&key));
             }
             MachineQuery::Call(call) => call(machine),
             MachineQuery::ReleasedChange(change) => change(machine),
@@ -360,32 +360,32 @@ impl PendingRequests {
         }
         match (sender, reply) {
             (ResponseSender::Publish(response), Reply::Published { seq }) => {
-                drop(response.send(Ok(seq)))
+                let _ = response.send(Ok(seq));
             }
             (ResponseSender::Publish(response), Reply::NotPublished(error)) => {
-                drop(response.send(Err(error)))
+                let _ = response.send(Err(error));
             }
             (ResponseSender::Propose(response), Reply::Proposed(outcome)) => {
-                drop(response.send(outcome))
+                let _ = response.send(outcome);
             }
             (ResponseSender::Read(response), Reply::Readable { position }) => {
-                drop(response.send(Some(position)))
+                let _ = response.send(Some(position));
             }
             (ResponseSender::Read(response), Reply::NotReadable) => drop(response.send(None)),
             (ResponseSender::ProposeToGroup(response), Reply::GroupOutcome(outcome)) => {
-                drop(response.send(outcome))
+                let _ = response.send(outcome);
             }
             (ResponseSender::ReadGroup(response), Reply::GroupRead { is_confirmed }) => {
-                drop(response.send(is_confirmed))
+                let _ = response.send(is_confirmed);
             }
             (ResponseSender::QueryGroup(response), Reply::GroupAnswer(answer)) => {
-                drop(response.send(answer))
+                let _ = response.send(answer);
             }
             (ResponseSender::ConfirmAtVoters(response), Reply::ConfirmedAtVoters { missing }) => {
-                drop(response.send(missing))
+                let _ = response.send(missing);
             }
             (ResponseSender::Recover(response), Reply::Recovered(result)) => {
-                drop(response.send(result))
+                let _ = response.send(result);
             }
             (
                 ResponseSender::ListProblems(response),

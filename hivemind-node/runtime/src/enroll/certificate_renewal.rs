@@ -1,6 +1,6 @@
 //! Renews a node's certificate after half of its lifetime, without closing connections.
 
-use std::net::IpAddr;
+use std::net::{IpAddr, SocketAddr};
 use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::{Duration, SystemTime};
@@ -149,6 +149,10 @@ impl RenewalSchedule {
         };
     }
 
+    fn renew_within(&mut self, delay: Duration) {
+        self.due_at = self.due_at.min(Instant::now() + delay);
+    }
+
     fn failed(&mut self, now: Instant) {
         self.due_at = now + self.retries.next_delay();
     }
@@ -278,7 +282,7 @@ impl CertificateRenewal {
                     known_cas = cas_of(&view);
                     self.update_trusted_cas(&known_cas.0, known_cas.1);
                     if self.is_superseded() {
-                        schedule.due_at = schedule.due_at.min(Instant::now() + self.renewal_delay(&view));
+                        schedule.renew_within(self.renewal_delay(&view));
                     }
                 }
             }
@@ -287,17 +291,9 @@ impl CertificateRenewal {
                 && self.can_upgrade_certificate(&view)
             {
                 may_upgrade = false;
-                schedule.due_at = schedule
-                    .due_at
-                    .min(Instant::now() + self.renewal_delay(&view));
+                schedule.renew_within(self.renewal_delay(&view));
             }
-            let refused = self
-                .transport
-                .stats()
-                .refused
-                .get(&ConnectionRefusal::OtherCa)
-                .copied()
-                .unwrap_or_default();
+            let refused = self.refused_handshakes();
             let missed_rotation =
                 missed_rotation.check(refused, self.time_without_leader(started), Instant::now());
             let problem = self
@@ -332,11 +328,7 @@ impl CertificateRenewal {
                 }
                 Err(error) => {
                     tracing::warn!(node = %self.name, "cannot renew the certificate: {error}");
-                    awaits_link = !self.has_quorum()
-                        && self
-                            .handle
-                            .view()
-                            .is_some_and(|view| view.cluster_state.is_aboard(view.node));
+                    awaits_link = !self.has_quorum() && self.is_aboard();
                     let distrusted = if awaits_link {
                         distrusted_server(&error)
                     } else {
@@ -345,29 +337,7 @@ impl CertificateRenewal {
                     if distrusted.is_some() || matches!(error, EnrollError::Refused(_)) {
                         paused_until = Instant::now() + REFUSED_DELAY;
                     }
-                    if let Some(address) = distrusted {
-                        distrust::report(&self.identity, address).await;
-                        self.handle.report_symptoms(
-                            "renewal",
-                            vec![Symptom::new(
-                                ProblemKind::Certificate,
-                                "distrust",
-                                DISTRUST_PROBLEM,
-                            )],
-                        );
-                    } else if self
-                        .identity
-                        .validity()
-                        .is_none_or(|validity| validity.is_renewal_overdue(SystemTime::now()))
-                    {
-                        let message = format!("cannot renew the certificate of this host: {error}");
-                        let symptom =
-                            Symptom::new(ProblemKind::Certificate, "certificate", message);
-                        self.handle.report_symptoms(
-                            "renewal",
-                            vec![symptom.explained_by([ProblemSubject::Cluster])],
-                        );
-                    }
+                    self.report_failure(&error, distrusted).await;
                     schedule.failed(Instant::now());
                     if awaits_link && !missed_rotation && paused_until <= Instant::now() {
                         schedule.due_at = Instant::now() + OFFLINE_DELAY;
@@ -375,6 +345,49 @@ impl CertificateRenewal {
                 }
             }
         }
+    }
+
+    /// Reports a problem if this node does not trust a server's CA, or if the renewal is overdue.
+    #[expect(clippy::disallowed_methods, reason = "a certificate has dates")]
+    async fn report_failure(&self, error: &EnrollError, distrusted: Option<SocketAddr>) {
+        if let Some(address) = distrusted {
+            distrust::report(&self.identity, address).await;
+            self.handle.report_symptoms(
+                "renewal",
+                vec![Symptom::new(
+                    ProblemKind::Certificate,
+                    "distrust",
+                    DISTRUST_PROBLEM,
+                )],
+            );
+        } else if self
+            .identity
+            .validity()
+            .is_none_or(|validity| validity.is_renewal_overdue(SystemTime::now()))
+        {
+            let message = format!("cannot renew the certificate of this host: {error}");
+            let symptom = Symptom::new(ProblemKind::Certificate, "certificate", message);
+            self.handle.report_symptoms(
+                "renewal",
+                vec![symptom.explained_by([ProblemSubject::Cluster])],
+            );
+        }
+    }
+
+    /// The total number of handshakes that have failed because of a CA.
+    fn refused_handshakes(&self) -> u64 {
+        self.transport
+            .stats()
+            .refused
+            .get(&ConnectionRefusal::OtherCa)
+            .copied()
+            .unwrap_or_default()
+    }
+
+    fn is_aboard(&self) -> bool {
+        self.handle
+            .view()
+            .is_some_and(|view| view.cluster_state.is_aboard(view.node))
     }
 
     /// Time since the last contact to the leader, or since the start.

@@ -12,6 +12,7 @@ use std::time::Duration;
 use hivemind_core::ids::{NodeId, PublicKey};
 use hivemind_core::internal::{ProblemSubject, Symptom};
 use hivemind_core::problem::ProblemKind;
+use hivemind_core::view::View;
 use hivemind_net::{is_local_address, is_private};
 use hivemind_transport::has_listener;
 use tokio::time::sleep;
@@ -35,18 +36,83 @@ struct OwnAddresses {
     seen: bool,
 }
 
+/// Which members a voter checks.
+struct MemberChecks {
+    /// The position of the round robin over all members.
+    last: NodeId,
+    /// The members to check, each with its number of consecutive failures.
+    failures: BTreeMap<NodeId, u32>,
+    /// The addresses that do not count as new. `None` before the first check as a voter.
+    known: Option<BTreeMap<NodeId, Vec<SocketAddr>>>,
+    /// The members that have proved their key at their known addresses.
+    verified: BTreeSet<NodeId>,
+}
+
+impl MemberChecks {
+    /// Chooses the members of the next check.
+    fn select(&mut self, view: &View) {
+        let state = &view.cluster_state;
+        let is_checked = |node: &NodeId| {
+            *node != view.node
+                && state.is_member(*node)
+                && state.can_connect(view.node, *node)
+                && !view.has_failed(*node)
+                && !view.unreachable.contains(node)
+                && state.restarting_until(*node).is_none()
+        };
+        self.failures
+            .retain(|node, _| state.is_voter(view.node) && is_checked(node));
+        if state.is_voter(view.node) && self.failures.len() < MAX_SILENT {
+            let members = state.members();
+            let next = members
+                .range((Excluded(self.last), Unbounded))
+                .chain(members.iter())
+                .find(|(node, _)| state.can_connect(view.node, **node));
+            self.last = next.map_or(NodeId::NONE, |(node, _)| *node);
+            if is_checked(&self.last) {
+                self.failures.entry(self.last).or_default();
+            }
+        }
+        if state.is_voter(view.node) {
+            // A round through a large cluster takes hours, and most wrong addresses are new.
+            let members = || state.members().values();
+            let known = self.known.get_or_insert_with(|| {
+                members()
+                    .map(|member| (member.node, member.addresses.clone()))
+                    .collect()
+            });
+            known.retain(|node, addresses| {
+                state
+                    .member(*node)
+                    .is_some_and(|member| member.addresses == *addresses)
+            });
+            self.verified.retain(|node| known.contains_key(node));
+            let new = members()
+                .filter(|member| !known.contains_key(&member.node) && is_checked(&member.node));
+            for member in new
+                .take(MAX_SILENT.saturating_sub(self.failures.len()))
+                .collect::<Vec<_>>()
+            {
+                known.insert(member.node, member.addresses.clone());
+                self.failures.entry(member.node).or_default();
+            }
+        }
+    }
+}
+
 pub(super) struct AddressMonitor {
     pub(super) handle: NodeHandle,
 }
 
 impl AddressMonitor {
     pub(super) async fn run(&self) {
-        let mut last = NodeId::NONE;
-        let mut failures: BTreeMap<NodeId, u32> = BTreeMap::new();
         let mut own = OwnAddresses::default();
-        let mut known: Option<BTreeMap<NodeId, Vec<SocketAddr>>> = None;
-        // The members that have proved their key at their known addresses.
-        let mut verified = BTreeSet::new();
+        let mut checks = MemberChecks {
+            last: NodeId::NONE,
+            failures: BTreeMap::new(),
+            known: None,
+            verified: BTreeSet::new(),
+        };
         loop {
             tokio::select! {
                 () = sleep(CHECK_INTERVAL) => {}
@@ -55,98 +121,63 @@ impl AddressMonitor {
             let Some(view) = self.handle.view() else {
                 continue;
             };
-            let state = &view.cluster_state;
-            if let Some(member) = view.member(view.node) {
-                let lost = self.lost_address(&mut own, &member.addresses).await;
-                let problem = lost.map(|ip| {
+            self.check_own_addresses(&mut own, &view).await;
+            checks.select(&view);
+            let problems = self.check_members(&mut checks, &view).await;
+            self.handle.problems.report("addresses", problems);
+        }
+    }
+
+    async fn check_own_addresses(&self, own: &mut OwnAddresses, view: &View) {
+        if let Some(member) = view.member(view.node) {
+            let lost = self.lost_address(own, &member.addresses).await;
+            let problem = lost.map(|ip| {
                     format!("this machine does not have the address {ip}, at which the other hosts try to reach it; correct `addresses` in its \
                          settings, and restart the daemon. If the settings are right already, no other \
                          host has heard of the change: add the new address of a voter to `seeds`, and restart the daemon")
                 });
-                self.handle.problems.set(
-                    ProblemKind::Unreachable,
-                    "unreachable",
-                    problem.into_iter().collect(),
+            self.handle.problems.set(
+                ProblemKind::Unreachable,
+                "unreachable",
+                problem.into_iter().collect(),
+            );
+        }
+    }
+
+    async fn check_members(&self, checks: &mut MemberChecks, view: &View) -> Vec<Symptom> {
+        let mut problems = Vec::new();
+        for node in checks.failures.keys().copied().collect::<Vec<_>>() {
+            let Some(member) = view.cluster_state.member(node) else {
+                continue;
+            };
+            // A handshake costs fifty times the bytes of a probe.
+            let still_listens =
+                checks.verified.remove(&node) && has_any_listener(&member.addresses).await;
+            if still_listens || self.answers(&member.addresses, member.key).await {
+                checks.verified.insert(node);
+                checks.failures.remove(&node);
+                continue;
+            }
+            let count = checks.failures.entry(node).or_default();
+            *count += 1;
+            if *count >= MIN_FAILURES {
+                let addresses: Vec<String> =
+                    member.addresses.iter().map(ToString::to_string).collect();
+                let message = format!(
+                    "{} does not answer at {}, although it connects to others; change `addresses` in its settings, or its firewall. If it is \
+                         behind NAT, set `behind_nat = true` in its settings, and restart it",
+                    member.name,
+                    addresses.join(", ")
+                );
+                let host = ProblemSubject::Host(member.name.to_string());
+                problems.push(
+                    Symptom::new(ProblemKind::Unreachable, "unreachable", message)
+                        .about(host.clone())
+                        .explained_by([host]),
                 );
             }
-            let is_checked = |node: &NodeId| {
-                *node != view.node
-                    && state.is_member(*node)
-                    && state.can_connect(view.node, *node)
-                    && !view.has_failed(*node)
-                    && !view.unreachable.contains(node)
-                    && state.restarting_until(*node).is_none()
-            };
-            failures.retain(|node, _| state.is_voter(view.node) && is_checked(node));
-            if state.is_voter(view.node) && failures.len() < MAX_SILENT {
-                let members = state.members();
-                let next = members
-                    .range((Excluded(last), Unbounded))
-                    .chain(members.iter())
-                    .find(|(node, _)| state.can_connect(view.node, **node));
-                last = next.map_or(NodeId::NONE, |(node, _)| *node);
-                if is_checked(&last) {
-                    failures.entry(last).or_default();
-                }
-            }
-            if state.is_voter(view.node) {
-                // A round through a large cluster takes hours, and most wrong addresses are new.
-                let members = || state.members().values();
-                let known = known.get_or_insert_with(|| {
-                    members()
-                        .map(|member| (member.node, member.addresses.clone()))
-                        .collect()
-                });
-                known.retain(|node, addresses| {
-                    state
-                        .member(*node)
-                        .is_some_and(|member| member.addresses == *addresses)
-                });
-                verified.retain(|node| known.contains_key(node));
-                let new = members()
-                    .filter(|member| !known.contains_key(&member.node) && is_checked(&member.node));
-                for member in new
-                    .take(MAX_SILENT.saturating_sub(failures.len()))
-                    .collect::<Vec<_>>()
-                {
-                    known.insert(member.node, member.addresses.clone());
-                    failures.entry(member.node).or_default();
-                }
-            }
-            let mut problems = Vec::new();
-            for node in failures.keys().copied().collect::<Vec<_>>() {
-                let Some(member) = state.member(node) else {
-                    continue;
-                };
-                // A handshake costs fifty times the bytes of a probe.
-                let still_listens =
-                    verified.remove(&node) && has_any_listener(&member.addresses).await;
-                if still_listens || self.answers(&member.addresses, member.key).await {
-                    verified.insert(node);
-                    failures.remove(&node);
-                    continue;
-                }
-                let count = failures.entry(node).or_default();
-                *count += 1;
-                if *count >= MIN_FAILURES {
-                    let addresses: Vec<String> =
-                        member.addresses.iter().map(ToString::to_string).collect();
-                    let message = format!(
-                        "{} does not answer at {}, although it connects to others; change `addresses` in its settings, or its firewall. If it is \
-                         behind NAT, set `behind_nat = true` in its settings, and restart it",
-                        member.name,
-                        addresses.join(", ")
-                    );
-                    let host = ProblemSubject::Host(member.name.to_string());
-                    problems.push(
-                        Symptom::new(ProblemKind::Unreachable, "unreachable", message)
-                            .about(host.clone())
-                            .explained_by([host]),
-                    );
-                }
-            }
-            self.handle.problems.report("addresses", problems);
         }
+        problems
     }
 
     /// The first advertised address that this machine has lost. Private addresses can be translated

@@ -189,36 +189,39 @@ fn publisher(requests: mpsc::Sender<Request>) -> Publisher {
     })
 }
 
+/// What a node consists of, besides its driver.
+pub(super) struct NodeParts {
+    pub(super) incoming: Inbox,
+    pub(super) transport: Transport,
+    pub(super) roles: StartedRoles,
+    pub(super) commands: Commands,
+    pub(super) folder: Option<PathBuf>,
+    pub(super) ca_keys: Option<Arc<CaKeyStore>>,
+    pub(super) seeds: Arc<[Seed]>,
+}
+
 /// Spawns the driver, on `protocol_runtime` if there is one, the reconcilers, and the tasks that
 /// run commands.
 pub(super) fn spawn_node(
     driver: Driver,
-    incoming: Inbox,
-    transport: Transport,
-    (roles, commands, folder): (StartedRoles, Commands, Option<PathBuf>),
-    ca_keys: Option<Arc<CaKeyStore>>,
-    seeds: Arc<[Seed]>,
+    parts: NodeParts,
     protocol_runtime: Option<&Handle>,
 ) -> Node {
     let tasks = TaskTracker::new();
-    let StartedRoles {
-        applies: started,
-        metrics,
-        handles,
-        requests_in,
-        requests,
-        problems,
-        new_problems,
-        names,
-        labels,
-    } = roles;
-    let (desired, applies) = start_reconcilers(started, &names, &problems, &tasks);
+    let NodeParts {
+        roles,
+        transport,
+        folder,
+        ..
+    } = parts;
+    let (desired, applies) =
+        start_reconcilers(roles.applies, &roles.names, &roles.problems, &tasks);
     let (shutdown_in, shutdown) = oneshot::channel();
     let (view_in, view) = watch::channel(None);
     let (status_in, driver_status) = watch::channel(driver.status());
     let (stopped_in, stopped) = watch::channel(None);
     let (executor, executor_requests) = mpsc::channel(REQUEST_QUEUE);
-    let (commands_in, commands) = watch::channel(commands);
+    let (commands_in, commands) = watch::channel(parts.commands);
     let outputs = DriverOutputs {
         view: view_in,
         status: status_in,
@@ -230,12 +233,12 @@ pub(super) fn spawn_node(
         executor,
     };
     let handle = NodeHandle {
-        requests: requests_in,
+        requests: roles.requests_in,
         view,
         driver_status,
         applies: applies.into(),
-        role_metrics: metrics.into(),
-        role_handles: handles.into(),
+        role_metrics: roles.metrics.into(),
+        role_handles: roles.handles.into(),
         stopped,
         events: outputs.events.subscriber(),
         reports: outputs.reports.subscriber(),
@@ -244,9 +247,9 @@ pub(super) fn spawn_node(
         is_ephemeral: Arc::default(),
         disk_budget: driver.disk_budget(),
         measurements: driver.measurements(),
-        problems,
-        seeds,
-        ca_keys,
+        problems: roles.problems,
+        seeds: parts.seeds,
+        ca_keys: parts.ca_keys,
         table_copies: TableCopies::new(&tasks),
         queues: Arc::new(Queues::new(&tasks)),
         announcements: Arc::default(),
@@ -279,7 +282,7 @@ pub(super) fn spawn_node(
             requests: executor_requests,
             commands,
             folder,
-            role_labels: labels,
+            role_labels: roles.labels,
         },
         &tasks,
     );
@@ -287,9 +290,9 @@ pub(super) fn spawn_node(
     let _entered = protocol_runtime.map(Handle::enter);
     driver.start(
         DriverInputs {
-            incoming,
-            requests,
-            problems: new_problems,
+            incoming: parts.incoming,
+            requests: roles.requests,
+            problems: roles.new_problems,
             shutdown,
         },
         outputs,

@@ -194,7 +194,7 @@ impl RpcClient {
                         pending.extend(new_voters.collect::<Vec<_>>());
                     }
                     Ok((EnrollmentResponse::RetryLater, _)) => {
-                        drop(results.insert(address, "cannot decide now"))
+                        results.insert(address, "cannot decide now");
                     }
                     Ok(decision) => return Ok(decision),
                     Err(ExchangeError::OtherCa) => {

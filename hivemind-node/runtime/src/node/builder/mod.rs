@@ -1,61 +1,38 @@
 //! Configures and starts a node.
 
+mod start;
+
 use std::net::{Ipv6Addr, SocketAddr};
 use std::path::PathBuf;
 use std::pin::Pin;
 use std::sync::Arc;
-use std::sync::atomic::Ordering;
 
 use hivemind_core::error::NameError;
 use hivemind_core::groups::InstalledGroup;
-use hivemind_core::ids::{ClusterId, NodeId, NodeName, SectionKind};
-use hivemind_core::internal::{Source, SourceState};
-use hivemind_core::keys::Keys;
-use hivemind_core::machine::{ClusterBootstrap, StartError, Startup};
+use hivemind_core::ids::{NodeName, SectionKind};
 use hivemind_core::regions::Region;
 use hivemind_core::role::{InstalledRole, Role};
 use hivemind_core::settings::Settings;
 use hivemind_core::view::View;
-use hivemind_core::wire::access::AdmissionPolicy;
 use hivemind_core::wire::member_info::RoleSpec;
 use hivemind_core::wire::region::RegionName;
-use hivemind_core::wire::site::{Location, SiteName};
-use hivemind_pki::node_keys::KeyError;
+use hivemind_core::wire::site::SiteName;
 use hivemind_pki::{CertificateAuthority, NodeIdentity};
 use hivemind_sections::internal::RemoteServices;
-use hivemind_sections::{HostSection, Section, Service, ServiceSection};
-use hivemind_transport::{Transport, TransportSettings};
-use ring::rand::{SecureRandom, SystemRandom};
+use hivemind_sections::{Section, Service};
+use hivemind_transport::TransportSettings;
 use tokio::runtime::Handle;
 
 use super::Node;
-use super::advertised_address::{AdvertisedAddresses, advertised_addresses, kept_aboard};
-use super::disk_monitor::DiskMonitor;
 use super::error::NodeStartError;
-use super::identity_setup::{
-    FirstCertificate, IdentitySource, PreparedIdentity, StorageLocation, check_cluster,
-    open_storage, prepare_identity, site_of_token,
-};
-use super::other_instance;
-use super::second_cluster;
-use super::service_registration::{
-    OfferedServices, Publisher, mark_as_ephemeral, moved_host_section,
-};
-use super::startup::{
-    CertificateTasks, StartedRoles, spawn_certificate_tasks, spawn_copy_monitor, spawn_node,
-    spawn_own_services_report, spawn_port_prober, spawn_registry_tasks, spawn_seed_resolver,
-    spawn_transfer_monitor,
-};
-use crate::announcements::Announcements;
+use super::identity_setup::{FirstCertificate, IdentitySource, StorageLocation};
 use crate::commands::Commands;
-use crate::driver::{Driver, DriverError, Errands};
+use crate::driver::Errands;
 use crate::enroll::JoinToken;
-use crate::event_queue::{DEFAULT_MAX_BYTES, EventQueue};
-use crate::handle::NodePublishError;
-use crate::rpc::member_checks::{own_addresses, own_addresses_aboard};
+use crate::event_queue::DEFAULT_MAX_BYTES;
 use crate::seeds::{DEFAULT_PORT, Seed};
 use crate::state_machine::{Installation, StateMachine};
-use crate::table_copies::{CopyPrefixes, CopySettings};
+use crate::table_copies::CopyPrefixes;
 
 /// Configures a node. [`Node::join`] creates a builder that needs only a join token:
 ///
@@ -119,6 +96,7 @@ impl Role for RegionHost {
 }
 
 /// A name that was passed to [`Node::join`].
+#[derive(Clone)]
 struct InvalidName {
     name: String,
     source: NameError,
@@ -427,332 +405,6 @@ impl NodeBuilder {
     fn start_boxed(self) -> Pin<Box<dyn Future<Output = Result<Node, NodeStartError>> + Send>> {
         Box::pin(self.open_and_start())
     }
-
-    async fn open_and_start(mut self) -> Result<Node, NodeStartError> {
-        let name = self
-            .name
-            .map_err(|InvalidName { name, source }| NodeStartError::Name { name, source })?;
-        let location = self
-            .storage
-            .ok_or_else(|| NodeStartError::NoStorage(name.clone()))?;
-        self.groups.extend(
-            Installation::into_groups(self.state_machines)
-                .map_err(NodeStartError::StateMachineName)?,
-        );
-        if self.is_founder {
-            let authority = CertificateAuthority::new(ClusterId(random_number()?))?;
-            let is_new = !matches!(&location, StorageLocation::Folder(folder) if crate::enroll::has_certificate(folder));
-            if is_new && !self.seeds.is_empty() {
-                second_cluster::check_seeds(&authority, &self.seeds).await?;
-            }
-            self.identity =
-                IdentitySource::DataFolder(FirstCertificate::NewCluster(authority.into()));
-            self.settings.control.admission = AdmissionPolicy::Enrolled;
-        }
-        let own_site = self
-            .site
-            .clone()
-            .or(self.settings.location().map(|location| location.site));
-        let token_site = site_of_token(&self.identity, &location, own_site.as_ref())?
-            .filter(|_| own_site.is_none());
-        if let Some(site) = self.site.or(token_site) {
-            self.settings
-                .set_location(Some(&Location::new(site, self.is_behind_nat)));
-        }
-        let is_aboard = self
-            .settings
-            .location()
-            .is_some_and(|location| location.is_behind_nat);
-        if !is_aboard {
-            self.remote_services = RemoteServices::default();
-        }
-        if is_aboard && self.voter {
-            return Err(StartError::VoterBehindNat.into());
-        }
-        let offered = OfferedServices::new(self.offers, &self.publishes)?;
-        let chooses_addresses = self.publishes.contains(&HostSection::kind());
-        if let Some(publisher) = Publisher::new(self.publishes, offered.as_ref()) {
-            self.roles.push(InstalledRole::new(publisher));
-        }
-        let folder = match &location {
-            StorageLocation::Folder(folder) => Some(folder.clone()),
-            StorageLocation::Memory => None,
-        };
-        let (storage, recovered, key) = open_storage(location, &self.identity).await?;
-        let specs: Vec<RoleSpec> = self.roles.iter().map(|role| role.spec().clone()).collect();
-        let prepared = prepare_identity(
-            self.identity,
-            &key,
-            &name,
-            folder.as_ref(),
-            &specs,
-            self.voter,
-            &self.seeds,
-        )
-        .await?;
-        let PreparedIdentity {
-            identity,
-            ca_keys,
-            first_voters,
-            is_ephemeral,
-        } = prepared;
-        let cluster = check_cluster(&identity, &recovered)?;
-        let is_new_host = !self.is_founder
-            && recovered
-                .identity
-                .as_ref()
-                .is_none_or(|stored| stored.node == NodeId::NONE);
-        // From now on the settings decide, also if they lose their site again.
-        if let Some(folder) = folder.as_ref().filter(|_| own_site.is_some()) {
-            crate::enroll::save_token_site(folder, None)?;
-        }
-        // A node that a token has admitted must not start a second cluster under the same id.
-        let was_enrolled = !first_voters.keys.is_empty();
-        let bootstrap = if self.bootstrap && !(self.is_founder && was_enrolled) {
-            Some(ClusterBootstrap {
-                cluster,
-                tag: random_number()?,
-            })
-        } else {
-            None
-        };
-        let mut seeds = self.seeds;
-        for address in first_voters.addresses.into_iter().map(Seed::from) {
-            if !seeds.contains(&address) {
-                seeds.push(address);
-            }
-        }
-
-        let depends_on_route = self.advertise.is_empty() && self.listen.ip().is_unspecified();
-        let mut advertised = advertised_addresses(self.advertise, self.listen, &seeds);
-        if let Some(folder) = folder.as_ref().filter(|_| is_aboard && depends_on_route) {
-            advertised = kept_aboard(advertised, folder);
-        }
-        // A host behind NAT must start even if its network is down.
-        let advertised = advertised
-            .or_else(|| (self.is_behind_nat || is_aboard).then(AdvertisedAddresses::default))
-            .ok_or_else(|| NodeStartError::NoAddress(name.clone()))?;
-        let features = self.settings.features.clone();
-        let transport_settings = TransportSettings {
-            features,
-            ..self.transport_settings
-        };
-        let (transport, incoming) = {
-            let _entered = self.protocol_runtime.as_ref().map(Handle::enter);
-            Transport::bind(self.listen, &identity, transport_settings)?
-        };
-        let addresses = advertised.with_port(transport.local_addr().port());
-        let publication = offered.map(|offered| offered.sections(&addresses, is_ephemeral));
-        let advertised = addresses.clone();
-        let keys: Arc<dyn Keys> = identity.keys().clone();
-        let seed = random_number()?;
-        let started_roles = match StartedRoles::start(
-            &mut self.roles,
-            &name,
-            folder.as_ref(),
-            &addresses,
-            self.retries_roles,
-        )
-        .await
-        {
-            Ok(started) => started,
-            Err(error) => {
-                drop(incoming);
-                transport.close().await;
-                return Err(error);
-            }
-        };
-        hivemind_storage::internal::disk_budget(&storage)
-            .set_min_free_bytes(self.settings.regions.min_free_bytes);
-        let reads_services = specs
-            .iter()
-            .any(|role| role.subscribes.contains(&ServiceSection::kind()));
-        let startup = Startup {
-            name: name.clone(),
-            addresses: if self.is_behind_nat && !is_aboard {
-                Vec::new()
-            } else {
-                addresses.clone()
-            },
-            roles: self.roles,
-            groups: self.groups,
-            voter_eligible: self.voter,
-            seeds: seeds.iter().filter_map(Seed::address).collect(),
-            awaits_seeds: seeds.iter().any(|seed| seed.address().is_none()),
-            first_voters: first_voters.keys,
-            bootstrap,
-            recovered,
-            settings: self.settings,
-            keys,
-            seed,
-        };
-        let cache_failure = storage.cache_failure();
-        let record_files = storage.record_files();
-        let mut driver = match Driver::new(startup, storage, self.errands) {
-            Ok(driver) => driver,
-            Err(error) => {
-                drop(incoming);
-                transport.close().await;
-                started_roles.stop().await;
-                return Err(match error {
-                    DriverError::Start(error) => error.into(),
-                    DriverError::Panicked(text) => NodeStartError::Panicked(text),
-                });
-            }
-        };
-        driver.set_remote_services(&self.remote_services);
-        let has_stored_services = driver.own_section(&HostSection::kind()).is_some();
-        driver.await_source(
-            Source::OwnServices,
-            if has_stored_services {
-                SourceState::Stored
-            } else {
-                SourceState::Missing
-            },
-        );
-        if reads_services {
-            driver.await_source(Source::Registry, SourceState::Missing);
-        }
-        if reads_services && self.keeps_silent_instances {
-            driver.await_source(Source::Ports, SourceState::Stored);
-        }
-        // The node offers its stored config as soon as it is a member, which can be long before a
-        // role publishes a new one.
-        if !chooses_addresses
-            && let Some(stored) = driver.own_section(&HostSection::kind())
-            && let Some(sections) = moved_host_section(
-                &stored,
-                &driver.addresses_of(&transport.public()),
-                &addresses,
-            )
-        {
-            driver.publish_first(sections);
-        }
-        // If the node has another address than before, or than the cluster knows, its data folder
-        // may be a copy, or there is one. The other process may still run.
-        let mut former_addresses = driver.addresses_of(&transport.public());
-        let voters = driver.voters_other_than(&transport.public());
-        let known_to_voters = if is_aboard {
-            own_addresses_aboard(&identity, voters).await
-        } else {
-            own_addresses(&identity, voters).await
-        };
-        former_addresses.extend(&known_to_voters);
-        former_addresses
-            .retain(|former| other_instance::may_listen_at(*former, transport.local_addr()));
-        former_addresses.sort_unstable();
-        former_addresses.dedup();
-        if let Some(address) = transport.find_other_instance(&former_addresses).await {
-            drop(incoming);
-            transport.close().await;
-            started_roles.stop().await;
-            return Err(NodeStartError::RunsElsewhere { name, address });
-        }
-        if known_to_voters.is_empty() {
-            driver.check_at_first_frame(former_addresses);
-        }
-        let node = spawn_node(
-            driver,
-            incoming,
-            transport,
-            (started_roles, self.commands, folder.clone()),
-            ca_keys.clone(),
-            seeds.clone().into(),
-            self.protocol_runtime.as_ref(),
-        );
-        node.handle
-            .is_ephemeral
-            .store(is_ephemeral, Ordering::Relaxed);
-        if let Some(folder) = folder.clone().filter(|_| is_ephemeral) {
-            // Not supervised: it runs once. If it fails, the cluster refuses the next start, which tries again.
-            node.tasks
-                .spawn(super::membership::remove_certificate_when_gone(
-                    node.handle.clone(),
-                    folder,
-                ));
-        }
-        if is_ephemeral {
-            node.tasks.supervise(
-                &node.handle,
-                "marks the services as ephemeral",
-                node.handle.clone(),
-                |node| Box::pin(mark_as_ephemeral(node)),
-            );
-        }
-        spawn_seed_resolver(&node, name.clone(), seeds.clone());
-        spawn_copy_monitor(&node, &advertised);
-        spawn_transfer_monitor(&node);
-        if self.is_founder {
-            node.tasks.supervise(
-                &node.handle,
-                "looks for another cluster",
-                node.handle.clone(),
-                |node| Box::pin(second_cluster::report_other_cluster(node.clone())),
-            );
-        }
-        if let Some((folder, record_files)) = folder.as_ref().zip(record_files) {
-            let monitor = DiskMonitor {
-                node: node.handle.clone(),
-                folder: folder.clone(),
-                cache_failure,
-                record_files,
-            };
-            node.tasks
-                .supervise(&node.handle, "watches the disk", monitor, |monitor| {
-                    Box::pin(monitor.run())
-                });
-            // Not supervised: it runs once. If it fails, the original stays until the next start.
-            node.tasks
-                .spawn(crate::legacy::remove_original_when_running(
-                    node.handle.clone(),
-                    folder.clone(),
-                ));
-        }
-        if reads_services && self.keeps_silent_instances {
-            spawn_port_prober(&node).await;
-        }
-        spawn_registry_tasks(&node, reads_services, self.remote_services.clone());
-        let copied = CopySettings {
-            prefixes: self.copy_prefixes,
-            remote_services: self.remote_services,
-        };
-        node.table_copies
-            .load(folder.clone(), cluster, copied, &node)
-            .await;
-        Announcements::of(&node).start(folder.as_deref(), &node.tasks);
-        if let Some(folder) = &folder {
-            EventQueue::of(&node).start(folder, self.max_queue_bytes, is_new_host || is_ephemeral);
-        }
-        if let Some(ca_keys) = ca_keys {
-            let folder = ca_keys.is_persistent().then_some(folder).flatten();
-            let rng_seed = random_number()?;
-            let certify_addresses = self.certify_addresses;
-            spawn_certificate_tasks(
-                &node,
-                CertificateTasks {
-                    name,
-                    identity,
-                    ca_keys,
-                    folder,
-                    seeds,
-                    rng_seed,
-                    certify_addresses,
-                },
-            );
-        }
-        if let Some(sections) = publication {
-            match node.publish(sections).await {
-                // A node that has stopped says why itself.
-                Ok(_) | Err(NodePublishError::Stopped) => {}
-                Err(error) => {
-                    node.stop().await;
-                    return Err(error.into());
-                }
-            }
-        }
-        spawn_own_services_report(&node);
-        Ok(node)
-    }
 }
 
 impl std::fmt::Debug for NodeBuilder {
@@ -767,12 +419,4 @@ impl std::fmt::Debug for NodeBuilder {
             .field("roles", &self.roles)
             .finish_non_exhaustive()
     }
-}
-
-fn random_number() -> Result<u64, KeyError> {
-    let mut bytes = [0; 8];
-    SystemRandom::new()
-        .fill(&mut bytes)
-        .map_err(|_| KeyError::NoRandomness)?;
-    Ok(u64::from_be_bytes(bytes))
 }

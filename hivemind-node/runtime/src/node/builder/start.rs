@@ -1,0 +1,520 @@
+//! Starts a node. The order matters:
+//!
+//! 1. Open the storage, and load or request the certificate.
+//! 2. Bind the port, which completes the advertised addresses.
+//! 3. Start the roles, and create the state machine from the stored data.
+//! 4. Look for another process with the same key. The driver does not run yet, so a copy of a data
+//!    directory that is found here has sent no protocol message.
+//! 5. Spawn the driver and the background tasks.
+//!
+//! If step 3 or 4 fails, the port is closed and the roles are stopped before the error is returned.
+
+use std::mem;
+use std::net::SocketAddr;
+use std::path::PathBuf;
+use std::sync::Arc;
+use std::sync::atomic::Ordering;
+
+use hivemind_core::ids::{ClusterId, NodeId, NodeName, PublicKey};
+use hivemind_core::internal::{Source, SourceState};
+use hivemind_core::machine::{ClusterBootstrap, StartError, Startup};
+use hivemind_core::role::InstalledRole;
+use hivemind_core::storage::RecoveredState;
+use hivemind_core::wire::access::AdmissionPolicy;
+use hivemind_core::wire::member_info::RoleSpec;
+use hivemind_core::wire::site::Location;
+use hivemind_pki::node_keys::KeyError;
+use hivemind_pki::{CertificateAuthority, NodeIdentity};
+use hivemind_sections::internal::RemoteServices;
+use hivemind_sections::{HostSection, Section, ServiceSection};
+use hivemind_storage::Storage;
+use hivemind_transport::{Transport, TransportSettings};
+use ring::rand::{SecureRandom, SystemRandom};
+use tokio::runtime::Handle;
+
+use super::{InvalidName, NodeBuilder};
+use crate::announcements::Announcements;
+use crate::driver::{Driver, DriverError};
+use crate::enroll::ca_key_store::CaKeyStore;
+use crate::event_queue::EventQueue;
+use crate::handle::NodePublishError;
+use crate::node::Node;
+use crate::node::advertised_address::{AdvertisedAddresses, advertised_addresses, kept_aboard};
+use crate::node::disk_monitor::DiskMonitor;
+use crate::node::error::NodeStartError;
+use crate::node::identity_setup::{
+    FirstCertificate, IdentitySource, PreparedIdentity, StorageLocation, check_cluster,
+    open_storage, prepare_identity, site_of_token,
+};
+use crate::node::other_instance;
+use crate::node::second_cluster;
+use crate::node::service_registration::{
+    OfferedServices, Publisher, mark_as_ephemeral, moved_host_section,
+};
+use crate::node::startup::{
+    CertificateTasks, NodeParts, StartedRoles, spawn_certificate_tasks, spawn_copy_monitor,
+    spawn_node, spawn_own_services_report, spawn_port_prober, spawn_registry_tasks,
+    spawn_seed_resolver, spawn_transfer_monitor,
+};
+use crate::rpc::member_checks::{own_addresses, own_addresses_aboard};
+use crate::seeds::Seed;
+use crate::state_machine::Installation;
+use crate::table_copies::CopySettings;
+
+/// What the start knows about the node once it has its certificate.
+struct Profile {
+    name: NodeName,
+    /// `None` if the node keeps everything in memory.
+    folder: Option<PathBuf>,
+    cluster: ClusterId,
+    identity: NodeIdentity,
+    ca_keys: Option<Arc<CaKeyStore>>,
+    first_voters: Vec<PublicKey>,
+    is_ephemeral: bool,
+    /// Whether it joins a cluster for the first time.
+    is_new_host: bool,
+    /// Whether one of its roles subscribes to services.
+    reads_services: bool,
+}
+
+impl NodeBuilder {
+    pub(super) async fn open_and_start(mut self) -> Result<Node, NodeStartError> {
+        let name = self
+            .name
+            .clone()
+            .map_err(|InvalidName { name, source }| NodeStartError::Name { name, source })?;
+        let location = self
+            .storage
+            .take()
+            .ok_or_else(|| NodeStartError::NoStorage(name.clone()))?;
+        self.groups.extend(
+            Installation::into_groups(mem::take(&mut self.state_machines))
+                .map_err(NodeStartError::StateMachineName)?,
+        );
+
+        if self.is_founder {
+            self.prepare_new_cluster(&location).await?;
+        }
+        let has_own_site = self.site.is_some() || self.settings.location().is_some();
+        self.choose_site(&location)?;
+        let offered = OfferedServices::new(mem::take(&mut self.offers), &self.publishes)?;
+        if let Some(publisher) = Publisher::new(self.publishes.clone(), offered.as_ref()) {
+            self.roles.push(InstalledRole::new(publisher));
+        }
+
+        let (profile, storage, recovered) = self.open(name, location).await?;
+        // From now on the settings decide, also if they lose their site again.
+        if has_own_site && let Some(folder) = &profile.folder {
+            crate::enroll::save_token_site(folder, None)?;
+        }
+        let cache_failure = storage.cache_failure();
+        let record_files = storage.record_files();
+        let (node, addresses) = self.launch(&profile, storage, recovered).await?;
+        let publication = offered.map(|offered| offered.sections(&addresses, profile.is_ephemeral));
+        self.spawn_monitors(&node, &profile, &addresses);
+        if let Some((folder, record_files)) = profile.folder.as_ref().zip(record_files) {
+            let monitor = DiskMonitor {
+                node: node.handle.clone(),
+                folder: folder.clone(),
+                cache_failure,
+                record_files,
+            };
+            node.tasks
+                .supervise(&node.handle, "watches the disk", monitor, |monitor| {
+                    Box::pin(monitor.run())
+                });
+            // Not supervised: it runs once. If it fails, the original stays until the next start.
+            node.tasks
+                .spawn(crate::legacy::remove_original_when_running(
+                    node.handle.clone(),
+                    folder.clone(),
+                ));
+        }
+        self.spawn_data_tasks(&node, &profile).await;
+        if let Some(ca_keys) = profile.ca_keys {
+            let tasks = CertificateTasks {
+                name: profile.name,
+                identity: profile.identity,
+                folder: if ca_keys.is_persistent() {
+                    profile.folder
+                } else {
+                    None
+                },
+                ca_keys,
+                seeds: self.seeds,
+                rng_seed: random_number()?,
+                certify_addresses: self.certify_addresses,
+            };
+            spawn_certificate_tasks(&node, tasks);
+        }
+
+        if let Some(sections) = publication {
+            match node.publish(sections).await {
+                // A node that has stopped says why itself.
+                Ok(_) | Err(NodePublishError::Stopped) => {}
+                Err(error) => {
+                    node.stop().await;
+                    return Err(error.into());
+                }
+            }
+        }
+        spawn_own_services_report(&node);
+        Ok(node)
+    }
+
+    async fn prepare_new_cluster(
+        &mut self,
+        location: &StorageLocation,
+    ) -> Result<(), NodeStartError> {
+        let authority = CertificateAuthority::new(ClusterId(random_number()?))?;
+        let is_new = !matches!(location, StorageLocation::Folder(folder) if crate::enroll::has_certificate(folder));
+        if is_new && !self.seeds.is_empty() {
+            second_cluster::check_seeds(&authority, &self.seeds).await?;
+        }
+        self.identity = IdentitySource::DataFolder(FirstCertificate::NewCluster(authority.into()));
+        self.settings.control.admission = AdmissionPolicy::Enrolled;
+        Ok(())
+    }
+
+    /// Takes the site from the builder, the settings or the join token, in this order.
+    fn choose_site(&mut self, location: &StorageLocation) -> Result<(), NodeStartError> {
+        let own_site = self
+            .site
+            .clone()
+            .or(self.settings.location().map(|location| location.site));
+        let token_site = site_of_token(&self.identity, location, own_site.as_ref())?
+            .filter(|_| own_site.is_none());
+        if let Some(site) = self.site.take().or(token_site) {
+            self.settings
+                .set_location(Some(&Location::new(site, self.is_behind_nat)));
+        }
+        if !self.is_aboard() {
+            self.remote_services = RemoteServices::default();
+        }
+        if self.is_aboard() && self.voter {
+            return Err(StartError::VoterBehindNat.into());
+        }
+        Ok(())
+    }
+
+    fn is_aboard(&self) -> bool {
+        self.settings
+            .location()
+            .is_some_and(|location| location.is_behind_nat)
+    }
+
+    /// Opens the storage, gets the certificate, and adds the voters of the enrollment to the seeds.
+    async fn open(
+        &mut self,
+        name: NodeName,
+        location: StorageLocation,
+    ) -> Result<(Profile, Storage, RecoveredState), NodeStartError> {
+        let source = mem::replace(
+            &mut self.identity,
+            IdentitySource::DataFolder(FirstCertificate::None),
+        );
+        let folder = match &location {
+            StorageLocation::Folder(folder) => Some(folder.clone()),
+            StorageLocation::Memory => None,
+        };
+        let (storage, recovered, key) = open_storage(location, &source).await?;
+        let specs: Vec<RoleSpec> = self.roles.iter().map(|role| role.spec().clone()).collect();
+        let prepared = prepare_identity(
+            source,
+            &key,
+            &name,
+            folder.as_ref(),
+            &specs,
+            self.voter,
+            &self.seeds,
+        )
+        .await?;
+        let PreparedIdentity {
+            identity,
+            ca_keys,
+            first_voters,
+            is_ephemeral,
+        } = prepared;
+        let cluster = check_cluster(&identity, &recovered)?;
+        let is_new_host = !self.is_founder
+            && recovered
+                .identity
+                .as_ref()
+                .is_none_or(|stored| stored.node == NodeId::NONE);
+        for address in first_voters.addresses.into_iter().map(Seed::from) {
+            if !self.seeds.contains(&address) {
+                self.seeds.push(address);
+            }
+        }
+
+        let reads_services = specs
+            .iter()
+            .any(|role| role.subscribes.contains(&ServiceSection::kind()));
+        let profile = Profile {
+            name,
+            folder,
+            cluster,
+            identity,
+            ca_keys,
+            first_voters: first_voters.keys,
+            is_ephemeral,
+            is_new_host,
+            reads_services,
+        };
+        Ok((profile, storage, recovered))
+    }
+
+    fn cluster_bootstrap(&self, profile: &Profile) -> Result<Option<ClusterBootstrap>, KeyError> {
+        // A node that a token has admitted must not start a second cluster under the same id.
+        let was_enrolled = !profile.first_voters.is_empty();
+        if !self.bootstrap || (self.is_founder && was_enrolled) {
+            return Ok(None);
+        }
+        Ok(Some(ClusterBootstrap {
+            cluster: profile.cluster,
+            tag: random_number()?,
+        }))
+    }
+
+    fn choose_addresses(&self, profile: &Profile) -> Result<AdvertisedAddresses, NodeStartError> {
+        let depends_on_route = self.advertise.is_empty() && self.listen.ip().is_unspecified();
+        let mut advertised = advertised_addresses(self.advertise.clone(), self.listen, &self.seeds);
+        if self.is_aboard()
+            && depends_on_route
+            && let Some(folder) = &profile.folder
+        {
+            advertised = kept_aboard(advertised, folder);
+        }
+        // A host behind NAT must start even if its network is down.
+        advertised
+            .or_else(|| (self.is_behind_nat || self.is_aboard()).then(AdvertisedAddresses::default))
+            .ok_or_else(|| NodeStartError::NoAddress(profile.name.clone()))
+    }
+
+    /// Binds the port, and starts the roles and the driver. Also returns the advertised addresses.
+    async fn launch(
+        &mut self,
+        profile: &Profile,
+        storage: Storage,
+        recovered: RecoveredState,
+    ) -> Result<(Node, Vec<SocketAddr>), NodeStartError> {
+        let bootstrap = self.cluster_bootstrap(profile)?;
+        let advertised = self.choose_addresses(profile)?;
+        let transport_settings = TransportSettings {
+            features: self.settings.features.clone(),
+            ..self.transport_settings.clone()
+        };
+        let (transport, incoming) = {
+            let _entered = self.protocol_runtime.as_ref().map(Handle::enter);
+            Transport::bind(self.listen, &profile.identity, transport_settings)?
+        };
+        let addresses = advertised.with_port(transport.local_addr().port());
+
+        let seed = random_number()?;
+        let started_roles = match StartedRoles::start(
+            &mut self.roles,
+            &profile.name,
+            profile.folder.as_ref(),
+            &addresses,
+            self.retries_roles,
+        )
+        .await
+        {
+            Ok(started) => started,
+            Err(error) => {
+                drop(incoming);
+                transport.close().await;
+                return Err(error);
+            }
+        };
+        hivemind_storage::internal::disk_budget(&storage)
+            .set_min_free_bytes(self.settings.regions.min_free_bytes);
+        let is_aboard = self.is_aboard();
+        let startup = Startup {
+            name: profile.name.clone(),
+            addresses: if self.is_behind_nat && !is_aboard {
+                Vec::new()
+            } else {
+                addresses.clone()
+            },
+            roles: mem::take(&mut self.roles),
+            groups: mem::take(&mut self.groups),
+            voter_eligible: self.voter,
+            seeds: self.seeds.iter().filter_map(Seed::address).collect(),
+            awaits_seeds: self.seeds.iter().any(|seed| seed.address().is_none()),
+            first_voters: profile.first_voters.clone(),
+            bootstrap,
+            recovered,
+            settings: self.settings.clone(),
+            keys: profile.identity.keys().clone(),
+            seed,
+        };
+        let mut driver = match Driver::new(startup, storage, self.errands.take()) {
+            Ok(driver) => driver,
+            Err(error) => {
+                drop(incoming);
+                transport.close().await;
+                started_roles.stop().await;
+                return Err(match error {
+                    DriverError::Start(error) => error.into(),
+                    DriverError::Panicked(text) => NodeStartError::Panicked(text),
+                });
+            }
+        };
+        self.prepare_services(&mut driver, profile, &addresses);
+
+        if let Some(address) =
+            find_other_instance(&mut driver, &transport, &profile.identity, is_aboard).await
+        {
+            drop(incoming);
+            transport.close().await;
+            started_roles.stop().await;
+            return Err(NodeStartError::RunsElsewhere {
+                name: profile.name.clone(),
+                address,
+            });
+        }
+        let parts = NodeParts {
+            incoming,
+            transport,
+            roles: started_roles,
+            commands: mem::take(&mut self.commands),
+            folder: profile.folder.clone(),
+            ca_keys: profile.ca_keys.clone(),
+            seeds: self.seeds.clone().into(),
+        };
+        let node = spawn_node(driver, parts, self.protocol_runtime.as_ref());
+        node.handle
+            .is_ephemeral
+            .store(profile.is_ephemeral, Ordering::Relaxed);
+        Ok((node, addresses))
+    }
+
+    /// Tells the driver which sources of services to wait for, and corrects the stored addresses.
+    fn prepare_services(&self, driver: &mut Driver, profile: &Profile, addresses: &[SocketAddr]) {
+        driver.set_remote_services(&self.remote_services);
+        let has_stored_services = driver.own_section(&HostSection::kind()).is_some();
+        driver.await_source(
+            Source::OwnServices,
+            if has_stored_services {
+                SourceState::Stored
+            } else {
+                SourceState::Missing
+            },
+        );
+        if profile.reads_services {
+            driver.await_source(Source::Registry, SourceState::Missing);
+        }
+        if profile.reads_services && self.keeps_silent_instances {
+            driver.await_source(Source::Ports, SourceState::Stored);
+        }
+        let chooses_addresses = self.publishes.contains(&HostSection::kind());
+        // The node offers its stored config as soon as it is a member, which can be long before a
+        // role publishes a new one.
+        if !chooses_addresses
+            && let Some(stored) = driver.own_section(&HostSection::kind())
+            && let Some(sections) = moved_host_section(
+                &stored,
+                &driver.addresses_of(&profile.identity.public()),
+                addresses,
+            )
+        {
+            driver.publish_first(sections);
+        }
+    }
+
+    /// Spawns the tasks that watch the node's membership and connections.
+    fn spawn_monitors(&self, node: &Node, profile: &Profile, addresses: &[SocketAddr]) {
+        if profile.is_ephemeral
+            && let Some(folder) = profile.folder.clone()
+        {
+            // Not supervised: it runs once. If it fails, the cluster refuses the next start, which tries again.
+            node.tasks
+                .spawn(crate::node::membership::remove_certificate_when_gone(
+                    node.handle.clone(),
+                    folder,
+                ));
+        }
+        if profile.is_ephemeral {
+            node.tasks.supervise(
+                &node.handle,
+                "marks the services as ephemeral",
+                node.handle.clone(),
+                |node| Box::pin(mark_as_ephemeral(node)),
+            );
+        }
+        spawn_seed_resolver(node, profile.name.clone(), self.seeds.clone());
+        spawn_copy_monitor(node, addresses);
+        spawn_transfer_monitor(node);
+        if self.is_founder {
+            node.tasks.supervise(
+                &node.handle,
+                "looks for another cluster",
+                node.handle.clone(),
+                |node| Box::pin(second_cluster::report_other_cluster(node.clone())),
+            );
+        }
+    }
+
+    /// Starts service discovery, the copies of tables, the announcements and the event queue.
+    async fn spawn_data_tasks(&mut self, node: &Node, profile: &Profile) {
+        if profile.reads_services && self.keeps_silent_instances {
+            spawn_port_prober(node).await;
+        }
+        spawn_registry_tasks(node, profile.reads_services, self.remote_services.clone());
+        let copied = CopySettings {
+            prefixes: mem::take(&mut self.copy_prefixes),
+            remote_services: self.remote_services.clone(),
+        };
+        node.table_copies
+            .load(profile.folder.clone(), profile.cluster, copied, node)
+            .await;
+        Announcements::of(node).start(profile.folder.as_deref(), &node.tasks);
+        if let Some(folder) = &profile.folder {
+            EventQueue::of(node).start(
+                folder,
+                self.max_queue_bytes,
+                profile.is_new_host || profile.is_ephemeral,
+            );
+        }
+    }
+}
+
+/// Returns the address of another process with this node's key.
+///
+/// If the node has another address than before, or than the cluster knows, its data directory may
+/// be a copy, or have been copied. The other process may still run.
+async fn find_other_instance(
+    driver: &mut Driver,
+    transport: &Transport,
+    identity: &NodeIdentity,
+    is_aboard: bool,
+) -> Option<SocketAddr> {
+    let mut former_addresses = driver.addresses_of(&transport.public());
+    let voters = driver.voters_other_than(&transport.public());
+    let known_to_voters = if is_aboard {
+        own_addresses_aboard(identity, voters).await
+    } else {
+        own_addresses(identity, voters).await
+    };
+    former_addresses.extend(&known_to_voters);
+    former_addresses
+        .retain(|former| other_instance::may_listen_at(*former, transport.local_addr()));
+    former_addresses.sort_unstable();
+    former_addresses.dedup();
+    if let Some(address) = transport.find_other_instance(&former_addresses).await {
+        return Some(address);
+    }
+    if known_to_voters.is_empty() {
+        driver.check_at_first_frame(former_addresses);
+    }
+    None
+}
+
+fn random_number() -> Result<u64, KeyError> {
+    let mut bytes = [0; 8];
+    SystemRandom::new()
+        .fill(&mut bytes)
+        .map_err(|_| KeyError::NoRandomness)?;
+    Ok(u64::from_be_bytes(bytes))
+}
