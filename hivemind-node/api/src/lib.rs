@@ -27,6 +27,9 @@ pub mod internal {
     pub use crate::lock_name::{LockName, LockNameError};
     pub use crate::lock_turn::LockTurn;
     pub use crate::model::integer::decode_body;
+
+    /// A response with a backup has this header for each host that did not send a missing region.
+    pub const BACKUP_FAILURE: &str = "hivemind-backup-failure";
 }
 
 /// The default port of the HTTP API.

@@ -139,9 +139,12 @@ pub mod internal {
         RegionBackupError, add_to_upload, head_for_upload, plan_region_restore, start_region_backup,
     };
     pub use crate::backup::sealed_text::MIN_PASSPHRASE;
+    pub use crate::backup::stream::backup_failures;
     pub use crate::driver::ProtocolRuntime;
     pub use crate::pipeline::max_piece;
+    pub use crate::rpc::error::RpcError;
     pub use crate::rpc::member_checks::find_working_member;
+    pub use crate::rpc::tunnel::try_open_tunnel;
     pub use crate::runs::upload::Upload;
     pub use hivemind_storage::internal::{DiskBudget, DiskUse};
 

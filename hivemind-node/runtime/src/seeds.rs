@@ -89,7 +89,13 @@ pub(crate) async fn resolve_all(seeds: &[Seed]) -> Vec<SocketAddr> {
         .join_all()
         .await
         .into_iter()
-        .filter_map(|(number, found)| Some((number, found.ok()?)))
+        .filter_map(|(number, found)| match found {
+            Ok(addresses) => Some((number, addresses)),
+            Err(error) => {
+                tracing::debug!(seed = %seeds[number], %error, "cannot resolve a seed");
+                None
+            }
+        })
         .collect();
     found.sort_unstable_by_key(|(number, _)| *number);
     found

@@ -125,6 +125,8 @@ async fn try_addresses(
                 busy.push(address);
             }
             Err(reason) => {
+                let elapsed = started.elapsed();
+                tracing::debug!(%address, ?reason, ?elapsed, "cannot connect to a peer");
                 shared
                     .counters
                     .dial_failures
@@ -300,18 +302,21 @@ async fn shake_hands(
         }
         None => shared.endpoint.connect(address, SERVER_NAME),
     };
-    let mut connecting = dialed.map_err(|_| ConnectionRefusal::Handshake)?;
+    let refusal = move |error: quinn::ConnectionError| {
+        tracing::debug!(%address, %error, "a handshake failed");
+        refusal_reason(&error)
+    };
+    let mut connecting = dialed
+        .inspect_err(|error| tracing::debug!(%address, %error, "cannot dial an address"))
+        .map_err(|_| ConnectionRefusal::Handshake)?;
     let server_hello = async move {
-        connecting
-            .handshake_data()
-            .await
-            .map_err(|error| refusal_reason(&error))?;
+        connecting.handshake_data().await.map_err(refusal)?;
         Ok(connecting)
     };
     let connecting = first_answer(shared, address, server_hello).await?;
     let limit = extended_timeout(shared.settings.handshake_timeout, started.elapsed());
     let connect = async {
-        let connection = connecting.await.map_err(|error| refusal_reason(&error))?;
+        let connection = connecting.await.map_err(refusal)?;
         exchange_hellos(connection, &shared.hello).await
     };
     let established = timeout(limit, connect)

@@ -1,12 +1,14 @@
 //! `hivemind region`.
 
-use hivemind_node::http::model::{PermissionsResult, Region, Regions};
+use std::net::UdpSocket;
+
+use hivemind_node::http::model::{Members, PermissionsResult, Region, Regions};
 use hivemind_test_support::host::Host;
 use serde_json::Value;
 
 #[test]
 fn a_region_keeps_its_records_on_the_hosts_that_take_part() {
-    let (voter, _daemon) = Host::first_voter();
+    let (voter, mut daemon) = Host::first_voter();
     let region = |arguments: &[&str]| voter.hivemind(&[&["region"], arguments].concat());
     let created = region(&["create", "eu", "--voters", "1"]);
     assert!(
@@ -89,7 +91,12 @@ fn a_region_keeps_its_records_on_the_hosts_that_take_part() {
         "{in_log:?}"
     );
 
+    let members: Members = voter.hivemind(&["members", "--json"]).json();
+    let web1 = members.members.iter().find(|member| member.name == "web1");
+    let address = web1.unwrap().addresses[0].to_string();
     drop(other_daemon);
+    // Like a firewall, this socket swallows all packets. A closed port times out too.
+    let _firewall = UdpSocket::bind(&address);
     let incomplete = voter.hivemind(&[
         "backup",
         "--force",
@@ -104,6 +111,12 @@ fn a_region_keeps_its_records_on_the_hosts_that_take_part() {
         saved,
         "the last complete backup stays"
     );
+    let logged = daemon.wait_for_log("cannot fetch a region for a backup");
+    for message in [&incomplete.stderr, &logged] {
+        for fact in ["web1", address.as_str(), "UDP", "timed out", "firewall"] {
+            assert!(message.contains(fact), "no {fact} in: {message}");
+        }
+    }
     region(&["delete", "eu", "--yes"]).success();
     let missing = voter.hivemind(&["kv", "get", "settings/colour", "--region", "eu"]);
     assert!(

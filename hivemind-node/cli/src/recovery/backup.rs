@@ -107,7 +107,7 @@ impl CreateArgs {
                 "--copy with --region needs --data-dir".to_owned(),
             )),
             Some(name) => Ok(Source::Region(client, name.clone())),
-            None => Ok(Source::Node(client, options)),
+            None => Ok(Source::Node(client, options, Vec::new())),
         }
     }
 
@@ -159,7 +159,7 @@ impl Findings {
         let mut warnings = Vec::new();
         match source {
             // A copy of `global` is set aside without the other regions.
-            Source::Node(_, options) if options.copy.is_some() => missing.clear(),
+            Source::Node(_, options, _) if options.copy.is_some() => missing.clear(),
             Source::Node(..) | Source::Region(..) => {}
             Source::Folders(folders) => {
                 warnings.clone_from(&folders.warnings);
@@ -338,10 +338,16 @@ fn lacks_regions(source: &Source, missing: &[String], place: &str) -> CliError {
             missing.join(", ")
         ));
     }
+    let mut causes = String::new();
+    if let Source::Node(_, _, failures) = source {
+        for failure in failures {
+            causes += &format!("\n  {failure}");
+        }
+    }
     CliError::Refused(format!(
         "the regions {} have no majority, or their voters do not answer or are repairing their copies; see \
          `hivemind region show NAME`, and run this command again. If `hivemind problems` names an entry that panics, stop these voters, \
-         and read their data folders with --data-dir. Everything else is in {place}",
+         and read their data folders with --data-dir. Everything else is in {place}{causes}",
         missing.join(", ")
     ))
 }
@@ -350,7 +356,7 @@ fn lacks_regions(source: &Source, missing: &[String], place: &str) -> CliError {
 /// that is known to be right.
 async fn report_disputes(source: &Source, printer: &Printer) -> Option<String> {
     let disputed = match source {
-        Source::Node(client, _) => disputed_groups(client, None).await,
+        Source::Node(client, ..) => disputed_groups(client, None).await,
         Source::Region(client, name) => disputed_groups(client, Some(name)).await,
         Source::Folders(_) => return None,
     };
@@ -371,7 +377,7 @@ async fn report_disputes(source: &Source, printer: &Printer) -> Option<String> {
 
 /// Lets the metrics show the time of the backup.
 async fn confirm_saved(source: &Source, printer: &Printer) {
-    if let Source::Node(client, BackupOptions { copy: None, .. }) = source
+    if let Source::Node(client, BackupOptions { copy: None, .. }, _) = source
         && let Err(error) = client.post::<IgnoredAny>("/api/v1/backup/saved", &()).await
     {
         printer.note(&format!(

@@ -6,6 +6,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
 use age::Encryptor;
+use hivemind_api::internal::BACKUP_FAILURE;
 use hivemind_api::model::BackupOptions;
 use hivemind_core::internal::RegionBackup;
 use hivemind_core::size_text;
@@ -23,7 +24,8 @@ const MAX_SAVED_FILES: usize = 10_000;
 
 /// Where a backup comes from.
 pub(super) enum Source {
-    Node(Box<ApiClient>, BackupOptions),
+    /// A voter. After the download, the list says why it could not fetch some regions.
+    Node(Box<ApiClient>, BackupOptions, Vec<String>),
     /// A node that sends only this region.
     Region(Box<ApiClient>, RegionName),
     Folders(Box<OfflineSource>),
@@ -44,8 +46,8 @@ impl Download<'_> {
         write: impl FnMut(&[u8]) -> Result<(), CliError>,
     ) -> Result<BackupFile, CliError> {
         match source {
-            Source::Node(client, options) => {
-                self.receive(client, "/api/v1/backup", options.clone(), write)
+            Source::Node(client, options, failures) => {
+                self.receive(client, "/api/v1/backup", options.clone(), failures, write)
                     .await
             }
             Source::Region(client, name) => {
@@ -54,6 +56,7 @@ impl Download<'_> {
                         client,
                         &format!("/api/v1/regions/{name}/backup"),
                         BackupOptions::default(),
+                        &mut Vec::new(),
                         write,
                     )
                     .await?;
@@ -96,6 +99,7 @@ impl Download<'_> {
         client: &ApiClient,
         path: &str,
         options: BackupOptions,
+        failures: &mut Vec<String>,
         mut write: impl FnMut(&[u8]) -> Result<(), CliError>,
     ) -> Result<BackupFile, CliError> {
         let Download {
@@ -117,6 +121,12 @@ impl Download<'_> {
                 },
             )
             .await?;
+        *failures = response
+            .headers
+            .get_all(BACKUP_FAILURE)
+            .iter()
+            .filter_map(|failure| Some(failure.to_str().ok()?.to_owned()))
+            .collect();
         let total = response
             .headers
             .get("content-length")

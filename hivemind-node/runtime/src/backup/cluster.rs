@@ -1,6 +1,7 @@
 //! Creates backups of the cluster on a voter.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::fmt::Display;
 use std::sync::Arc;
 
 use hivemind_core::ids::{GroupId, NodeId};
@@ -62,6 +63,26 @@ impl<E: Into<NodeBackupError>> From<E> for StartBackupError {
     }
 }
 
+/// What a backup gets from the hosts of other regions, besides their snapshots.
+#[derive(Default)]
+struct Fetched {
+    files: VecDeque<FileSource>,
+    failures: BTreeMap<GroupId, Vec<String>>,
+}
+
+impl Fetched {
+    /// Logs a failure, and keeps it for the user. `error` begins with the name of the host.
+    fn report_failure(&mut self, view: &View, group: GroupId, error: &dyn Display) {
+        let region = match view.cluster_state.regions().get(&group) {
+            Some(region) => region.name.to_string(),
+            None => group.to_string(),
+        };
+        tracing::warn!(%region, "cannot fetch a region for a backup from {error}");
+        let failure = format!("cannot fetch the region {region} from {error}");
+        self.failures.entry(group).or_default().push(failure);
+    }
+}
+
 impl NodeHandle {
     /// The content of a backup file with the current state of the cluster, or with the state in a
     /// copy of `global` that this node has set aside. If there is a passphrase, it contains the
@@ -95,10 +116,15 @@ impl NodeHandle {
             .await
             .expect("encoding neither panics nor is aborted");
         let (mut backup, own) = encoded.map_err(StartBackupError::Damaged)?;
-        let mut files = VecDeque::new();
+        let mut fetched = Fetched::default();
         if is_current {
-            backup = self.add_other_regions(backup, &mut files).await?;
+            backup = self.add_other_regions(backup, &mut fetched).await?;
         }
+        let Fetched {
+            mut files,
+            mut failures,
+        } = fetched;
+        failures.retain(|group, _| !backup.snapshots.contains_key(group));
         // Other voters wait only for some minutes, so their files come first.
         files.extend(own.into_iter().map(FileSource::Own));
         files.retain(|file| saved.insert(file.id().to_string()));
@@ -116,7 +142,9 @@ impl NodeHandle {
                 backup,
             }
             .encode(has_enabled_feature);
-            Ok(BackupStream::new(head.into(), files))
+            let mut stream = BackupStream::new(head.into(), files);
+            stream.failures = failures.into_values().flatten().collect();
+            Ok(stream)
         };
         tokio::task::spawn_blocking(encode)
             .await
@@ -176,7 +204,7 @@ impl NodeHandle {
     async fn add_other_regions(
         &self,
         mut backup: Backup,
-        files: &mut VecDeque<FileSource>,
+        fetched: &mut Fetched,
     ) -> Result<Backup, NodeBackupError> {
         let Some(view) = self.view() else {
             return Ok(backup);
@@ -191,10 +219,10 @@ impl NodeHandle {
             if !region.has_started {
                 hosts.extend(&region.leaving);
             }
-            backup = self.add_from(&hosts, group, backup, files, &view).await;
+            backup = self.add_from(&hosts, group, backup, fetched, &view).await;
         }
         for (group, hosts) in self.hosts_of_fixed_groups(&view).await? {
-            backup = self.add_from(&hosts, group, backup, files, &view).await;
+            backup = self.add_from(&hosts, group, backup, fetched, &view).await;
             // No reader of the file could tell that it is missing.
             if !backup.snapshots.contains_key(&group) {
                 return Err(BackupError::GroupUnavailable(group).into());
@@ -250,7 +278,7 @@ impl NodeHandle {
         hosts: &[NodeId],
         group: GroupId,
         mut backup: Backup,
-        files: &mut VecDeque<FileSource>,
+        fetched: &mut Fetched,
         view: &View,
     ) -> Backup {
         let identity = self.identity();
@@ -263,7 +291,7 @@ impl NodeHandle {
                     continue;
                 };
                 backup.snapshots.insert(group, snapshot);
-                files.extend(own.into_iter().map(FileSource::Own));
+                fetched.files.extend(own.into_iter().map(FileSource::Own));
                 break;
             }
             let Some(host) = view
@@ -272,25 +300,37 @@ impl NodeHandle {
             else {
                 continue;
             };
-            let Some((bytes, remote)) = RemoteRegion::fetch(&identity, host, group).await else {
-                continue;
+            let (bytes, remote) = match RemoteRegion::fetch(&identity, host, group).await {
+                Ok(region) => region,
+                Err(error) => {
+                    fetched.report_failure(view, group, &error);
+                    continue;
+                }
             };
             let add = move || {
                 let known = backup.files();
-                // The next host may have valid data.
-                let _ = backup.add_region(group, bytes.into());
-                (&backup.files() - &known, backup)
+                let result = backup.add_region(group, bytes.into());
+                (result.map(|()| &backup.files() - &known), backup)
             };
             let (added, extended) = tokio::task::spawn_blocking(add)
                 .await
                 .expect("decoding neither panics nor is aborted");
+            backup = extended;
+            let added = match added {
+                Ok(added) => added,
+                // The next host may have valid data.
+                Err(error) => {
+                    let error = format!("{}: invalid snapshot: {error}", host.name);
+                    fetched.report_failure(view, group, &error);
+                    continue;
+                }
+            };
             let remote = Arc::new(remote);
-            files.extend(
+            fetched.files.extend(
                 added
                     .into_iter()
                     .map(|id| FileSource::Remote(Arc::clone(&remote), id)),
             );
-            backup = extended;
         }
         backup
     }

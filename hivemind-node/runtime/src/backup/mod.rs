@@ -14,7 +14,7 @@ pub(crate) mod remote_region;
 mod restored_voter;
 mod scanner;
 pub(crate) mod sealed_text;
-mod stream;
+pub(crate) mod stream;
 pub(crate) mod uploads;
 
 use bytes::Bytes;

@@ -18,7 +18,9 @@ use crate::enroll::ca_key_store;
 /// The CA with which the node of a data folder has issued certificates. `None` if it is missing or
 /// damaged.
 fn stored_ca(folder: &Path) -> Option<CertificateAuthority> {
-    CertificateAuthority::load(&folder.join(ca_key_store::FOLDER)).ok()?
+    CertificateAuthority::load(&folder.join(ca_key_store::FOLDER))
+        .inspect_err(|error| tracing::debug!(%error, "cannot load the stored CA"))
+        .ok()?
 }
 
 /// The CAs that the node of a data folder has trusted. `None` if no certificate of one can be read.

@@ -15,7 +15,7 @@ use ring::rand::{SystemRandom, generate};
 use thiserror::Error;
 use tokio::task::spawn_blocking;
 
-use super::region_fetch::{FetchError, RegionFetch};
+use super::region_fetch::{FetchError, RegionFetch, describe_host};
 use super::region_source::own_backup;
 use super::{BackupFile, BackupStream};
 use crate::NodeHandle;
@@ -41,9 +41,9 @@ pub enum RegionBackupError {
     )]
     NoFeature,
     #[error(
-        "no voter of the region answers; try again when `hivemind members` shows one as reachable, or run this on one of them"
+        "no voter of the region answers: {0}; try again when `hivemind members` shows one as reachable, or run this on one of them"
     )]
-    NoAnswer,
+    NoAnswer(String),
     #[error("no voter of the region has a readable copy; see `hivemind problems`")]
     NoCopy,
     #[error(
@@ -85,7 +85,7 @@ pub async fn start_region_backup(
     }
     let mut hosts: Vec<NodeId> = region.members().filter(|host| *host != view.node).collect();
     if !hosts.is_empty() && hosts.iter().all(|host| state.has_failed(*host)) {
-        return Err(RegionBackupError::NoAnswer);
+        return Err(no_answer(view, &region.name, &hosts));
     }
     // A new voter may still lack records.
     hosts.sort_by_key(|host| {
@@ -117,14 +117,29 @@ pub async fn start_region_backup(
         .await
         {
             Ok(fetch) => return Ok(BackupStream::fetched(fetch)),
-            Err(FetchError::Failed) => hosts.retain(|other| *other != host),
+            Err(FetchError::Failed) => {
+                let error = format!("{}: {}", describe_host(view, host), FetchError::Failed);
+                tracing::warn!(region = %region.name, "cannot fetch a region for a backup from {error}");
+                hosts.retain(|other| *other != host);
+            }
             Err(FetchError::Silent) => {
                 hosts.rotate_left(1);
                 silent_attempts += 1;
             }
         }
     }
-    Err(RegionBackupError::NoAnswer)
+    Err(no_answer(view, &region.name, &hosts))
+}
+
+/// Logs and returns that these hosts do not respond.
+fn no_answer(view: &View, region: &RegionName, hosts: &[NodeId]) -> RegionBackupError {
+    let hosts: Vec<String> = hosts
+        .iter()
+        .map(|host| describe_host(view, *host))
+        .collect();
+    let error = format!("{}: {}", hosts.join(", "), FetchError::Silent);
+    tracing::warn!(%region, "cannot fetch a region for a backup from {error}");
+    RegionBackupError::NoAnswer(error)
 }
 
 /// The last part of an upload. The files of records come before it.

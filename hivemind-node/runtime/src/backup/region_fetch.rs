@@ -7,11 +7,13 @@
 use std::time::Duration;
 
 use bytes::Bytes;
-use hivemind_core::ids::GroupId;
+use hivemind_core::ids::{GroupId, NodeId};
 use hivemind_core::internal::{BackupMessage, BackupStep, BackupTransfer};
 use hivemind_core::machine::MachineInput;
 use hivemind_core::storage::FileError;
+use hivemind_core::view::View;
 use hivemind_records::internal::{Piece, PieceSize};
+use thiserror::Error;
 use tokio::sync::broadcast;
 use tokio::time::{Instant, timeout};
 
@@ -23,10 +25,25 @@ pub(super) const MAX_SILENCE: Duration = Duration::from_mins(8);
 const ANSWER_TIME: Duration = Duration::from_secs(8);
 
 /// Why a host sends no backup.
-#[derive(Clone, Copy, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Error)]
 pub(super) enum FetchError {
+    #[error("timed out (the host or its link is down, or a firewall blocks it)")]
     Silent,
+    #[error("the host has restarted, or cannot read its replica")]
     Failed,
+}
+
+/// The name of a host for messages, with its address if this node can connect to it.
+pub(super) fn describe_host(view: &View, host: NodeId) -> String {
+    let Some(member) = view.member(host) else {
+        return format!("node {host}");
+    };
+    match member.addresses.first() {
+        Some(address) if view.cluster_state.can_connect(view.node, host) => {
+            format!("{} at {address} (UDP)", member.name)
+        }
+        _ => member.name.to_string(),
+    }
 }
 
 pub(super) struct RegionFetch {
@@ -73,12 +90,10 @@ impl RegionFetch {
         if self.received >= self.size {
             return Ok(None);
         }
-        let Ok(Ok(bytes)) = timeout(MAX_SILENCE, self.fetch_piece()).await else {
-            return Err(FileError::Failed(
-                "the host of the region has lost its link, has restarted, or cannot read its copy"
-                    .to_owned(),
-            ));
-        };
+        let bytes = timeout(MAX_SILENCE, self.fetch_piece())
+            .await
+            .unwrap_or(Err(FetchError::Silent))
+            .map_err(|cause| self.file_error(cause))?;
         self.received += bytes.len() as u64;
         if self.received == self.size {
             self.send(BackupStep::Wanted {
@@ -88,6 +103,14 @@ impl RegionFetch {
             .await;
         }
         Ok(Some(bytes))
+    }
+
+    fn file_error(&self, cause: FetchError) -> FileError {
+        let host = match self.node.view() {
+            Some(view) => describe_host(&view, self.transfer.host),
+            None => format!("node {}", self.transfer.host),
+        };
+        FileError::Failed(format!("cannot fetch it from {host}: {cause}"))
     }
 
     async fn fetch_piece(&mut self) -> Result<Bytes, FetchError> {

@@ -41,6 +41,7 @@ pub(super) async fn own_backup(
             let (mut backup, files) = spawn_blocking(|| source.try_encode_with_files())
                 .await
                 .ok()?
+                .inspect_err(|error| tracing::warn!("cannot send a region for a backup: {error}"))
                 .ok()?;
             (backup.snapshots.remove(&group)?, files)
         }

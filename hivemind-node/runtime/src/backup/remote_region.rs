@@ -7,14 +7,14 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 
 use bytes::Bytes;
-use hivemind_core::ids::{GroupId, PublicKey};
+use hivemind_core::ids::{GroupId, NodeName};
 use hivemind_core::storage::{File, FileError, FileId, FileReader};
 use hivemind_core::wire::member_info::MemberInfo;
 use hivemind_pki::NodeIdentity;
-use quinn::{Connection, RecvStream, SendStream, VarInt};
-use tokio::time::timeout;
+use quinn::{Connection, RecvStream, SendStream, VarInt, WriteError};
 
 use crate::rpc::client::RpcClient;
+use crate::rpc::error::{Cause, RpcError, within};
 use crate::rpc::protocol::{BACKUP_TIMEOUT, EnrollmentRequest, receive_message, send_message};
 
 /// The maximum size of the snapshot of a region.
@@ -22,6 +22,7 @@ const MAX_SNAPSHOT_BYTES: usize = 1 << 30;
 
 /// The connection to a voter that has sent a snapshot. It keeps the files until this is dropped.
 pub(crate) struct RemoteRegion {
+    peer: NodeName,
     connection: Connection,
     _client: RpcClient,
 }
@@ -34,68 +35,65 @@ pub(crate) struct RemoteFile {
 }
 
 impl RemoteRegion {
-    /// The snapshot of a region. `None` if the voter does not send it.
+    /// Fetches the snapshot of a region from the first address of a voter that sends it.
     pub(crate) async fn fetch(
         identity: &NodeIdentity,
         voter: &MemberInfo,
         group: GroupId,
-    ) -> Option<(Vec<u8>, Self)> {
+    ) -> Result<(Vec<u8>, Self), RpcError> {
+        let mut error = RpcError::new(&voter.name);
         for &address in &voter.addresses {
-            if let Ok(Some(found)) = timeout(
+            match within(
                 BACKUP_TIMEOUT,
-                Self::fetch_at(identity, (address, voter.key), group),
+                Self::fetch_at(identity, voter, address, group),
             )
             .await
             {
-                return Some(found);
+                Ok(fetched) => return Ok(fetched),
+                Err(cause) => error.add(address, cause),
             }
         }
-        None
+        Err(error)
     }
 
     async fn fetch_at(
         identity: &NodeIdentity,
-        (address, key): (SocketAddr, PublicKey),
+        voter: &MemberInfo,
+        address: SocketAddr,
         group: GroupId,
-    ) -> Option<(Vec<u8>, Self)> {
+    ) -> Result<(Vec<u8>, Self), Cause> {
         // The voter reads all files with removed records before it sends the first byte.
-        let client = RpcClient::member(identity).ok()?.with_keep_alive();
+        let client = RpcClient::member(identity)?.with_keep_alive();
         let region = RemoteRegion {
-            connection: client.connect_to_member(address, key).await?,
+            peer: voter.name.clone(),
+            connection: client.connect_to_member(address, voter.key).await?,
             _client: client,
         };
-        let mut receive = region.ask(&EnrollmentRequest::RegionBackup(group)).await?;
-        Some((
-            receive
-                .read_to_end(MAX_SNAPSHOT_BYTES)
-                .await
-                .ok()
-                .filter(|bytes| !bytes.is_empty())?,
-            region,
-        ))
+        let mut receive = region
+            .request(&EnrollmentRequest::RegionBackup(group))
+            .await?;
+        let snapshot = receive.read_to_end(MAX_SNAPSHOT_BYTES).await?;
+        if snapshot.is_empty() {
+            return Err(Cause::Closed);
+        }
+        Ok((snapshot, region))
     }
 
-    async fn ask(&self, request: &impl serde::Serialize) -> Option<RecvStream> {
-        let (mut send, receive) = self.connection.open_bi().await.ok()?;
-        send_message(&mut send, request)
-            .await
-            .ok()
-            .map(|()| receive)
+    async fn request(&self, request: &impl serde::Serialize) -> Result<RecvStream, Cause> {
+        let (mut send, receive) = self.connection.open_bi().await?;
+        send_message(&mut send, request).await?;
+        Ok(receive)
     }
 
-    fn silence(&self) -> FileError {
-        FileError::Failed(format!(
-            "the voter at {} does not send it",
-            self.connection.remote_address()
-        ))
+    fn file_error(&self, cause: Cause) -> FileError {
+        let error = RpcError::at(&self.peer, self.connection.remote_address(), cause);
+        FileError::Failed(format!("cannot fetch it from {error}"))
     }
 
     pub(crate) async fn file(self: Arc<Self>, id: FileId) -> Result<RemoteFile, FileError> {
-        let receive = timeout(BACKUP_TIMEOUT, self.ask(&id))
+        let receive = within(BACKUP_TIMEOUT, self.request(&id))
             .await
-            .ok()
-            .flatten()
-            .ok_or_else(|| self.silence())?;
+            .map_err(|cause| self.file_error(cause))?;
         Ok(RemoteFile {
             region: self,
             receive,
@@ -114,10 +112,8 @@ impl RemoteFile {
     /// `None` at the end.
     pub(crate) async fn next_chunk(&mut self) -> Result<Option<Bytes>, FileError> {
         let mut chunk = vec![0; self.missing.min(FileReader::CHUNK_BYTES as u64) as usize];
-        let read = timeout(BACKUP_TIMEOUT, self.receive.read_exact(&mut chunk)).await;
-        read.ok()
-            .and_then(Result::ok)
-            .ok_or_else(|| self.region.silence())?;
+        let read = within(BACKUP_TIMEOUT, self.receive.read_exact(&mut chunk)).await;
+        read.map_err(|cause| self.region.file_error(cause))?;
         self.missing -= chunk.len() as u64;
         Ok(Some(Bytes::from(chunk)).filter(|chunk| !chunk.is_empty()))
     }
@@ -130,46 +126,36 @@ pub(crate) async fn send_region(
     mut send: SendStream,
     snapshot: Bytes,
     files: &[Arc<dyn File>],
-) -> Option<()> {
-    timeout(BACKUP_TIMEOUT, send.write_chunk(snapshot))
-        .await
-        .ok()?
-        .ok()?;
+) -> Result<(), Cause> {
+    within(BACKUP_TIMEOUT, send.write_chunk(snapshot)).await?;
     loop {
-        send.finish().ok()?;
-        let (next, mut receive) = timeout(BACKUP_TIMEOUT, connection.accept_bi())
-            .await
-            .ok()?
-            .ok()?;
-        let id: FileId = timeout(BACKUP_TIMEOUT, receive_message(&mut receive))
-            .await
-            .ok()?
-            .ok()?;
+        send.finish().map_err(WriteError::from)?;
+        let (next, mut receive) = within(BACKUP_TIMEOUT, connection.accept_bi()).await?;
+        let id: FileId = within(BACKUP_TIMEOUT, receive_message(&mut receive)).await?;
         let mut reader = Box::new(FileReader::new(Arc::clone(
-            files.iter().find(|file| file.id() == id)?,
+            files
+                .iter()
+                .find(|file| file.id() == id)
+                .ok_or(Cause::InvalidMessage)?,
         )));
         send = next;
         loop {
-            let read = tokio::task::spawn_blocking(move || (reader.next_chunk(), reader))
-                .await
-                .ok()?;
-            let chunk = read
-                .0
-                .inspect_err(|error| tracing::error!("cannot send a region for a backup: {error}"))
-                .ok()?;
+            let read = tokio::task::spawn_blocking(move || (reader.next_chunk(), reader)).await;
+            let (chunk, returned) = read.map_err(|error| Cause::Local(error.to_string()))?;
+            let chunk = chunk.map_err(|error| {
+                tracing::error!("cannot send a region for a backup: {error}");
+                Cause::Local(error.to_string())
+            })?;
             let Some(chunk) = chunk else { break };
-            timeout(BACKUP_TIMEOUT, send.write_chunk(chunk))
-                .await
-                .ok()?
-                .ok()?;
-            reader = read.1;
+            within(BACKUP_TIMEOUT, send.write_chunk(chunk)).await?;
+            reader = returned;
         }
     }
 }
 
 #[cfg(test)]
 mod tests {
-    use hivemind_core::ids::{ClusterId, NodeName};
+    use hivemind_core::ids::ClusterId;
     use hivemind_pki::CertificateAuthority;
 
     use super::*;
@@ -223,12 +209,12 @@ mod tests {
         assert!(
             RemoteRegion::fetch(&voter.handle().identity(), member, group)
                 .await
-                .is_some()
+                .is_ok()
         );
         assert!(
             RemoteRegion::fetch(&host.handle().identity(), member, group)
                 .await
-                .is_none()
+                .is_err()
         );
     }
 }

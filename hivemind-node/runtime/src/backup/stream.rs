@@ -48,6 +48,12 @@ pub struct BackupStream {
     pub head: Bytes,
     files: VecDeque<FileSource>,
     reading: Option<Reading>,
+    pub(super) failures: Vec<String>,
+}
+
+/// Why regions are missing from a backup: one message for each host that did not send one.
+pub fn backup_failures(backup: &BackupStream) -> &[String] {
+    &backup.failures
 }
 
 impl BackupStream {
@@ -56,6 +62,7 @@ impl BackupStream {
             head,
             files,
             reading: None,
+            failures: Vec::new(),
         }
     }
 
@@ -64,6 +71,7 @@ impl BackupStream {
             head: Bytes::new(),
             files: VecDeque::new(),
             reading: Some(Reading::Fetched(Box::new(fetch))),
+            failures: Vec::new(),
         }
     }
 

@@ -194,13 +194,14 @@ impl CaKeySync {
                 .collect::<Vec<_>>(),
         );
         addresses.truncate(MAX_VOTERS);
-        let (response, _) = client
+        let (response, server) = client
             .request(
                 &addresses,
                 |_| EnrollmentRequest::CaKey { ca: digest },
                 REQUEST_TIMEOUT,
             )
             .await?;
+        tracing::debug!(address = %server.address, "got a response to the request for the CA key");
         let pem = match response {
             EnrollmentResponse::CaKey { pem } => pem,
             EnrollmentResponse::Refused(refusal) => return Err(EnrollError::Refused(refusal)),

@@ -541,6 +541,9 @@ impl CertificateRenewal {
             Some(_) if is_clock_behind(validity) => self
                 .ask_voters()
                 .await
+                .inspect_err(
+                    |error| tracing::debug!(%error, "no other voter renews the certificate"),
+                )
                 .map_err(|_| EnrollError::ClockBehind)?,
             Some(ca) if is_clock_ahead(validity) => {
                 let had_quorum = self.has_quorum();

@@ -109,7 +109,9 @@ impl SeedResolver {
                         "cannot resolve the seed {}: {error}; using the other seeds, and retrying later", resolved.seed
                     );
                 }
-                Err(_) => {}
+                Err(error) => {
+                    tracing::debug!(seed = %resolved.seed, %error, "cannot resolve a seed")
+                }
             }
         }
     }

@@ -103,7 +103,11 @@ impl<T: Serialize + DeserializeOwned> CheckedOutbox<T> {
     }
 
     fn intact_batch(&mut self, limit: usize) -> Option<Vec<Option<T>>> {
-        let batch = self.outbox.batch().ok()?;
+        let batch = self
+            .outbox
+            .batch()
+            .inspect_err(|error| tracing::debug!(%error, "cannot read an outbox"))
+            .ok()?;
         if batch.events.is_empty() && self.count() > 0 {
             return None;
         }

@@ -17,7 +17,7 @@ use hivemind_transport::{
     peer_public_key, round_trip,
 };
 use quinn::crypto::rustls::QuicClientConfig;
-use quinn::{ClientConfig, Connection, ConnectionError, Endpoint, TransportConfig, VarInt};
+use quinn::{ClientConfig, Connection, Endpoint, TransportConfig, VarInt};
 use rustls::CertificateError;
 use rustls::crypto::WebPkiSupportedAlgorithms;
 use rustls::crypto::ring::default_provider;
@@ -25,6 +25,7 @@ use rustls::pki_types::{CertificateDer, PrivateKeyDer, PrivatePkcs8KeyDer, UnixT
 use tokio::time::{Instant, timeout};
 
 use super::enroll_error::EnrollError;
+use super::error::{Cause, is_tls_alert, within};
 use super::protocol::{
     EnrollmentRequest, EnrollmentResponse, MAX_VOTERS, channel_binding, receive_message,
     send_message,
@@ -159,6 +160,7 @@ impl RpcClient {
         let dual = Endpoint::client((Ipv6Addr::UNSPECIFIED, 0).into());
         let endpoint = dual
             .or_else(|_no_ipv6| Endpoint::client((Ipv4Addr::UNSPECIFIED, 0).into()))
+            .inspect_err(|error| tracing::debug!(%error, "cannot open a UDP socket for a call"))
             .map_err(EnrollError::Socket)?;
         Ok(RpcClient {
             expected_ca,
@@ -197,14 +199,13 @@ impl RpcClient {
                         results.insert(address, "cannot decide now");
                     }
                     Ok(decision) => return Ok(decision),
-                    Err(ExchangeError::OtherCa) => {
+                    Err(Cause::OtherCa) => {
                         other_cluster.get_or_insert(address);
                         results.insert(address, OTHER_CLUSTER);
                     }
-                    Err(ExchangeError::CertificateRejected) => {
-                        drop(results.insert(address, "rejects the certificate of this node"))
+                    Err(cause) => {
+                        results.insert(address, summary(&cause));
                     }
-                    Err(ExchangeError::NoResponse(why)) => drop(results.insert(address, why)),
                 }
                 if Instant::now() >= deadline {
                     break;
@@ -294,9 +295,10 @@ impl RpcClient {
                 connection.close(VarInt::from_u32(0), b"");
                 Ok(key)
             }
-            Err(ExchangeError::OtherCa) => Err(OTHER_CLUSTER),
-            Err(ExchangeError::CertificateRejected) => Err("rejects the certificate of this node"),
-            Err(ExchangeError::NoResponse(why)) => Err(why),
+            Err(cause) => {
+                tracing::debug!(%address, %cause, "cannot connect to a node");
+                Err(summary(&cause))
+            }
         }
     }
 
@@ -332,16 +334,19 @@ impl RpcClient {
             .await;
     }
 
-    /// Connects to the member with this key. `None` if it does not answer.
+    /// Connects to the member with this key.
     pub(crate) async fn connect_to_member(
         &self,
         address: SocketAddr,
         key: PublicKey,
-    ) -> Option<Connection> {
-        self.connect(&self.config, address, CONNECT_TIMEOUT + self.round_trip)
-            .await
-            .ok()
-            .filter(|connection| peer_public_key(connection) == Some(key))
+    ) -> Result<Connection, Cause> {
+        let connection = self
+            .connect(&self.config, address, CONNECT_TIMEOUT + self.round_trip)
+            .await?;
+        if peer_public_key(&connection) != Some(key) {
+            return Err(Cause::OtherMember);
+        }
+        Ok(connection)
     }
 
     /// Asks one member for the addresses at which the cluster reaches this node. `None` if it does
@@ -360,12 +365,10 @@ impl RpcClient {
         config: &ClientConfig,
         address: SocketAddr,
         patience: Duration,
-    ) -> Result<Connection, ExchangeError> {
-        let connecting = self
+    ) -> Result<Connection, Cause> {
+        let mut connecting = self
             .endpoint
-            .connect_with(config.clone(), address, "hivemind");
-        let mut connecting =
-            connecting.map_err(|_| ExchangeError::NoResponse("is not a valid address"))?;
+            .connect_with(config.clone(), address, "hivemind")?;
         let started = Instant::now();
         let connected = match timeout(patience, connecting.handshake_data())
             .await
@@ -373,7 +376,7 @@ impl RpcClient {
         {
             Ok(Ok(())) => Ok(connecting),
             Ok(Err(error)) => Err(error),
-            Err(_elapsed) => return Err(ExchangeError::NoResponse(SILENT)),
+            Err(_elapsed) => return Err(Cause::ConnectTimeout),
         };
         match timeout(
             extended_timeout(CONNECT_TIMEOUT, started.elapsed()),
@@ -381,9 +384,9 @@ impl RpcClient {
         )
         .await
         {
-            Err(_elapsed) => Err(ExchangeError::NoResponse(SILENT)),
-            Ok(Err(error)) if is_other_ca_error(&error) => Err(ExchangeError::OtherCa),
-            Ok(Err(_)) => Err(ExchangeError::NoResponse("refuses the connection")),
+            Err(_elapsed) => Err(Cause::HandshakeTimeout),
+            Ok(Err(error)) if is_other_ca_error(&error) => Err(Cause::OtherCa),
+            Ok(Err(error)) => Err(Cause::Refused(error)),
             Ok(Ok(connection)) => Ok(connection),
         }
     }
@@ -393,17 +396,18 @@ impl RpcClient {
         address: SocketAddr,
         patience: Duration,
         create_request: impl Fn(&VerifiedServer) -> EnrollmentRequest,
-    ) -> Result<(EnrollmentResponse, VerifiedServer), ExchangeError> {
+    ) -> Result<(EnrollmentResponse, VerifiedServer), Cause> {
         let result = self
             .request_with(&self.config, address, patience, &create_request)
             .await;
-        match &self.anonymous_config {
-            Some(anonymous_config) if matches!(result, Err(ExchangeError::CertificateRejected)) => {
+        let result = match &self.anonymous_config {
+            Some(anonymous_config) if matches!(result, Err(Cause::CertificateRejected)) => {
                 self.request_with(anonymous_config, address, patience, &create_request)
                     .await
             }
             Some(_) | None => result,
-        }
+        };
+        result.inspect_err(|cause| tracing::debug!(%address, %cause, "a call to a node failed"))
     }
 
     async fn request_with(
@@ -412,27 +416,25 @@ impl RpcClient {
         address: SocketAddr,
         patience: Duration,
         create_request: impl Fn(&VerifiedServer) -> EnrollmentRequest,
-    ) -> Result<(EnrollmentResponse, VerifiedServer), ExchangeError> {
+    ) -> Result<(EnrollmentResponse, VerifiedServer), Cause> {
         let connection = self.connect(config, address, patience).await?;
         let result = match self.verified_server(&connection, address) {
             Some(server) => {
                 let limit = extended_timeout(RESPONSE_TIMEOUT, round_trip(&connection));
-                let response =
-                    timeout(limit, exchange(&connection, &create_request(&server))).await;
-                response.ok().flatten().map(|response| (response, server))
+                let response = within(limit, exchange(&connection, &create_request(&server))).await;
+                response.map(|response| (response, server))
             }
-            None => None,
+            None => Err(Cause::InvalidMessage),
         };
         // The server checks the client certificate only after the client's handshake is complete.
         let is_refused = connection
             .close_reason()
-            .is_some_and(|error| is_handshake_error(&error));
+            .is_some_and(|error| is_tls_alert(&error));
         connection.close(VarInt::from_u32(0), b"");
-        result.ok_or(if is_refused {
-            ExchangeError::CertificateRejected
-        } else {
-            ExchangeError::NoResponse("did not decide in time")
-        })
+        match result {
+            Err(_) if is_refused => Err(Cause::CertificateRejected),
+            result => result,
+        }
     }
 
     /// Returns the identity of the server, which the TLS verifier has accepted.
@@ -491,24 +493,26 @@ fn client_config(
     )))
 }
 
-/// Returns whether the server closed the connection with a TLS alert.
-fn is_handshake_error(error: &ConnectionError) -> bool {
-    matches!(error, ConnectionError::ConnectionClosed(close) if (0x100..0x200).contains(&u64::from(close.error_code)))
-}
-
 async fn exchange(
     connection: &Connection,
     request: &EnrollmentRequest,
-) -> Option<EnrollmentResponse> {
-    let (mut send, mut receive) = connection.open_bi().await.ok()?;
-    send_message(&mut send, request).await.ok()?;
-    receive_message(&mut receive).await.ok()
+) -> Result<EnrollmentResponse, Cause> {
+    let (mut send, mut receive) = connection.open_bi().await?;
+    send_message(&mut send, request).await?;
+    receive_message(&mut receive).await
 }
 
-enum ExchangeError {
-    OtherCa,
-    CertificateRejected,
-    NoResponse(&'static str),
+/// The cause as a text that continues "the address …". [`EnrollError::NoDecision`] has only these
+/// fixed texts; the debug log has the details.
+fn summary(cause: &Cause) -> &'static str {
+    match cause {
+        Cause::InvalidAddress(_) => "is not a valid address",
+        Cause::ConnectTimeout | Cause::HandshakeTimeout => SILENT,
+        Cause::Refused(_) => "refuses the connection",
+        Cause::OtherCa => OTHER_CLUSTER,
+        Cause::CertificateRejected => "rejects the certificate of this node",
+        _ => "did not decide in time",
+    }
 }
 
 /// Accepts the certificates of all members of the expected cluster.

@@ -66,7 +66,11 @@ pub(crate) async fn answers_at(
         return false;
     };
     client.round_trip = round_trip;
-    client.connect_to_member(address, key).await.is_some()
+    client
+        .connect_to_member(address, key)
+        .await
+        .inspect_err(|cause| tracing::debug!(%address, %cause, "cannot connect to a member"))
+        .is_ok()
 }
 
 /// Asks members for the addresses at which the cluster reaches this node. Returns the first answer.

@@ -13,6 +13,7 @@
 
 pub(crate) mod client;
 pub(crate) mod enroll_error;
+pub(crate) mod error;
 pub(crate) mod member_checks;
 pub(crate) mod protocol;
 pub(crate) mod region_copies;

@@ -13,9 +13,11 @@ use hivemind_core::wire::codec;
 use hivemind_core::wire::command::Refusal;
 use hivemind_core::wire::region::RegionName;
 use hivemind_core::wire::target_tree::TargetProof;
-use quinn::{Connection, RecvStream, SendStream};
+use quinn::{Connection, RecvStream, SendStream, WriteError};
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
+
+use super::error::Cause;
 
 pub(crate) const MAX_MESSAGE_LENGTH: usize = 16 << 10;
 /// Maximum number of certificates in a response: the node's own, and the cross certificate of the
@@ -186,51 +188,31 @@ pub(crate) fn channel_binding(connection: &Connection) -> Option<Digest256> {
     Some(Digest256(binding))
 }
 
-/// The peer sent an invalid message, or the connection was lost.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct ProtocolError;
-
 pub(crate) async fn send_message<T: Serialize>(
     stream: &mut SendStream,
     message: &T,
-) -> Result<(), ProtocolError> {
-    stream
-        .write_all(&codec::encode(message))
-        .await
-        .map_err(|_| ProtocolError)?;
-    stream.finish().map_err(|_| ProtocolError)
+) -> Result<(), Cause> {
+    stream.write_all(&codec::encode(message)).await?;
+    Ok(stream.finish().map_err(WriteError::from)?)
 }
 
 /// Receives the only message of a stream.
 pub(crate) async fn receive_message<T: DeserializeOwned>(
     stream: &mut RecvStream,
-) -> Result<T, ProtocolError> {
-    let bytes = stream
-        .read_to_end(MAX_RESPONSE_LENGTH)
-        .await
-        .map_err(|_| ProtocolError)?;
-    codec::decode::<T, MAX_RESPONSE_LENGTH>(&bytes).map_err(|_| ProtocolError)
+) -> Result<T, Cause> {
+    let bytes = stream.read_to_end(MAX_RESPONSE_LENGTH).await?;
+    codec::decode::<T, MAX_RESPONSE_LENGTH>(&bytes).map_err(|_| Cause::InvalidMessage)
 }
 
 /// Receives the first message of a connection. It ends with its stream, unless it begins a tunnel.
-pub(crate) async fn receive_request(
-    stream: &mut RecvStream,
-) -> Result<EnrollmentRequest, ProtocolError> {
+pub(crate) async fn receive_request(stream: &mut RecvStream) -> Result<EnrollmentRequest, Cause> {
     let tunnel = codec::encode(&EnrollmentRequest::Tunnel);
     let mut bytes = vec![0; tunnel.len()];
-    stream
-        .read_exact(&mut bytes)
-        .await
-        .map_err(|_| ProtocolError)?;
+    stream.read_exact(&mut bytes).await?;
     if bytes != tunnel {
-        bytes.extend(
-            stream
-                .read_to_end(MAX_MESSAGE_LENGTH)
-                .await
-                .map_err(|_| ProtocolError)?,
-        );
+        bytes.extend(stream.read_to_end(MAX_MESSAGE_LENGTH).await?);
     }
-    codec::decode::<_, MAX_MESSAGE_LENGTH>(&bytes).map_err(|_| ProtocolError)
+    codec::decode::<_, MAX_MESSAGE_LENGTH>(&bytes).map_err(|_| Cause::InvalidMessage)
 }
 
 #[cfg(test)]

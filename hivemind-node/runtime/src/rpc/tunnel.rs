@@ -16,9 +16,10 @@ use hivemind_core::wire::member_info::MemberInfo;
 use hivemind_transport::{extended_timeout, round_trip};
 use quinn::{Connection, RecvStream, SendStream, VarInt};
 use tokio::sync::mpsc;
-use tokio::time::timeout;
+use tokio::time::{Instant, timeout, timeout_at};
 
 use super::client::RpcClient;
+use super::error::{Cause, RpcError, within};
 use super::protocol::EnrollmentRequest;
 use crate::NodeHandle;
 
@@ -84,65 +85,17 @@ impl NodeHandle {
     /// Opens a tunnel to the first of these members that accepts one. Those to which this node has
     /// a connection come first. Tries at most `attempts` new connections.
     pub async fn open_tunnel(&self, members: &[&MemberInfo], attempts: usize) -> Option<Tunnel> {
-        let mut kept = self.tunnels.lock().connections.clone();
-        kept.retain(|(key, _)| members.iter().any(|member| member.key == *key));
-        for (_, connection) in &kept {
-            if let Ok(Some(tunnel)) = timeout(open_timeout(connection), open(connection)).await {
-                return Some(tunnel);
-            }
-            self.tunnels
-                .lock()
-                .connections
-                .retain(|(_, other)| other.stable_id() != connection.stable_id());
-        }
-        let mut client = RpcClient::member(&self.identity()).ok()?.for_long_waits();
-        let addresses: Vec<_> = members
-            .iter()
-            .filter(|member| self.may_dial(member))
-            .flat_map(|member| {
-                member
-                    .addresses
-                    .iter()
-                    .map(|address| (*address, member.key))
-            })
-            .take(attempts)
-            .collect();
-        for (address, key) in addresses {
-            client.round_trip = self.transport.round_trip_to(&key);
-            let connect = async {
-                let connection = client.connect_to_member(address, key).await?;
-                Some((open(&connection).await?, connection))
-            };
-            if let Ok(Some((tunnel, connection))) =
-                timeout(extended_timeout(OPEN_TIMEOUT, client.round_trip), connect).await
-            {
-                let is_voter = self
-                    .view()
-                    .is_some_and(|view| view.cluster_state.is_voter(view.node));
-                let connections = &mut self.tunnels.lock().connections;
-                connections.insert(0, (key, connection));
-                connections.truncate(if is_voter {
-                    KEPT_CONNECTIONS_OF_VOTER
-                } else {
-                    KEPT_CONNECTIONS
-                });
-                return Some(tunnel);
-            }
-        }
-        None
+        try_open_tunnel(self, members, attempts).await.ok()
     }
 
     /// Opens a tunnel whose connection ends with it. A voter has no room for a lasting connection
     /// of every host.
     pub async fn open_single_tunnel(&self, member: &MemberInfo) -> Option<Tunnel> {
-        let mut client = RpcClient::member(&self.identity()).ok()?;
-        client.round_trip = self.transport.round_trip_to(&member.key);
-        for address in member.addresses.iter().filter(|_| self.may_dial(member)) {
-            let connect =
-                async { open(&client.connect_to_member(*address, member.key).await?).await };
-            if let Ok(Some(tunnel)) =
-                timeout(extended_timeout(OPEN_TIMEOUT, client.round_trip), connect).await
-            {
+        if !self.may_dial(member) {
+            return None;
+        }
+        for &address in &member.addresses {
+            if let Ok((tunnel, _)) = dial(self, member, address, |client| client).await {
                 return Some(tunnel);
             }
         }
@@ -158,17 +111,97 @@ impl NodeHandle {
     }
 }
 
+/// Like [`NodeHandle::open_tunnel`].
+///
+/// # Errors
+/// One error for each new connection that failed.
+pub async fn try_open_tunnel(
+    node: &NodeHandle,
+    members: &[&MemberInfo],
+    attempts: usize,
+) -> Result<Tunnel, Vec<RpcError>> {
+    let mut kept = node.tunnels.lock().connections.clone();
+    kept.retain(|(key, _)| members.iter().any(|member| member.key == *key));
+    for (_, connection) in &kept {
+        match within(open_timeout(connection), open(connection)).await {
+            Ok(tunnel) => return Ok(tunnel),
+            Err(cause) => {
+                let address = connection.remote_address();
+                tracing::debug!(%address, %cause, "cannot reuse a connection for a tunnel");
+            }
+        }
+        node.tunnels
+            .lock()
+            .connections
+            .retain(|(_, other)| other.stable_id() != connection.stable_id());
+    }
+
+    let candidates: Vec<_> = members
+        .iter()
+        .filter(|member| node.may_dial(member))
+        .flat_map(|member| member.addresses.iter().map(|address| (*member, *address)))
+        .take(attempts)
+        .collect();
+    let mut errors = Vec::new();
+    for (member, address) in candidates {
+        match dial(node, member, address, RpcClient::for_long_waits).await {
+            Ok((tunnel, connection)) => {
+                keep_connection(node, member.key, connection);
+                return Ok(tunnel);
+            }
+            Err(cause) => errors.push(RpcError::at(&member.name, address, cause)),
+        }
+    }
+    Err(errors)
+}
+
+/// Opens a new connection with its first tunnel, and logs a failure.
+async fn dial(
+    node: &NodeHandle,
+    member: &MemberInfo,
+    address: SocketAddr,
+    configure: fn(RpcClient) -> RpcClient,
+) -> Result<(Tunnel, Connection), Cause> {
+    let attempt = async {
+        let mut client = configure(RpcClient::member(&node.identity())?);
+        client.round_trip = node.transport.round_trip_to(&member.key);
+        let deadline = Instant::now() + extended_timeout(OPEN_TIMEOUT, client.round_trip);
+        let connection = timeout_at(deadline, client.connect_to_member(address, member.key))
+            .await
+            .unwrap_or(Err(Cause::ConnectTimeout))?;
+        let tunnel = timeout_at(deadline, open(&connection))
+            .await
+            .unwrap_or(Err(Cause::Timeout))?;
+        Ok((tunnel, connection))
+    };
+    attempt.await.inspect_err(|cause| {
+        tracing::debug!(peer = %member.name, %address, %cause, "cannot open a tunnel");
+    })
+}
+
+fn keep_connection(node: &NodeHandle, key: PublicKey, connection: Connection) {
+    let is_voter = node
+        .view()
+        .is_some_and(|view| view.cluster_state.is_voter(view.node));
+    let connections = &mut node.tunnels.lock().connections;
+    connections.insert(0, (key, connection));
+    connections.truncate(if is_voter {
+        KEPT_CONNECTIONS_OF_VOTER
+    } else {
+        KEPT_CONNECTIONS
+    });
+}
+
 fn open_timeout(connection: &Connection) -> Duration {
     extended_timeout(OPEN_TIMEOUT, round_trip(connection))
 }
 
-async fn open(connection: &Connection) -> Option<Tunnel> {
-    let (mut send, mut receive) = connection.open_bi().await.ok()?;
+async fn open(connection: &Connection) -> Result<Tunnel, Cause> {
+    let (mut send, mut receive) = connection.open_bi().await?;
     send.write_all(&codec::encode(&EnrollmentRequest::Tunnel))
-        .await
-        .ok()?;
-    receive.read_exact(&mut [0]).await.ok()?;
-    Some(Tunnel {
+        .await?;
+    receive.read_exact(&mut [0]).await?;
+    Ok(Tunnel {
         peer: connection.remote_address(),
         stream: tokio::io::join(receive, send),
     })
@@ -189,7 +222,11 @@ pub(crate) async fn accept_tunnels(
     tokio::select! {
         biased;
         _ = node.wait_for_view(|view| view.cluster_state.member_by_key(&key).is_none()) => {}
-        _ = accept(node, connection, peer, first) => {}
+        ended = accept(node, connection, peer, first) => {
+            if let Err(cause) = ended {
+                tracing::debug!(%peer, %cause, "a connection for tunnels has ended");
+            }
+        }
     }
     node.tunnels.lock().clients.remove(&peer);
 }
@@ -199,25 +236,28 @@ async fn accept(
     connection: &Connection,
     peer: SocketAddr,
     (mut send, mut receive): (SendStream, RecvStream),
-) -> Option<()> {
+) -> Result<(), Cause> {
     let expected = codec::encode(&EnrollmentRequest::Tunnel);
     loop {
-        let server = node.tunnels.lock().server.clone()?;
-        let room = server.reserve().await.ok()?;
+        let Some(server) = node.tunnels.lock().server.clone() else {
+            return Ok(());
+        };
+        let Ok(permit) = server.reserve().await else {
+            return Ok(());
+        };
         // If the client has given up, the server finds the stream closed.
         let _ = timeout(open_timeout(connection), send.write_all(&[0]))
             .await
-            .ok()?;
-        room.send(Tunnel {
+            .map_err(|_elapsed| Cause::Timeout)?;
+        permit.send(Tunnel {
             peer,
             stream: tokio::io::join(receive, send),
         });
         let mut start = vec![0; expected.len()];
-        (send, receive) = connection.accept_bi().await.ok()?;
-        timeout(open_timeout(connection), receive.read_exact(&mut start))
-            .await
-            .ok()?
-            .ok()
-            .filter(|()| start == expected)?;
+        (send, receive) = connection.accept_bi().await?;
+        within(open_timeout(connection), receive.read_exact(&mut start)).await?;
+        if start != expected {
+            return Err(Cause::InvalidMessage);
+        }
     }
 }

@@ -24,6 +24,7 @@ use crate::NodeHandle;
 use crate::backup::remote_region;
 use crate::enroll::ca_key_store::CaKeyStore;
 use crate::enroll::{Issuer, distrust};
+use crate::rpc::error::{Cause, within};
 use crate::rpc::protocol::{
     BACKUP_TIMEOUT, CopyAnswer, CopyDetails, EnrollmentRequest, EnrollmentResponse, MAX_COPIES,
     MAX_DETAILED_COPIES, channel_binding, receive_request, send_message,
@@ -66,9 +67,13 @@ impl RpcServer {
             let tunnels = tunnels.clone();
             // Not supervised: one request, which the client repeats.
             tasks.spawn(async move {
-                server
+                if let Err(cause) = server
                     .handle_connection(&connection, permit, &tunnels)
-                    .await;
+                    .await
+                {
+                    let peer = connection.remote_address();
+                    tracing::debug!(%peer, %cause, "an incoming call has ended");
+                }
                 connection.close(VarInt::from_u32(0), b"");
             });
         }
@@ -94,17 +99,15 @@ impl RpcServer {
         connection: &Connection,
         permit: ConnectionPermit,
         tunnels: &FairSlotPool<PublicKey>,
-    ) {
+    ) -> Result<(), Cause> {
         connection.set_receive_window(VarInt::from_u32(RECEIVE_WINDOW));
         connection.set_max_concurrent_bi_streams(VarInt::from_u32(1));
         let client_timeout = extended_timeout(CLIENT_TIMEOUT, round_trip(connection));
         let first = async {
-            let (send, mut receive) = connection.accept_bi().await.ok()?;
-            Some((receive_request(&mut receive).await.ok()?, send, receive))
+            let (send, mut receive) = connection.accept_bi().await?;
+            Ok::<_, Cause>((receive_request(&mut receive).await?, send, receive))
         };
-        let Ok(Some((request, mut send, receive))) = timeout(client_timeout, first).await else {
-            return;
-        };
+        let (request, mut send, receive) = within(client_timeout, first).await?;
         if matches!(
             request,
             EnrollmentRequest::Tunnel | EnrollmentRequest::RunFile(_)
@@ -114,32 +117,30 @@ impl RpcServer {
             let Some((key, _slot)) =
                 peer_public_key(connection).and_then(|key| Some((key, tunnels.try_acquire(key)?)))
             else {
-                return;
+                return Err(declined(
+                    "the peer is anonymous, or the connection limit is reached",
+                ));
             };
             if let EnrollmentRequest::RunFile(first) = request {
-                share_files(&self.handle, key, connection, first, send).await;
-                return;
+                return share_files(&self.handle, key, connection, first, send).await;
             }
-            return accept_tunnels(&self.handle, key, connection, (send, receive)).await;
+            accept_tunnels(&self.handle, key, connection, (send, receive)).await;
+            return Ok(());
         }
         if let EnrollmentRequest::RegionBackup(group) = request {
-            // The client reports the failure.
-            let _ = self.send_region(group, send, connection).await;
-            return;
+            return self.send_region(group, send, connection).await;
         }
-        let Ok(response) =
-            timeout(DECISION_TIMEOUT, self.handle_request(request, connection)).await
-        else {
-            return;
-        };
+        let response = timeout(DECISION_TIMEOUT, self.handle_request(request, connection))
+            .await
+            .map_err(|_elapsed| declined("the request was not decided in time"))?;
         let send_response = async {
-            if send_message(&mut send, &response).await.is_ok() {
-                // Closing the connection now would discard the response. The client closes it.
-                connection.closed().await;
-            }
+            send_message(&mut send, &response).await?;
+            // Closing the connection now would discard the response. The client closes it.
+            connection.closed().await;
+            Ok::<_, Cause>(())
         };
         // If the client does not read the response in time, close the connection.
-        let _ = timeout(client_timeout, send_response).await;
+        within(client_timeout, send_response).await
     }
 
     /// Sends the data of a region to a voter of the cluster, which may read all records anyway.
@@ -149,15 +150,20 @@ impl RpcServer {
         group: GroupId,
         send: SendStream,
         connection: &Connection,
-    ) -> Option<()> {
-        let state = self.handle.view()?.cluster_state.clone();
-        let key = peer_public_key(connection)?;
-        state
-            .member_by_key(&key)
-            .filter(|member| state.is_voter(member.node))?;
+    ) -> Result<(), Cause> {
+        let is_voter = self.handle.view().is_some_and(|view| {
+            let state = &view.cluster_state;
+            peer_public_key(connection)
+                .and_then(|key| state.member_by_key(&key))
+                .is_some_and(|member| state.is_voter(member.node))
+        });
+        if !is_voter {
+            return Err(declined("only voters may fetch a region"));
+        }
         let (snapshot, files) = timeout(BACKUP_TIMEOUT, self.handle.region_backup(group))
             .await
-            .ok()??;
+            .map_err(|_elapsed| declined("the snapshot was not ready in time"))?
+            .ok_or_else(|| declined("the region has no quorum, or no readable replica here"))?;
         remote_region::send_region(connection, send, snapshot, &files).await
     }
 
@@ -277,4 +283,8 @@ impl RpcServer {
         }
         Some(own)
     }
+}
+
+fn declined(reason: &str) -> Cause {
+    Cause::Local(reason.to_owned())
 }

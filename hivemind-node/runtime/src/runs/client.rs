@@ -438,6 +438,9 @@ impl RunClient {
             .region
             .read(requests::KeptOutput { id, host }, Consistency::Latest)
             .await
+            .inspect_err(
+                |error| tracing::debug!(%error, "cannot read the output that the voters keep"),
+            )
             .ok()??;
         let skipped = (bytes.len() as u64).checked_sub(total.saturating_sub(offset))?;
         Some(OutputChunk {

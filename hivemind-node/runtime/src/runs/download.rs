@@ -176,6 +176,7 @@ impl Download<'_> {
                 }
                 Ok(_) => break,
                 Err(error) if can_pass(&error) => {
+                    tracing::debug!(%error, "cannot fetch the file of a run; retrying");
                     self.file.has_turn.store(false, Ordering::SeqCst);
                     sleep(PAUSES.delay_after(1)).await;
                     break;

@@ -201,14 +201,28 @@ impl ExecutorTask {
                 let store = self.store();
                 let OutputRequest { nonce, offset, .. } = request;
                 self.jobs.spawn_blocking(move || {
-                    let chunk = store.and_then(|store| store.read(nonce, offset).ok());
+                    let chunk = store.and_then(|store| {
+                        store
+                            .read(nonce, offset)
+                            .inspect_err(
+                                |error| tracing::debug!(%error, "cannot read the output of a run"),
+                            )
+                            .ok()
+                    });
                     Job::Read(FromExecutor::Output(request, chunk.or(empty)))
                 });
             }
             ToExecutor::ReadOutputEnd(nonce) => {
                 let store = self.store();
                 self.jobs.spawn_blocking(move || {
-                    let chunk = store.and_then(|store| store.read_end(nonce).ok());
+                    let chunk = store.and_then(|store| {
+                        store
+                            .read_end(nonce)
+                            .inspect_err(
+                                |error| tracing::debug!(%error, "cannot read the output of a run"),
+                            )
+                            .ok()
+                    });
                     Job::Read(FromExecutor::OutputEnd(nonce, chunk))
                 });
             }

@@ -17,6 +17,7 @@ use tokio::time::timeout;
 use super::local_files::LocalFile;
 use crate::NodeHandle;
 use crate::rpc::client::RpcClient;
+use crate::rpc::error::{Cause, within};
 use crate::rpc::protocol::{EnrollmentRequest, PieceRequest, receive_message, send_message};
 
 /// The maximum time for one piece within a site.
@@ -60,12 +61,18 @@ impl FilePeers {
             offset,
         });
         for peer in peers {
-            if let Ok(Some(share)) =
-                timeout(PIECE_TIMEOUT, self.ask_one(node, peer, &request)).await
-                && share != Share::Nothing
-            {
-                self.source = Some(peer.key);
-                return share;
+            match timeout(PIECE_TIMEOUT, self.ask_one(node, peer, &request)).await {
+                Ok(Ok(Share::Nothing)) => {}
+                Ok(Ok(share)) => {
+                    self.source = Some(peer.key);
+                    return share;
+                }
+                Ok(Err(cause)) => {
+                    tracing::debug!(peer = %peer.name, %cause, "cannot fetch a chunk of a file");
+                }
+                Err(_elapsed) => {
+                    tracing::debug!(peer = %peer.name, "the request for a chunk timed out");
+                }
             }
         }
         Share::Nothing
@@ -76,28 +83,31 @@ impl FilePeers {
         node: &NodeHandle,
         peer: &MemberInfo,
         request: &EnrollmentRequest,
-    ) -> Option<Share> {
+    ) -> Result<Share, Cause> {
         // Only a connection that answers is put back.
         let connection = match self.connections.remove(&peer.key) {
             Some(connection) if connection.close_reason().is_none() => connection,
             _ => connect(node, peer).await?,
         };
-        let (mut send, mut receive) = connection.open_bi().await.ok()?;
-        send_message(&mut send, request).await.ok()?;
-        let bytes = receive.read_to_end(MAX_SHARE_BYTES).await.ok()?;
+        let (mut send, mut receive) = connection.open_bi().await?;
+        send_message(&mut send, request).await?;
+        let bytes = receive.read_to_end(MAX_SHARE_BYTES).await?;
         self.connections.insert(peer.key, connection);
-        codec::decode::<Share, MAX_SHARE_BYTES>(&bytes).ok()
+        codec::decode::<Share, MAX_SHARE_BYTES>(&bytes).map_err(|_| Cause::InvalidMessage)
     }
 }
 
-async fn connect(node: &NodeHandle, peer: &MemberInfo) -> Option<Connection> {
-    let client = RpcClient::member(&node.identity()).ok()?;
+/// If all addresses fail, returns the cause for the last one.
+async fn connect(node: &NodeHandle, peer: &MemberInfo) -> Result<Connection, Cause> {
+    let client = RpcClient::member(&node.identity())?;
+    let mut last = Cause::Local("the peer has no address".to_owned());
     for address in &peer.addresses {
-        if let Some(connection) = client.connect_to_member(*address, peer.key).await {
-            return Some(connection);
+        match client.connect_to_member(*address, peer.key).await {
+            Ok(connection) => return Ok(connection),
+            Err(cause) => last = cause,
         }
     }
-    None
+    Err(last)
 }
 
 /// Answers the member with this key, until it closes the connection or is not a member any more.
@@ -107,9 +117,14 @@ pub(crate) async fn share_files(
     connection: &Connection,
     mut request: PieceRequest,
     mut send: SendStream,
-) -> Option<()> {
+) -> Result<(), Cause> {
     loop {
-        let asker = node.view()?.cluster_state.member_by_key(&key)?.name.clone();
+        let name = node
+            .view()
+            .and_then(|view| Some(view.cluster_state.member_by_key(&key)?.name.clone()));
+        let Some(asker) = name else {
+            return Ok(());
+        };
         let share = match node.run_files.get(request.nonce) {
             Some(file)
                 if request
@@ -122,23 +137,21 @@ pub(crate) async fn share_files(
                 match file.read(request.offset).await {
                     Ok(bytes) if !bytes.is_empty() => Share::Piece(bytes),
                     Ok(_) if has_turn => Share::Coming,
-                    _ => Share::Nothing,
+                    Ok(_) => Share::Nothing,
+                    Err(error) => {
+                        tracing::debug!(%error, "cannot read the file of a run for a peer");
+                        Share::Nothing
+                    }
                 }
             }
             _ => Share::Nothing,
         };
-        timeout(PIECE_TIMEOUT, send_message(&mut send, &share))
-            .await
-            .ok()?
-            .ok()?;
+        within(PIECE_TIMEOUT, send_message(&mut send, &share)).await?;
 
-        let (next_send, mut receive) = connection.accept_bi().await.ok()?;
-        let next: EnrollmentRequest = timeout(PIECE_TIMEOUT, receive_message(&mut receive))
-            .await
-            .ok()?
-            .ok()?;
+        let (next_send, mut receive) = connection.accept_bi().await?;
+        let next: EnrollmentRequest = within(PIECE_TIMEOUT, receive_message(&mut receive)).await?;
         let EnrollmentRequest::RunFile(next) = next else {
-            return None;
+            return Err(Cause::InvalidMessage);
         };
         request = next;
         send = next_send;

@@ -293,7 +293,10 @@ async fn send_output(node: &NodeHandle, id: RunId, end: &OutputChunk) -> Result<
         .await
         {
             Ok(length) => confirmed = length,
-            Err(error) if can_pass(&error) => sleep(RETRY_DELAY).await,
+            Err(error) if can_pass(&error) => {
+                tracing::debug!(%error, "cannot send the output of a run; retrying");
+                sleep(RETRY_DELAY).await;
+            }
             Err(error) => return Err(error),
         }
     }

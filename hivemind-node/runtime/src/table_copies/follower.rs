@@ -303,6 +303,7 @@ impl Follower {
                 // The copy stays until the salvage. Without it, the roles would take the table for
                 // empty.
                 Err(error) if is_temporary(&error) || error.is_about_lost_records() => {
+                    tracing::debug!(table = %self.id.table, %error, "cannot update a copy; retrying");
                     let contact = self
                         .copies
                         .entries()
@@ -313,7 +314,10 @@ impl Follower {
                     contact.ok_or(End::NotNeeded)
                 }
                 Err(error) if error.is_missing_stream() => Err(End::Missing),
-                Err(_) => Err(End::Impossible),
+                Err(error) => {
+                    tracing::debug!(table = %self.id.table, %error, "cannot copy a table");
+                    Err(End::Impossible)
+                }
             };
             if let Err(end) = received {
                 return end;

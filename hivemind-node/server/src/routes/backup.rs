@@ -5,6 +5,7 @@ use std::sync::Arc;
 use axum::body::{Body, Bytes};
 use axum::http::header;
 use axum::response::Response;
+use hivemind_api::internal::BACKUP_FAILURE;
 use hivemind_api::model::ApiErrorKind::{
     BadBody, Conflict, MediaType, NoQuorum, TooSlow, Unavailable,
 };
@@ -14,7 +15,7 @@ use hivemind_core::regions::GLOBAL;
 use hivemind_core::view::View;
 use hivemind_core::wire::access::Right;
 use hivemind_runtime::backup::BackupStream;
-use hivemind_runtime::internal::MIN_PASSPHRASE;
+use hivemind_runtime::internal::{MIN_PASSPHRASE, backup_failures};
 use hivemind_runtime::{NodeBackupError, ReadError, StartBackupError};
 use schemars::JsonSchema;
 use serde::Serialize;
@@ -146,6 +147,7 @@ pub(super) fn respond_with(
     backup: BackupStream,
 ) -> Response {
     let mut response = response::text(BACKUP_TYPE, backup.head.clone());
+    add_failure_headers(&mut response, &backup);
     if backup.file_bytes() > 0 {
         let (chunks, body) = mpsc::channel(1);
         response.headers_mut().insert(
@@ -159,6 +161,22 @@ pub(super) fn respond_with(
         request.app.tasks.spawn(async move { _ = sent.await });
     }
     response::with_view_headers(&request.app, view, response)
+}
+
+/// Tells the client why regions are missing. The log has all failures in full.
+fn add_failure_headers(response: &mut Response, backup: &BackupStream) {
+    // A proxy may allow only 4 KiB for all headers.
+    const MAX_FAILURES: usize = 6;
+    const MAX_LENGTH: usize = 400;
+    for failure in backup_failures(backup).iter().take(MAX_FAILURES) {
+        let text: String = failure
+            .chars()
+            .filter(|c| matches!(c, ' '..='~'))
+            .take(MAX_LENGTH)
+            .collect();
+        let value = text.parse().expect("printable ASCII is a valid header");
+        response.headers_mut().append(BACKUP_FAILURE, value);
+    }
 }
 
 fn backup_error(view: &View, error: &StartBackupError) -> ApiError {

@@ -107,7 +107,7 @@ async fn create_backup(request: &RequestContext) -> Result<Response, ApiError> {
     )
     .await;
     let backup = started
-        .unwrap_or(Err(RegionBackupError::NoAnswer))
+        .unwrap_or_else(|_elapsed| Err(RegionBackupError::NoAnswer("timed out".to_owned())))
         .map_err(api_error)?;
     tracing::info!(region = %name, "created a backup over HTTP");
     Ok(respond_with(request, &view, backup))
@@ -161,7 +161,7 @@ fn created_name(request: &RequestContext) -> Result<RegionName, ApiError> {
 
 fn api_error(error: RegionBackupError) -> ApiError {
     let kind = match error {
-        RegionBackupError::NoAnswer => NoQuorum,
+        RegionBackupError::NoAnswer(_) => NoQuorum,
         RegionBackupError::Disk(_) | RegionBackupError::Node(_) => Unavailable,
         _ => Conflict,
     };

@@ -123,8 +123,8 @@ impl NodeBuilder {
                 .supervise(&node.handle, "watches the disk", monitor, |monitor| {
                     Box::pin(monitor.run())
                 });
-            // Not supervised: it runs once. If it fails, the original stays until the next start.
             node.tasks
+                // Not supervised: it runs once. If it fails, the original stays until the next start.
                 .spawn(crate::legacy::remove_original_when_running(
                     node.handle.clone(),
                     folder.clone(),
@@ -428,8 +428,8 @@ impl NodeBuilder {
         if profile.is_ephemeral
             && let Some(folder) = profile.folder.clone()
         {
-            // Not supervised: it runs once. If it fails, the cluster refuses the next start, which tries again.
             node.tasks
+                // Not supervised: it runs once. If it fails, the cluster refuses the next start, which tries again.
                 .spawn(crate::node::membership::remove_certificate_when_gone(
                     node.handle.clone(),
                     folder,

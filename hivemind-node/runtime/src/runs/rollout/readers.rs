@@ -60,9 +60,18 @@ impl Readers {
         let mut answers = JoinSet::new();
         for reader in readers {
             state.silent_readers.push(reader.name.to_string());
+            let peer = reader.name.clone();
             let answer = Box::pin(self.clone().ask(reader.clone(), Arc::clone(&question)));
             // Not supervised: a reader without an answer counts as silent.
-            answers.spawn(timeout(ANSWER_TIMEOUT, answer));
+            answers.spawn(async move {
+                let result = timeout(ANSWER_TIMEOUT, answer).await;
+                match &result {
+                    Ok(Some(_)) => {}
+                    Ok(None) => tracing::debug!(%peer, "a reader sent no complete service list"),
+                    Err(_elapsed) => tracing::debug!(%peer, "the request to a reader timed out"),
+                }
+                result
+            });
         }
         while let Some(ended) = answers.join_next().await {
             if let Ok(Ok(Some(reader))) = ended {
