@@ -53,7 +53,7 @@ const WRITERS: &[(&str, Decision)] = &[
     ("daemon/src/settings_file/found.rs", Small),
     ("pki/src/ca_files.rs", Small),
     ("runtime/src/enroll/certificate_file.rs", Small),
-    ("runtime/src/announcements/keeper.rs", Small),
+    ("runtime/src/announcements/maintenance.rs", Small),
     ("runtime/src/event_queue/store.rs", Asks),
     ("runtime/src/runs/local_files.rs", Asks),
     (

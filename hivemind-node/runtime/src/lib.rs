@@ -21,7 +21,7 @@ pub mod measurements;
 mod node;
 pub mod outbox;
 mod pipeline;
-mod port_trials;
+mod port_probes;
 mod problem_board;
 mod reconciler;
 mod recovery;
@@ -154,7 +154,7 @@ pub mod internal {
         mut builder: crate::NodeBuilder,
         runtime: &ProtocolRuntime,
     ) -> crate::NodeBuilder {
-        builder.errands = Some(std::sync::Arc::clone(&runtime.errands));
+        builder.inline_tasks = Some(std::sync::Arc::clone(&runtime.inline_tasks));
         builder.protocol_runtime(runtime.handle.clone())
     }
 

@@ -1,5 +1,5 @@
-//! What a node measures for its metrics: the latencies of commits and syncs, and the room on its
-//! disk.
+//! What a node measures for its metrics: the latencies of commits and syncs, and the free space on
+//! its disk.
 
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Mutex, PoisonError};
@@ -81,7 +81,7 @@ pub struct Measurements {
 }
 
 impl Measurements {
-    /// The room a few seconds ago. `None` if the node has no data folder.
+    /// The free space a few seconds ago. `None` if the node has no data folder.
     pub fn disk(&self) -> Option<DiskSpace> {
         *self.disk.lock().unwrap_or_else(PoisonError::into_inner)
     }

@@ -1,4 +1,4 @@
-//! Keeps several pieces of one transfer under way, so that the link does not idle during a
+//! Keeps several chunks of one transfer under way, so that the link does not idle during a
 //! confirmation.
 
 use std::collections::VecDeque;
@@ -13,11 +13,11 @@ use tokio::time::{Instant, sleep_until};
 
 use crate::NodeHandle;
 
-/// The link of a ship can become slow at any time, and a larger piece could then take a whole
+/// The link of a ship can become slow at any time, and a larger chunk could then take a whole
 /// contact.
 const MAX_BYTES_ABOARD: u64 = 64 << 10;
 
-/// The size of the largest piece for this node.
+/// The size of the largest chunk for this node.
 pub fn max_piece(node: &NodeHandle) -> u64 {
     let is_aboard = node
         .view()
@@ -38,7 +38,7 @@ struct SentPiece<'a, R> {
     reply: Option<R>,
 }
 
-/// Dropping it abandons the pieces under way.
+/// Dropping it abandons the chunks under way.
 pub(crate) struct Pipeline<'a, T, E> {
     unsent: Range<u64>,
     max_piece: u64,
@@ -54,12 +54,12 @@ impl<'a, T, E> Pipeline<'a, T, E> {
         }
     }
 
-    /// Starts no further pieces.
+    /// Starts no further chunks.
     pub(crate) fn drain(&mut self) {
         self.unsent.end = self.unsent.start;
     }
 
-    /// Starts pieces with `send`, which gets their offset and length. Returns the oldest one with
+    /// Starts chunks with `send`, which gets their offset and length. Returns the oldest one with
     /// its reply, or `None` after the last one.
     pub(crate) async fn next<F>(
         &mut self,
@@ -101,7 +101,7 @@ impl<'a, T, E> Pipeline<'a, T, E> {
     }
 
     fn next_length(&self, size: &PieceSize) -> u64 {
-        // A large first piece would hide the round trip.
+        // A large first chunk would hide the round trip.
         let wanted = if size.round_trip().is_some() {
             size.bytes() / 2
         } else {
@@ -112,7 +112,7 @@ impl<'a, T, E> Pipeline<'a, T, E> {
             .min(self.unsent.end.saturating_sub(self.unsent.start))
     }
 
-    /// When a further piece may start. `None`: it must wait for a reply.
+    /// When a further chunk may start. `None`: it must wait for a reply.
     fn due_at(&self, length: u64, size: &PieceSize) -> Option<Instant> {
         let last = self.under_way.back()?;
         let last_length = last.range.end - last.range.start;
@@ -133,13 +133,13 @@ impl<'a, T, E> Pipeline<'a, T, E> {
     }
 
     fn poll_oldest(&mut self, cx: &mut Context<'_>) -> Poll<Result<T, E>> {
-        for piece in self
+        for chunk in self
             .under_way
             .iter_mut()
-            .filter(|piece| piece.reply.is_none())
+            .filter(|chunk| chunk.reply.is_none())
         {
-            if let Poll::Ready(reply) = piece.request.as_mut().poll(cx) {
-                piece.reply = Some(reply);
+            if let Poll::Ready(reply) = chunk.request.as_mut().poll(cx) {
+                chunk.reply = Some(reply);
             }
         }
         self.under_way
@@ -153,13 +153,13 @@ impl<'a, T, E> Pipeline<'a, T, E> {
         reply: Result<T, E>,
         size: &mut PieceSize,
     ) -> Result<(Range<u64>, T), E> {
-        let piece = self
+        let chunk = self
             .under_way
             .pop_front()
             .expect("the reply belongs to a piece");
         let reply = reply.inspect_err(|_| size.failed())?;
-        size.confirmed_overlapping(piece.load, piece.sent_at.elapsed());
-        Ok((piece.range, reply))
+        size.confirmed_overlapping(chunk.load, chunk.sent_at.elapsed());
+        Ok((chunk.range, reply))
     }
 }
 
@@ -196,7 +196,7 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn pieces_use_most_of_each_contact_also_if_the_link_has_just_been_fast() {
+    async fn chunks_use_most_of_each_contact_also_if_the_link_has_just_been_fast() {
         let mut size = PieceSize::default();
         assert!(contact(&mut size, 16).await > 240_000);
         assert!(contact(&mut size, 1_000).await > 8_000_000);

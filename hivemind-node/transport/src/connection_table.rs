@@ -370,7 +370,7 @@ impl ConnectionTable {
 
     /// Returns whether a connection to this peer can be added. If `max` connections are open, it
     /// must replace one with a lower priority.
-    pub(super) fn has_room_for(
+    pub(super) fn has_capacity_for(
         &self,
         peer: &PublicKey,
         peer_priorities: &PeerPriorities,

@@ -88,7 +88,7 @@ pub(super) fn inbox(max_events: usize, max_bytes: usize) -> (InboxSender, Inbox)
 impl InboxSender {
     pub(super) async fn put(&self, event: TransportEvent) -> Result<(), Closed> {
         let arrived = Instant::now();
-        // Reserve the place in the queue first, so that a waiting event does not reserve bytes.
+        // Reserve the slot in the queue first, so that a waiting event does not reserve bytes.
         let slot = self.events.reserve().await.map_err(|_| Closed)?;
         let space = match &event {
             TransportEvent::Frame { bytes, .. } => {

@@ -134,16 +134,18 @@ async fn complete_handshake(
         }
         Protocol::Peers => {}
     }
-    // Peers that arrive together must not all count on the same free place.
+    // Peers that arrive together must not all count on the same free slot.
     let (_arrival, other_arrivals) = Arrival::begin(arrivals);
     let max_connections = shared
         .settings
         .max_connections
         .saturating_sub(other_arrivals);
     if let Some(peer) = peer_public_key(&connection)
-        && !shared
-            .connection_table()
-            .has_room_for(&peer, &shared.peer_priorities, max_connections)
+        && !shared.connection_table().has_capacity_for(
+            &peer,
+            &shared.peer_priorities,
+            max_connections,
+        )
     {
         CloseCode::Busy.close(&connection);
         return Err(ConnectionRefusal::TooMany);

@@ -186,7 +186,7 @@ impl UplinkPace {
         }
         let failures = self.failures.entry(dial).or_default();
         *failures = match reason {
-            // A busy peer says so early, and has room again soon.
+            // A busy peer says so early, and has capacity again soon.
             ConnectionRefusal::TooMany => return,
             ConnectionRefusal::Handshake => failures.saturating_add(1),
             _ => MAX_FAILURES,
@@ -208,11 +208,11 @@ fn take_turn(last: &mut Instant, interval: Duration) -> bool {
 fn take_from_burst(restored_at: &mut Option<Instant>, interval: Duration) -> bool {
     let now = Instant::now();
     let next = restored_at.map_or(now, |at| at.max(now)) + interval;
-    let has_room = next <= now + interval * PROBE_BURST;
-    if has_room {
+    let has_capacity = next <= now + interval * PROBE_BURST;
+    if has_capacity {
         *restored_at = Some(next);
     }
-    has_room
+    has_capacity
 }
 
 #[cfg(test)]

@@ -8,7 +8,7 @@
 
 mod committer;
 mod cut_off;
-mod keeper;
+mod maintenance;
 mod own_entries;
 pub(crate) mod section;
 
@@ -33,8 +33,8 @@ use tokio::sync::{RwLock, watch};
 use tokio::time::timeout;
 
 use self::cut_off::{can_be_cut_off, is_cut_off, until_cut_off};
-use self::keeper::Keeper;
-use self::own_entries::{NoRoom, OwnEntries, OwnEntry};
+use self::maintenance::Maintenance;
+use self::own_entries::{CapacityExceeded, OwnEntries, OwnEntry};
 use self::section::Notice;
 use crate::NodeHandle;
 use crate::event_queue::EventQueue;
@@ -94,15 +94,15 @@ impl<'a> Announcements<'a> {
 
     /// Continues with the announcements in this data folder.
     pub(crate) fn start(self, folder: Option<&Path>, tasks: &TaskTracker) {
-        let state = (self.node.clone(), Keeper::load(self.node, folder));
+        let state = (self.node.clone(), Maintenance::load(self.node, folder));
         tasks.supervise(
             self.node,
             "keeps announced instances",
             state,
-            |(node, keeper)| {
+            |(node, maintenance)| {
                 Box::pin(async move {
                     tokio::select! {
-                        () = keeper.run() => {}
+                        () = maintenance.run() => {}
                         () = committer::commit_announcements(node) => {}
                         _ = node.stopped() => {}
                     }
@@ -265,7 +265,7 @@ impl<'a> Announcements<'a> {
                 is_registered: former.is_some(),
                 ..self.new_entry(client, record, public, None)
             };
-            shared.change(|own| own.put(key, entry)).map_err(|NoRoom| {
+            shared.change(|own| own.put(key, entry)).map_err(|CapacityExceeded| {
                 let detail = "the site is cut off, and this host has no room for the announcement; make it smaller, or delete other instances";
                 rejection(ApiErrorKind::Conflict, detail.to_owned())
             })?;
@@ -340,8 +340,8 @@ impl<'a> Announcements<'a> {
                 });
             } else if !entry.has_ended() {
                 records.retain(|record| record.subject != *key);
-                let place = records.partition_point(|record| record.subject < *key);
-                records.insert(place, Arc::new(record_of(key, entry)));
+                let index = records.partition_point(|record| record.subject < *key);
+                records.insert(index, Arc::new(record_of(key, entry)));
             }
         }
         is_amended

@@ -76,7 +76,7 @@ impl OwnEntry {
 
 /// The host has too many entries.
 #[derive(Debug)]
-pub(super) struct NoRoom;
+pub(super) struct CapacityExceeded;
 
 #[derive(Debug, Default)]
 pub(super) struct OwnEntries {
@@ -132,7 +132,11 @@ impl OwnEntries {
     }
 
     /// Adds, changes or renews an entry.
-    pub(super) fn put(&mut self, key: &Subject, mut entry: OwnEntry) -> Result<(), NoRoom> {
+    pub(super) fn put(
+        &mut self,
+        key: &Subject,
+        mut entry: OwnEntry,
+    ) -> Result<(), CapacityExceeded> {
         assert_eq!(
             entry.is_waiting(),
             entry.notice.revision.is_none(),
@@ -153,15 +157,15 @@ impl OwnEntries {
                     && former.lifetime_ms == entry.lifetime_ms
                     && saved_end(former.end_ms) == saved_end(entry.end_ms)
             }
-            None if self.has_room_for(key, &entry) => false,
-            None => return Err(NoRoom),
+            None if self.has_capacity_for(key, &entry) => false,
+            None => return Err(CapacityExceeded),
         };
         self.entries.insert(key.clone(), entry);
         self.version += u64::from(!is_saved);
         Ok(())
     }
 
-    fn has_room_for(&self, key: &Subject, entry: &OwnEntry) -> bool {
+    fn has_capacity_for(&self, key: &Subject, entry: &OwnEntry) -> bool {
         let others = self.entries.iter().filter(|(other, _)| *other != key);
         if others.map(|(_, other)| other.body.len()).sum::<usize>() + entry.body.len() > MAX_BYTES {
             return false;

@@ -220,7 +220,7 @@ mod tests {
         let part = [&scanner::file_prefix(id)[..], b"records"].concat();
         let whole = [&head[..], &part].concat();
         let scan = |scanner: &mut BackupScanner, bytes: &[u8]| {
-            bytes.chunks(5).try_for_each(|piece| scanner.add(piece))
+            bytes.chunks(5).try_for_each(|chunk| scanner.add(chunk))
         };
         for length in 0..=whole.len() {
             let mut scanner = BackupScanner::default();

@@ -147,17 +147,17 @@ pub fn head_for_upload(head: &BackupFile) -> Vec<u8> {
     head.encode(true)
 }
 
-/// Stores a piece of a part of a region's backup.
+/// Stores a chunk of a part of a region's backup.
 ///
 /// # Errors
 /// [`RegionBackupError`].
 pub async fn add_to_upload(
     node: &NodeHandle,
     region: RegionName,
-    piece: Piece,
+    chunk: Piece,
 ) -> Result<(), RegionBackupError> {
     let uploads = node.backup_uploads.clone();
-    let is_added = spawn_blocking(move || uploads.add(region, &piece))
+    let is_added = spawn_blocking(move || uploads.add(region, &chunk))
         .await
         .map_err(|_| ReadError::Stopped)??;
     if is_added {

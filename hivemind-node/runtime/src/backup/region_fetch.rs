@@ -1,7 +1,7 @@
 //! Fetches the backup of one region from a host, over the connections that the members have anyway.
 //!
-//! One piece is under way at a time. If it is overdue, it may be lost or only slow. So the voter
-//! asks for empty pieces until one arrives. Answers keep their order, so the piece has then arrived
+//! One chunk is under way at a time. If it is overdue, it may be lost or only slow. So the voter
+//! asks for empty chunks until one arrives. Answers keep their order, so the chunk has then arrived
 //! too, or is lost.
 
 use std::time::Duration;
@@ -50,7 +50,7 @@ pub(super) struct RegionFetch {
     node: NodeHandle,
     transfer: BackupTransfer,
     messages: broadcast::Receiver<BackupMessage>,
-    piece_size: PieceSize,
+    chunk_size: PieceSize,
     received: u64,
     size: u64,
 }
@@ -68,7 +68,7 @@ impl RegionFetch {
             node: node.clone(),
             transfer,
             messages,
-            piece_size: PieceSize::default(),
+            chunk_size: PieceSize::default(),
             received: 0,
             size: 0,
         };
@@ -86,11 +86,11 @@ impl RegionFetch {
     }
 
     /// `None` at the end.
-    pub(super) async fn next_piece(&mut self) -> Result<Option<Bytes>, FileError> {
+    pub(super) async fn next_chunk(&mut self) -> Result<Option<Bytes>, FileError> {
         if self.received >= self.size {
             return Ok(None);
         }
-        let bytes = timeout(MAX_SILENCE, self.fetch_piece())
+        let bytes = timeout(MAX_SILENCE, self.fetch_chunk())
             .await
             .unwrap_or(Err(FetchError::Silent))
             .map_err(|cause| self.file_error(cause))?;
@@ -113,28 +113,28 @@ impl RegionFetch {
         FileError::Failed(format!("cannot fetch it from {host}: {cause}"))
     }
 
-    async fn fetch_piece(&mut self) -> Result<Bytes, FetchError> {
+    async fn fetch_chunk(&mut self) -> Result<Bytes, FetchError> {
         loop {
             let start = Instant::now();
-            let piece = match self.ask(self.piece_size.bytes()).await {
-                Ok(piece) => {
-                    self.piece_size
-                        .confirmed(piece.bytes.len() as u64, start.elapsed());
-                    piece
+            let chunk = match self.ask(self.chunk_size.bytes()).await {
+                Ok(chunk) => {
+                    self.chunk_size
+                        .confirmed(chunk.bytes.len() as u64, start.elapsed());
+                    chunk
                 }
                 Err(FetchError::Silent) => {
-                    self.piece_size.failed();
+                    self.chunk_size.failed();
                     self.wait_for_host().await?
                 }
                 Err(error) => return Err(error),
             };
-            if !piece.bytes.is_empty() {
-                return Ok(piece.bytes);
+            if !chunk.bytes.is_empty() {
+                return Ok(chunk.bytes);
             }
         }
     }
 
-    /// Returns an empty piece, or the overdue one.
+    /// Returns an empty chunk, or the overdue one.
     async fn wait_for_host(&mut self) -> Result<Piece, FetchError> {
         let start = Instant::now();
         loop {
@@ -149,13 +149,13 @@ impl RegionFetch {
     async fn ask(&mut self, max: u64) -> Result<Piece, FetchError> {
         let offset = self.received;
         self.send(BackupStep::Wanted { offset, max }).await;
-        let piece = async {
+        let chunk = async {
             loop {
                 match self.answer().await {
-                    BackupStep::Piece(piece)
-                        if piece.offset == offset && (max == 0 || !piece.bytes.is_empty()) =>
+                    BackupStep::Piece(chunk)
+                        if chunk.offset == offset && (max == 0 || !chunk.bytes.is_empty()) =>
                     {
-                        return Ok(piece);
+                        return Ok(chunk);
                     }
                     BackupStep::Failed => return Err(FetchError::Failed),
                     // It answers an earlier request.
@@ -163,7 +163,7 @@ impl RegionFetch {
                 }
             }
         };
-        timeout(ANSWER_TIME, piece)
+        timeout(ANSWER_TIME, chunk)
             .await
             .unwrap_or(Err(FetchError::Silent))
     }

@@ -88,7 +88,7 @@ impl Outgoing {
     }
 
     /// `None` at the end, if a file cannot be read, or if the offset skips bytes.
-    async fn piece(&mut self, offset: u64, max: u64) -> Option<Piece> {
+    async fn chunk(&mut self, offset: u64, max: u64) -> Option<Piece> {
         self.used_at = Instant::now();
         // A request through a former home voter can arrive late.
         let Some(arrived) = offset.checked_sub(self.confirmed) else {
@@ -104,8 +104,10 @@ impl Outgoing {
         self.unconfirmed.advance(arrived as usize);
         self.confirmed = offset;
         if self.unconfirmed.is_empty() {
-            let chunk = self.stream.next_chunk().await;
-            self.unconfirmed = chunk
+            self.unconfirmed = self
+                .stream
+                .next_chunk()
+                .await
                 .inspect_err(|error| tracing::error!("cannot send a region for a backup: {error}"))
                 .ok()??;
         }
@@ -169,9 +171,9 @@ async fn answer(
         }
         BackupStep::Wanted { offset, max } => {
             if let Some(outgoing) = transfers.get_mut(&transfer)
-                && let Some(piece) = outgoing.piece(offset, max).await
+                && let Some(chunk) = outgoing.chunk(offset, max).await
             {
-                return send(BackupStep::Piece(piece)).await;
+                return send(BackupStep::Piece(chunk)).await;
             }
             transfers.remove(&transfer);
             send(BackupStep::Failed).await;
@@ -187,7 +189,7 @@ mod tests {
     use super::*;
 
     #[tokio::test]
-    async fn a_piece_is_sent_again_until_the_voter_asks_for_the_next_one() {
+    async fn a_chunk_is_sent_again_until_the_voter_asks_for_the_next_one() {
         let mut outgoing = Outgoing::new(BackupStream::new(
             Bytes::from_static(b"abcdef"),
             VecDeque::new(),
@@ -201,7 +203,7 @@ mod tests {
             (4, 1, "e"),
         ] {
             assert_eq!(
-                outgoing.piece(offset, max).await,
+                outgoing.chunk(offset, max).await,
                 Some(Piece {
                     size: 6,
                     offset,
@@ -209,7 +211,7 @@ mod tests {
                 })
             );
         }
-        assert_eq!(outgoing.piece(7, 1).await, None);
-        assert_eq!(outgoing.piece(6, 0).await, None);
+        assert_eq!(outgoing.chunk(7, 1).await, None);
+        assert_eq!(outgoing.chunk(6, 0).await, None);
     }
 }

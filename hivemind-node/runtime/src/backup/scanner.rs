@@ -60,7 +60,7 @@ impl BackupScanner {
     pub fn add(&mut self, mut bytes: &[u8]) -> Result<(), BackupFileError> {
         while !bytes.is_empty() {
             let missing = self.part_size()? - self.part_read();
-            let piece = bytes
+            let chunk = bytes
                 .split_off(
                     ..bytes
                         .len()
@@ -69,11 +69,11 @@ impl BackupScanner {
                 .unwrap_or_default();
             match &mut self.file {
                 Some((_, hasher, read)) => {
-                    hasher.update(piece);
-                    *read += piece.len() as u64;
+                    hasher.update(chunk);
+                    *read += chunk.len() as u64;
                 }
                 None => {
-                    self.buffer.extend_from_slice(piece);
+                    self.buffer.extend_from_slice(chunk);
                     self.file = parse_file_prefix(&self.buffer)
                         .filter(|_| self.head.is_some())
                         .map(|id| (id, Hasher::default(), 0));
@@ -143,20 +143,22 @@ impl BackupScanner {
     }
 
     /// The offsets of the last head.
+    #[doc(alias = "head_range")]
     pub fn head_place(&self) -> Range<u64> {
         self.head_place.clone()
     }
 
     /// The offsets of the parts with the files that a head names, in their order.
+    #[doc(alias = "file_ranges")]
     pub fn file_places(&self, head: &BackupFile) -> Vec<Range<u64>> {
-        let place = |id: &FileId| {
+        let range = |id: &FileId| {
             self.files
                 .get(id)
                 .map(|content| content - FILE_PREFIX_BYTES as u64..content + id.bytes)
         };
-        let mut places: Vec<_> = head.backup.files().iter().filter_map(place).collect();
-        places.sort_by_key(|place| place.start);
-        places
+        let mut ranges: Vec<_> = head.backup.files().iter().filter_map(range).collect();
+        ranges.sort_by_key(|range| range.start);
+        ranges
     }
 
     /// The last head, if the backup is complete.

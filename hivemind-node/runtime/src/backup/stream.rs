@@ -100,9 +100,9 @@ impl BackupStream {
                 .await?
                 .map(|chunk| (chunk, Reading::Remote(file))),
             Some(Reading::Fetched(mut fetch)) => fetch
-                .next_piece()
+                .next_chunk()
                 .await?
-                .map(|piece| (piece, Reading::Fetched(fetch))),
+                .map(|chunk| (chunk, Reading::Fetched(fetch))),
             None => None,
         };
         let (chunk, reading) = match next {

@@ -39,9 +39,9 @@ impl BackupUploads {
         self.uploads.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Writes a piece, and waits for the disk. Returns false if the piece neither begins a part nor
+    /// Writes a chunk, and waits for the disk. Returns false if the chunk neither begins a part nor
     /// continues one. That ends the upload, as an error does.
-    pub(crate) fn add(&self, region: RegionName, piece: &Piece) -> Result<bool, FileError> {
+    pub(crate) fn add(&self, region: RegionName, chunk: &Piece) -> Result<bool, FileError> {
         let known = self.lock().remove(&region);
         let mut upload = known.unwrap_or_else(|| Upload {
             parts: Vec::new(),
@@ -49,12 +49,12 @@ impl BackupUploads {
             used_at: Instant::now(),
         });
         let mut writer = match upload.unfinished.take() {
-            _ if piece.offset == 0 => FileWriter::new(&*self.files)?,
-            Some(writer) if writer.bytes() == piece.offset => writer,
+            _ if chunk.offset == 0 => FileWriter::new(&*self.files)?,
+            Some(writer) if writer.bytes() == chunk.offset => writer,
             _ => return Ok(false),
         };
-        writer.append(&piece.bytes)?;
-        if writer.bytes() < piece.size {
+        writer.append(&chunk.bytes)?;
+        if writer.bytes() < chunk.size {
             upload.unfinished = Some(writer);
         } else {
             upload.parts.push(writer.finish(None)?);

@@ -1,7 +1,7 @@
 //! Writes batches to disk, several per call, and reports when they are durable. Each [`Lane`] has a
 //! thread, so that the control plane does not wait for the writes of regions. The second one starts
 //! with its first batch. While the disk is idle, a batch of regions can be an
-//! [errand](super::protocol_runtime) instead.
+//! [inline task](super::protocol_runtime) instead.
 //!
 //! A write to a failing disk may never return, and its thread cannot be stopped. So each write has
 //! a timeout. After it, the node stops without waiting for the thread, which ends with the process.
@@ -22,8 +22,8 @@ use tokio::sync::{mpsc, oneshot};
 use tokio::time::{Instant, sleep, timeout};
 
 use super::alarm::Alarm;
-use super::errand_budget::{ErrandBudget, UsualTime};
-use super::protocol_runtime::{Errand, Errands};
+use super::inline_budget::{InlineBudget, UsualTime};
+use super::protocol_runtime::{InlineTask, InlineTasks};
 use crate::measurements::Measurements;
 
 /// Batches that may wait for the disk. If the queue is full, the state machine waits.
@@ -95,10 +95,10 @@ pub(super) struct DiskWriter {
     groups: GroupsThread,
     /// [`Lane::Groups`] or [`Lane::Both`], whichever had a batch last.
     last_shared: Lane,
-    errands: Option<Arc<Errands>>,
+    inline_tasks: Option<Arc<InlineTasks>>,
     /// See [`LoneBatch::done`]. The thread of [`Lane::Groups`] must wait for it before its next
     /// step.
-    last_errand: Option<oneshot::Receiver<()>>,
+    last_inline_task: Option<oneshot::Receiver<()>>,
     /// Whether a [`Step::Reopen`] has had no result yet.
     is_reopening: bool,
     /// The last batch that was queued.
@@ -178,8 +178,8 @@ impl DiskWriter {
             steps,
             groups: GroupsThread::Absent,
             last_shared: Lane::Both,
-            errands: None,
-            last_errand: None,
+            inline_tasks: None,
+            last_inline_task: None,
             is_reopening: false,
             last_write: WriteId(0),
             needed_format: Arc::default(),
@@ -195,8 +195,11 @@ impl DiskWriter {
         }
     }
 
-    pub(super) fn with_errands(self, errands: Option<Arc<Errands>>) -> Self {
-        DiskWriter { errands, ..self }
+    pub(super) fn with_inline_tasks(self, inline_tasks: Option<Arc<InlineTasks>>) -> Self {
+        DiskWriter {
+            inline_tasks,
+            ..self
+        }
     }
 
     /// Queues a batch. Waits while the queue is full, up to the timeout.
@@ -204,7 +207,7 @@ impl DiskWriter {
         &mut self,
         write_id: WriteId,
         writes: Vec<Write>,
-        budget: &mut ErrandBudget,
+        budget: &mut InlineBudget,
     ) {
         let is_alone = self.is_idle() && !self.is_reopening && self.last_shared == Lane::Groups;
         self.in_flight.push_back((write_id, Instant::now()));
@@ -229,14 +232,14 @@ impl DiskWriter {
         let batch = Batch { write_id, writes };
         if is_alone
             && only_appends
-            && let (Lane::Groups, GroupsThread::Started(thread), Some(errands)) =
-                (lane, &self.groups, &self.errands)
+            && let (Lane::Groups, GroupsThread::Started(thread), Some(inline_tasks)) =
+                (lane, &self.groups, &self.inline_tasks)
             && let Some(disk) = thread.disk.upgrade()
             && budget.take(&disk.write_time)
         {
             let (done, wait) = oneshot::channel();
-            self.last_errand = Some(wait);
-            return errands.add(Box::new(LoneBatch {
+            self.last_inline_task = Some(wait);
+            return inline_tasks.add(Box::new(LoneBatch {
                 batch,
                 disk,
                 thread: thread.steps.clone(),
@@ -267,7 +270,7 @@ impl DiskWriter {
 
     async fn send_in_order(&mut self, lane: Lane, step: Step) {
         if lane != Lane::Control {
-            self.follow_errand().await;
+            self.follow_inline_task().await;
         }
         if lane != Lane::Control && lane != self.last_shared {
             let (signal, wait) = oneshot::channel();
@@ -278,15 +281,16 @@ impl DiskWriter {
         self.send(lane, step).await;
     }
 
-    /// Makes sure that no later step passes the last errand, or runs after its failure.
-    async fn follow_errand(&mut self) {
-        let (Some(done), Some(errands)) = (self.last_errand.take(), &self.errands) else {
+    /// Makes sure that no later step passes the last inline task, or runs after its failure.
+    async fn follow_inline_task(&mut self) {
+        let (Some(done), Some(inline_tasks)) = (self.last_inline_task.take(), &self.inline_tasks)
+        else {
             return;
         };
-        // It is empty until the errand has succeeded or is handed over. In the second case, both
-        // batches can share a sync.
+        // It is empty until the inline task has succeeded or is handed over. In the second case,
+        // both batches can share a sync.
         if done.is_empty() {
-            errands.hand_over_waiting();
+            inline_tasks.hand_over_waiting();
         }
         if done.is_empty() {
             self.send(Lane::Groups, Step::Wait(done)).await;
@@ -404,7 +408,7 @@ struct LoneBatch {
     done: oneshot::Sender<()>,
 }
 
-impl Errand for LoneBatch {
+impl InlineTask for LoneBatch {
     fn run(self: Box<Self>) {
         let LoneBatch {
             batch, disk, done, ..
@@ -458,7 +462,7 @@ impl DiskThread {
     }
 }
 
-/// What the thread of a lane shares with its errands.
+/// What the thread of a lane shares with its inline tasks.
 struct Disk {
     write: Mutex<WriteFn>,
     write_time: UsualTime,
@@ -582,14 +586,14 @@ mod tests {
         disk.write(
             WriteId(0),
             vec![Write::Identity(identity())],
-            &mut ErrandBudget::default(),
+            &mut InlineBudget::default(),
         )
         .await;
         for number in 1..200 {
             disk.write(
                 WriteId(number),
                 vec![Write::Cache(vec![(Bytes::from_static(b"key"), None)])],
-                &mut ErrandBudget::default(),
+                &mut InlineBudget::default(),
             )
             .await;
         }
@@ -617,7 +621,7 @@ mod tests {
                 group: GroupId::CONTROL,
                 write: RaftWrite::Compact { below: 3 },
             }],
-            &mut ErrandBudget::default(),
+            &mut InlineBudget::default(),
         )
         .await;
         assert!(matches!(
@@ -645,9 +649,9 @@ mod tests {
     async fn a_write_to_a_hanging_disk_times_out_and_the_thread_is_not_awaited() {
         let tasks = TaskTracker::new();
         let (mut disk, release) = hanging_disk(&tasks);
-        disk.write(WriteId(1), Vec::new(), &mut ErrandBudget::default())
+        disk.write(WriteId(1), Vec::new(), &mut InlineBudget::default())
             .await;
-        disk.write(WriteId(2), Vec::new(), &mut ErrandBudget::default())
+        disk.write(WriteId(2), Vec::new(), &mut InlineBudget::default())
             .await;
         let time = async {
             for time in [WRITE_TIMEOUT, SECOND_TIMEOUT] {
@@ -690,7 +694,7 @@ mod tests {
             log(GroupId(1)),
         ];
         for (number, write) in (1..).zip(writes) {
-            disk.write(WriteId(number), vec![write], &mut ErrandBudget::default())
+            disk.write(WriteId(number), vec![write], &mut InlineBudget::default())
                 .await;
         }
         assert!(matches!(
@@ -714,7 +718,7 @@ mod tests {
             let runtime = ProtocolRuntime::start().unwrap();
             let tasks = TaskTracker::new();
             let (results, held) = std::sync::mpsc::sync_channel(2);
-            let (begun, mut is_errand) = mpsc::channel(3);
+            let (begun, mut is_inline) = mpsc::channel(3);
             let groups = GroupsThread::Unstarted(Box::new(move |_| {
                 begun
                     .try_send(std::thread::current().name() == Some("protocol"))
@@ -723,10 +727,10 @@ mod tests {
             }));
             let control =
                 DiskWriter::with_write_fn(|_| Ok::<_, String>(Written::default()), &tasks);
-            let mut disk =
-                DiskWriter { groups, ..control }.with_errands(Some(Arc::clone(&runtime.errands)));
+            let mut disk = DiskWriter { groups, ..control }
+                .with_inline_tasks(Some(Arc::clone(&runtime.inline_tasks)));
             let append = async |disk: &mut DiskWriter, number: u64| {
-                let mut budget = ErrandBudget::default();
+                let mut budget = InlineBudget::default();
                 budget.renew(1, Instant::now());
                 let write = RaftWrite::Append {
                     hard_state: None,
@@ -746,13 +750,13 @@ mod tests {
             append(&mut disk, 1).await;
             disk.next_result().await.unwrap();
             assert_eq!(
-                is_errand.recv().await,
+                is_inline.recv().await,
                 Some(false),
                 "the first batch starts the thread"
             );
 
             append(&mut disk, 2).await;
-            assert_eq!(is_errand.recv().await, Some(true));
+            assert_eq!(is_inline.recv().await, Some(true));
             append(&mut disk, 3).await;
             if succeeds {
                 for number in [2, 3] {
@@ -761,7 +765,7 @@ mod tests {
                         matches!(disk.next_result().await, Ok(MachineInput::Stored { write_id }) if write_id == WriteId(number))
                     );
                 }
-                assert_eq!(is_errand.recv().await, Some(false));
+                assert_eq!(is_inline.recv().await, Some(false));
             } else {
                 results.send(Err("injected".to_owned())).unwrap();
                 assert!(matches!(
@@ -771,7 +775,7 @@ mod tests {
                         ..
                     })
                 ));
-                assert_eq!(is_errand.recv().await, None);
+                assert_eq!(is_inline.recv().await, None);
             }
         }
     }
@@ -783,7 +787,7 @@ mod tests {
             |_: &[Write]| -> Result<Written, String> { panic!("injected panic") },
             &tasks,
         );
-        disk.write(WriteId(1), Vec::new(), &mut ErrandBudget::default())
+        disk.write(WriteId(1), Vec::new(), &mut InlineBudget::default())
             .await;
         assert!(
             matches!(disk.next_result().await, Err(DiskThreadPanic(text)) if text == "the disk thread: injected panic")
@@ -806,13 +810,13 @@ mod tests {
                 group: GroupId(1),
                 write: RaftWrite::Compact { below: 1 },
             }],
-            &mut ErrandBudget::default(),
+            &mut InlineBudget::default(),
         )
         .await;
         disk.write(
             WriteId(2),
             vec![Write::ClearCache],
-            &mut ErrandBudget::default(),
+            &mut InlineBudget::default(),
         )
         .await;
         assert!(matches!(

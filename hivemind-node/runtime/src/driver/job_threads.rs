@@ -22,12 +22,12 @@ impl JobThreads {
     /// # Errors
     /// The job, if no thread can be started.
     pub(super) fn start(&mut self, mut job: Job) -> Result<(), SendError<Job>> {
-        for place in (0..self.threads.len()).rev() {
-            job = match self.threads[place].try_send(job) {
+        for index in (0..self.threads.len()).rev() {
+            job = match self.threads[index].try_send(job) {
                 Ok(()) => return Ok(()),
                 Err(TrySendError::Full(job)) => job,
                 Err(TrySendError::Disconnected(job)) => {
-                    self.threads.remove(place);
+                    self.threads.remove(index);
                     job
                 }
             };

@@ -4,7 +4,7 @@
 mod alarm;
 mod clock;
 mod disk_writer;
-mod errand_budget;
+mod inline_budget;
 mod job_threads;
 mod leader_probes;
 mod log_checker;
@@ -44,7 +44,7 @@ use tokio::time::Instant;
 
 pub use outputs::{AppliedEvent, NodeStatus, RoleReport, StopReason};
 pub(crate) use outputs::{AppliedEvents, DriverOutputs, DriverStatus, ToExecutor};
-pub(crate) use protocol_runtime::Errands;
+pub(crate) use protocol_runtime::InlineTasks;
 pub use protocol_runtime::ProtocolRuntime;
 pub(crate) use requests::{MachineQuery, Request};
 
@@ -53,11 +53,11 @@ use crate::problem_board::ProblemSubscriber;
 use alarm::Alarm;
 pub(crate) use clock::Clock;
 use disk_writer::{DiskThreadPanic, DiskWriter};
-use errand_budget::ErrandBudget;
 use hivemind_sections::internal::{RemoteServices, used_part};
 use hivemind_storage::Storage;
 use hivemind_storage::internal::DiskBudget;
 use hivemind_transport::{Inbox, SendOutcome, Transport, TransportEvent};
+use inline_budget::InlineBudget;
 use leader_probes::LeaderProbes;
 use log_checker::LogChecker;
 use log_reopener::LogReopener;
@@ -94,7 +94,7 @@ pub(crate) struct Driver {
     storage: Storage,
     measurements: Arc<Measurements>,
     workers: Arc<WorkerThreads>,
-    errands: Option<Arc<Errands>>,
+    inline_tasks: Option<Arc<InlineTasks>>,
     former_addresses: Vec<SocketAddr>,
     first_request: Option<Request>,
 }
@@ -119,12 +119,12 @@ pub(crate) enum DriverError {
 }
 
 impl Driver {
-    /// Creates the state machine. It does nothing before [`Driver::start`]. Without `errands`, all
-    /// work goes to its own thread.
+    /// Creates the state machine. It does nothing before [`Driver::start`]. Without `inline_tasks`,
+    /// all work goes to its own thread.
     pub(crate) fn new(
         startup: Startup,
         storage: Storage,
-        errands: Option<Arc<Errands>>,
+        inline_tasks: Option<Arc<InlineTasks>>,
     ) -> Result<Self, DriverError> {
         let clock = Clock::starting_now();
         let node = startup.name.clone();
@@ -137,7 +137,7 @@ impl Driver {
         machine.use_record_files(Arc::clone(&record_files));
         let workers = Arc::new(WorkerThreads::new(
             storage.group_logs().as_ref(),
-            errands.clone(),
+            inline_tasks.clone(),
         ));
         machine.use_workers(Arc::clone(&workers) as _);
         if let Some(error) = storage.groups_error() {
@@ -151,7 +151,7 @@ impl Driver {
             storage,
             measurements: Arc::default(),
             workers,
-            errands,
+            inline_tasks,
             former_addresses: Vec::new(),
             first_request: None,
         })
@@ -264,8 +264,8 @@ impl Driver {
             reopener: self.storage.group_logs().map(LogReopener::new),
             leader_probes: LeaderProbes::default(),
             log_checker: LogChecker::new(self.storage.log_checks()),
-            disk: start_disk(self.storage, tasks).with_errands(self.errands),
-            errand_budget: ErrandBudget::default(),
+            disk: start_disk(self.storage, tasks).with_inline_tasks(self.inline_tasks),
+            inline_budget: InlineBudget::default(),
             machine: self.machine,
             workers: self.workers,
             clock: self.clock,
@@ -298,7 +298,7 @@ struct DriverTask {
     leader_probes: LeaderProbes,
     log_checker: LogChecker,
     workers: Arc<WorkerThreads>,
-    errand_budget: ErrandBudget,
+    inline_budget: InlineBudget,
     /// See [`Storage::needed_format`].
     needed_format: Arc<AtomicU32>,
     transport: Transport,
@@ -311,7 +311,7 @@ struct DriverTask {
     alarm: Alarm,
     /// The inputs of the next step.
     batch: Vec<AcceptedRequest>,
-    /// Room for the effects of a step.
+    /// A buffer for the effects of a step.
     effects: Vec<Effect>,
     /// Peers to which a datagram could not be sent. The state machine does not know it yet.
     unsent: BTreeSet<PublicKey>,
@@ -435,7 +435,7 @@ impl DriverTask {
         while self.batch.len() < MAX_BATCH {
             if let Some(received) = self.inputs.incoming.try_recv_timed() {
                 self.batch.push(AcceptedRequest::Input(input_of(received)));
-            } else if self.pending.has_room()
+            } else if self.pending.has_capacity()
                 && let Ok(request) = self.inputs.requests.try_recv()
             {
                 self.batch.push(self.pending.accept(request));
@@ -473,7 +473,7 @@ impl DriverTask {
             .into_iter()
             .chain(self.reopener.as_ref().and_then(LogReopener::due))
             .min();
-        let has_room = self.pending.has_room();
+        let has_capacity = self.pending.has_capacity();
         let is_unsent = !self.unsent.is_empty();
         tokio::select! {
             biased;
@@ -487,7 +487,7 @@ impl DriverTask {
             () = self.alarm.wait_only_for(due) => Wakeup::Timeout,
             () = std::future::ready(()), if is_unsent => Wakeup::Unsent,
             () = self.workers.finished() => Wakeup::Worker,
-            Some(request) = self.inputs.requests.recv(), if has_room => Wakeup::Request(request),
+            Some(request) = self.inputs.requests.recv(), if has_capacity => Wakeup::Request(request),
             Some(symptoms) = self.inputs.problems.next() => Wakeup::Input(MachineInput::DriverSymptoms { symptoms }),
             Some(received) = self.inputs.incoming.recv_timed() => Wakeup::Input(input_of(received)),
         }
@@ -515,7 +515,7 @@ impl DriverTask {
             }
         }
         let mut now = self.clock.now();
-        self.errand_budget
+        self.inline_budget
             .renew(self.batch.len(), self.clock.instant(now.time));
         self.machine.handle_input(MachineInput::TasksFinished, now);
         for connected in self.transport.take_new_peers() {
@@ -568,7 +568,7 @@ impl DriverTask {
         }
         self.pending.read_clock();
         // Before the writes, so that no answer waits for the sync of a later entry.
-        self.workers.add_errands(&mut self.errand_budget);
+        self.workers.add_inline_tasks(&mut self.inline_budget);
         for effect in effects.drain(..) {
             self.perform(effect).await?;
         }
@@ -592,7 +592,7 @@ impl DriverTask {
         match effect {
             Effect::Store { write_id, writes } => {
                 self.disk
-                    .write(write_id, writes, &mut self.errand_budget)
+                    .write(write_id, writes, &mut self.inline_budget)
                     .await
             }
             Effect::Send { to, channel, bytes } => {

@@ -245,7 +245,7 @@ pub(crate) enum ToExecutor {
     /// Asks for the methods of the host.
     Describe,
     Rollout(RolloutReply),
-    /// An order to start a command, and the place of its file.
+    /// An order to start a command, and the path of its file.
     OrderWithFile(Order, PathBuf),
     /// Asks for the end of the output of the run with this nonce.
     ReadOutputEnd(u128),

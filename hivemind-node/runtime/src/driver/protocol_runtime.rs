@@ -1,16 +1,16 @@
 //! A thread for the protocol, which requests to the node's DNS and HTTP servers cannot delay.
 //!
 //! Waking another thread, and being woken by it, costs more than most work that the driver has for
-//! one. So the protocol's thread does short work itself, as an *errand*. Any errand may still wait
-//! for a disk that hangs, so a second thread stands by:
+//! one. So the protocol's thread does short work itself, as an *inline task*. Any inline task may
+//! still wait for a disk that hangs, so a second thread stands by:
 //!
 //! 1. When the tasks of the runtime have run, the protocol's thread leaves the runtime, sets a
-//!    timer of the kernel, and runs one errand.
+//!    timer of the kernel, and runs one inline task.
 //! 2. Usually it cancels the timer in time, and the standby thread sleeps on.
-//! 3. Otherwise, that thread runs the runtime until the errand ends. All other work goes to its own
-//!    threads meanwhile.
+//! 3. Otherwise, that thread runs the runtime until the inline task ends. All other work goes to
+//!    its own threads meanwhile.
 //!
-//! So no errand delays the protocol by more than [`TAKEOVER_DELAY`], whatever it does. Go's
+//! So no inline task delays the protocol by more than [`TAKEOVER_DELAY`], whatever it does. Go's
 //! scheduler treats system calls in this way.
 
 use std::collections::VecDeque;
@@ -27,11 +27,11 @@ use rustix::time::{
 use tokio::runtime::{Builder, Handle, Runtime};
 use tokio::sync::Notify;
 
-/// The standby thread takes over if an errand lasts this long.
+/// The standby thread takes over if an inline task lasts this long.
 const TAKEOVER_DELAY: Duration = Duration::from_millis(2);
 
 /// Work that has a thread of its own, but that the protocol's thread may do instead.
-pub(super) trait Errand: Send {
+pub(super) trait InlineTask: Send {
     /// Does the work, outside of any runtime. It may block.
     fn run(self: Box<Self>);
 
@@ -42,7 +42,7 @@ pub(super) trait Errand: Send {
 /// A tokio runtime for the protocol of one node. Its threads end after this is dropped.
 pub struct ProtocolRuntime {
     pub(crate) handle: Handle,
-    pub(crate) errands: Arc<Errands>,
+    pub(crate) inline_tasks: Arc<InlineTasks>,
 }
 
 impl ProtocolRuntime {
@@ -52,15 +52,15 @@ impl ProtocolRuntime {
     /// The system refuses a thread or a file descriptor.
     pub fn start() -> io::Result<Self> {
         let timer = timerfd_create(TimerfdClockId::Monotonic, TimerfdFlags::CLOEXEC)?;
-        let errands = Arc::new(Errands {
+        let inline_tasks = Arc::new(InlineTasks {
             state: Mutex::default(),
             added: Notify::new(),
             returned: Notify::new(),
             timer,
         });
-        let own = Arc::clone(&errands);
+        let own = Arc::clone(&inline_tasks);
         let (started, result) = sync_channel(1);
-        // Not supervised: the runtime catches the panics of its tasks, and errands catch their own.
+        // Not supervised: the runtime catches the panics of its tasks, and inline tasks catch their own.
         std::thread::Builder::new()
             .name("protocol".into())
             .spawn(move || {
@@ -70,19 +70,22 @@ impl ProtocolRuntime {
             })?;
         Ok(ProtocolRuntime {
             handle: result.recv().map_err(io::Error::other)??,
-            errands,
+            inline_tasks,
         })
     }
 }
 
 impl Drop for ProtocolRuntime {
     fn drop(&mut self) {
-        self.errands.state().is_closed = true;
-        self.errands.added.notify_one();
+        self.inline_tasks.state().is_closed = true;
+        self.inline_tasks.added.notify_one();
     }
 }
 
-fn run_threads(errands: &Errands, started: &SyncSender<io::Result<Handle>>) -> io::Result<()> {
+fn run_threads(
+    inline_tasks: &InlineTasks,
+    started: &SyncSender<io::Result<Handle>>,
+) -> io::Result<()> {
     let runtime = Builder::new_current_thread()
         .thread_name("disk")
         .enable_all()
@@ -91,9 +94,9 @@ fn run_threads(errands: &Errands, started: &SyncSender<io::Result<Handle>>) -> i
         // Not supervised: it only runs the same runtime.
         std::thread::Builder::new()
             .name("standby".into())
-            .spawn_scoped(scope, || errands.stand_by(&runtime))?;
+            .spawn_scoped(scope, || inline_tasks.stand_by(&runtime))?;
         let _ = started.send(Ok(runtime.handle().clone()));
-        errands.serve(&runtime);
+        inline_tasks.serve(&runtime);
         Ok(())
     });
     // One of its threads may wait for a disk that hangs.
@@ -101,11 +104,11 @@ fn run_threads(errands: &Errands, started: &SyncSender<io::Result<Handle>>) -> i
     result
 }
 
-/// The errands of the protocol's thread.
-pub(crate) struct Errands {
+/// The inline tasks of the protocol's thread.
+pub(crate) struct InlineTasks {
     state: Mutex<State>,
     added: Notify,
-    /// An errand has ended.
+    /// An inline task has ended.
     returned: Notify,
     /// The standby thread waits for it. Unlike with a timer of tokio or a condition variable,
     /// setting it wakes no thread.
@@ -114,43 +117,43 @@ pub(crate) struct Errands {
 
 #[derive(Default)]
 struct State {
-    waiting: VecDeque<Box<dyn Errand>>,
-    /// Whether the protocol's thread is running an errand.
-    is_away: bool,
+    waiting: VecDeque<Box<dyn InlineTask>>,
+    /// Whether the protocol's thread is running an inline task.
+    is_running_inline: bool,
     is_closed: bool,
 }
 
-impl Errands {
+impl InlineTasks {
     fn state(&self) -> MutexGuard<'_, State> {
         self.state.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Has an errand run soon, on one thread or the other.
-    pub(super) fn add(&self, errand: Box<dyn Errand>) {
+    /// Schedules an inline task to run soon, on one thread or the other.
+    pub(super) fn add(&self, inline_task: Box<dyn InlineTask>) {
         let mut state = self.state();
-        if state.is_away || state.is_closed {
-            errand.hand_over();
+        if state.is_running_inline || state.is_closed {
+            inline_task.hand_over();
         } else {
-            state.waiting.push_back(errand);
+            state.waiting.push_back(inline_task);
             self.added.notify_one();
         }
     }
 
-    /// Afterwards, each errand has begun, or its own thread has it.
+    /// Afterwards, each inline task has begun, or its own thread has it.
     pub(super) fn hand_over_waiting(&self) {
         // The lock stays held, so that this is also true for a second caller.
-        for errand in self.state().waiting.drain(..) {
-            errand.hand_over();
+        for inline_task in self.state().waiting.drain(..) {
+            inline_task.hand_over();
         }
     }
 
     /// The loop of the protocol's thread.
     fn serve(&self, runtime: &Runtime) {
-        while let Some(errand) = runtime.block_on(self.begin_next()) {
+        while let Some(inline_task) = runtime.block_on(self.begin_next()) {
             self.set_timer(TAKEOVER_DELAY);
-            errand.run();
+            inline_task.run();
             self.set_timer(Duration::ZERO);
-            self.state().is_away = false;
+            self.state().is_running_inline = false;
             self.returned.notify_one();
         }
         // The standby thread ends when it wakes.
@@ -158,8 +161,8 @@ impl Errands {
     }
 
     /// `None` if the runtime must end.
-    async fn begin_next(&self) -> Option<Box<dyn Errand>> {
-        // The replies that the last errand has made possible must not wait for the next one.
+    async fn begin_next(&self) -> Option<Box<dyn InlineTask>> {
+        // The replies that the last inline task has made possible must not wait for the next one.
         if !self.state().waiting.is_empty() {
             tokio::task::yield_now().await;
         }
@@ -168,7 +171,7 @@ impl Errands {
                 let mut state = self.state();
                 let next = state.waiting.pop_front();
                 if next.is_some() || state.is_closed {
-                    state.is_away = next.is_some();
+                    state.is_running_inline = next.is_some();
                     return next;
                 }
             }
@@ -182,7 +185,7 @@ impl Errands {
             // Only a signal makes it fail, and waking too early is harmless.
             let _ = rustix::io::read(&self.timer, &mut [0_u8; 8]);
             runtime.block_on(async {
-                while self.state().is_away {
+                while self.state().is_running_inline {
                     self.hand_over_waiting();
                     self.returned.notified().await;
                 }
@@ -215,10 +218,10 @@ mod tests {
         held: Receiver<()>,
     }
 
-    impl Errand for Blocking {
+    impl InlineTask for Blocking {
         fn run(self: Box<Self>) {
             self.events
-                .send(format!("errand on {}", thread_name()))
+                .send(format!("inline on {}", thread_name()))
                 .unwrap();
             let _ = self.held.recv();
         }
@@ -233,7 +236,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn an_errand_that_hangs_stops_neither_the_runtime_nor_other_errands() {
+    async fn an_inline_task_that_hangs_stops_neither_the_runtime_nor_other_inline_tasks() {
         let runtime = ProtocolRuntime::start().unwrap();
         let (events, seen) = sync_channel(4);
         let blocking = || {
@@ -255,16 +258,16 @@ mod tests {
         for _ in 0..3 {
             let (release, hanging) = blocking();
             let (_, behind) = blocking();
-            let errands = Arc::clone(&runtime.errands);
+            let inline_tasks = Arc::clone(&runtime.inline_tasks);
             runtime.handle.spawn(async move {
-                errands.add(hanging);
-                errands.add(behind);
+                inline_tasks.add(hanging);
+                inline_tasks.add(behind);
             });
             let mut both = [(); 2].map(|()| seen.recv_timeout(TIMEOUT).unwrap());
             both.sort();
-            assert_eq!(both, ["errand on protocol", "handed over"]);
+            assert_eq!(both, ["inline on protocol", "handed over"]);
             assert_eq!(running_thread().await, "standby");
-            runtime.errands.add(blocking().1);
+            runtime.inline_tasks.add(blocking().1);
             assert_eq!(seen.try_recv().unwrap(), "handed over");
 
             drop(release);

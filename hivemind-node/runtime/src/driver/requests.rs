@@ -119,7 +119,7 @@ pub(crate) enum MachineQuery {
         key: PublicKey,
         response: oneshot::Sender<Option<NodeName>>,
     },
-    /// Any other question.
+    /// Any other request.
     Call(Box<dyn FnOnce(&Machine) + Send>),
     /// The one exception, for released programs that call `NodeHandle::change`.
     ReleasedChange(Box<dyn FnOnce(&mut Machine) + Send>),
@@ -220,7 +220,7 @@ impl PendingRequests {
         self.now = Instant::now();
     }
 
-    pub(super) fn has_room(&self) -> bool {
+    pub(super) fn has_capacity(&self) -> bool {
         self.senders.len() - self.local_queries.len() < MAX_PENDING
             && self.local_queries.len() < MAX_LOCAL_QUERIES
     }

@@ -14,9 +14,9 @@ use hivemind_storage::internal::SnapshotWriter;
 use tokio::sync::Notify;
 use tokio::time::Instant;
 
-use super::errand_budget::{ErrandBudget, UsualTime};
+use super::inline_budget::{InlineBudget, UsualTime};
 use super::job_threads::JobThreads;
-use super::protocol_runtime::{Errand, Errands};
+use super::protocol_runtime::{InlineTask, InlineTasks};
 
 /// A replica that runs has a task for each tick. A thread without one for this time may end.
 const IDLE_TIME: Duration = Duration::from_secs(60);
@@ -28,7 +28,7 @@ pub(super) struct WorkerThreads {
     /// `None` on a node without a disk.
     snapshot_writer: Option<SnapshotWriter>,
     any_finished: Arc<Notify>,
-    errands: Option<Arc<Errands>>,
+    inline_tasks: Option<Arc<InlineTasks>>,
 }
 
 /// The thread ends after this is dropped.
@@ -65,7 +65,7 @@ struct StartedTask {
     outlet: Arc<Outlet>,
 }
 
-impl Errand for StartedTask {
+impl InlineTask for StartedTask {
     fn run(self: Box<Self>) {
         self.outlet.run(self.task);
     }
@@ -98,10 +98,10 @@ impl Outlet {
 }
 
 impl WorkerThreads {
-    pub(super) fn new(logs: Option<&GroupLogs>, errands: Option<Arc<Errands>>) -> Self {
+    pub(super) fn new(logs: Option<&GroupLogs>, inline_tasks: Option<Arc<InlineTasks>>) -> Self {
         WorkerThreads {
             snapshot_writer: logs.map(SnapshotWriter::new),
-            errands,
+            inline_tasks,
             ..WorkerThreads::default()
         }
     }
@@ -136,14 +136,16 @@ impl WorkerThreads {
         }
     }
 
-    /// Makes errands of the started tasks that fit into the budget. The code of a program always
+    /// Runs the started tasks inline if they fit into the budget. The code of a program always
     /// runs on its own thread.
-    pub(super) fn add_errands(&self, budget: &mut ErrandBudget) {
-        let Some(errands) = &self.errands else { return };
+    pub(super) fn add_inline_tasks(&self, budget: &mut InlineBudget) {
+        let Some(inline_tasks) = &self.inline_tasks else {
+            return;
+        };
         for (group, thread) in self.threads().iter_mut() {
             if thread.next.is_some() && group.has_records() && budget.take(&thread.outlet.task_time)
             {
-                errands.add(thread.take_next().expect("it has a task"));
+                inline_tasks.add(thread.take_next().expect("it has a task"));
             }
         }
     }
@@ -190,11 +192,11 @@ impl Workers for WorkerThreads {
             .get_mut(&group)
             .expect("the machine has started a task");
         thread.dispatch();
-        // No errand begins while the driver waits here.
-        if let Some(errands) = &self.errands
+        // No inline task begins while the driver waits here.
+        if let Some(inline_tasks) = &self.inline_tasks
             && !thread.outlet.has_finished.load(Ordering::Acquire)
         {
-            errands.hand_over_waiting();
+            inline_tasks.hand_over_waiting();
         }
         let task = thread.results.recv().expect("the outlet has a sender");
         thread.idle_since = Some(Instant::now());

@@ -5,7 +5,7 @@
 //! trip, and keeps the order.
 //!
 //! A round is as large as one [`Piece`], and a larger event takes several. The region tells how
-//! much it has, so neither a cut of the link nor a restart wastes more than the pieces under way.
+//! much it has, so neither a cut of the link nor a restart wastes more than the chunks under way.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -57,7 +57,7 @@ pub(super) struct Sender {
     round: usize,
     /// The maximum size of the next round.
     size: PieceSize,
-    /// The id of the event that travels in pieces, and the number of its bytes that the region has
+    /// The id of the event that travels in chunks, and the number of its bytes that the region has
     /// confirmed.
     confirmed: Option<(u128, u64)>,
     /// Notified when a round has had an effect, or has a problem of its own.
@@ -136,13 +136,13 @@ impl Sender {
         if entries.is_empty() {
             return Ok(());
         }
-        let written = if self.needs_pieces(&entries[0]) {
+        let written = if self.needs_chunks(&entries[0]) {
             entries.truncate(1);
-            self.write_pieces(&entries[0]).await
+            self.write_chunks(&entries[0]).await
         } else {
             entries.truncate(count_within(
                 entries.iter().map(bytes_in_command),
-                self.piece_bytes(),
+                self.chunk_bytes(),
             ));
             self.write(&entries).await
         };
@@ -167,14 +167,14 @@ impl Sender {
         }
     }
 
-    fn piece_bytes(&self) -> u64 {
+    fn chunk_bytes(&self) -> u64 {
         self.size.bytes().min(max_piece(&self.node))
     }
 
-    fn needs_pieces(&self, entry: &Entry) -> bool {
+    fn needs_chunks(&self, entry: &Entry) -> bool {
         let has_begun = self.confirmed.is_some_and(|(id, _)| id == entry.id);
         let is_large =
-            entry.event.body.len() > SMALL_COMMAND_BYTES.max(self.piece_bytes() as usize);
+            entry.event.body.len() > SMALL_COMMAND_BYTES.max(self.chunk_bytes() as usize);
         (has_begun || is_large)
             && self
                 .node
@@ -182,9 +182,9 @@ impl Sender {
                 .is_some_and(|view| view.cluster_state.has_feature(V0_1_3))
     }
 
-    /// Sends pieces of an event, until a reply has an unexpected length. Returns 1 if the region
+    /// Sends chunks of an event, until a reply has an unexpected length. Returns 1 if the region
     /// has the whole event, and else 0.
-    async fn write_pieces(&mut self, entry: &Entry) -> Result<usize, ClientError> {
+    async fn write_chunks(&mut self, entry: &Entry) -> Result<usize, ClientError> {
         let start = self
             .confirmed
             .filter(|(id, _)| *id == entry.id)
@@ -208,11 +208,11 @@ impl Sender {
             };
             async move { reply_to(propose(node, queue, command).await?).await }
         };
-        let mut pieces = Pipeline::new(start..total, max_piece(node));
-        while let Some((range, reply)) = pieces.next(&mut self.size, &send).await? {
+        let mut chunks = Pipeline::new(start..total, max_piece(node));
+        while let Some((range, reply)) = chunks.next(&mut self.size, &send).await? {
             let arrived = requests::WriteQueuedPiece::typed_reply(reply?)
                 .ok_or(ClientError::OutcomeUnknown)?;
-            // This piece has overtaken the one before it, so its reply is out of date.
+            // This chunk has overtaken the one before it, so its reply is out of date.
             if range.start > start && arrived < range.start {
                 break;
             }

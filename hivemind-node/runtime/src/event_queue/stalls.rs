@@ -13,7 +13,7 @@ use crate::NodeHandle;
 
 /// A queue has stalled after this many seconds of contact without progress. A ship can take 32 s to
 /// notice that a contact has ended.
-const PATIENCE_SECONDS: u32 = 40;
+const STALL_TIMEOUT_SECONDS: u32 = 40;
 
 /// Shows the problem while it lasts. It never returns.
 pub(super) async fn report_stalls(node: &NodeHandle, queue: &RegionQueue, progress: &Notify) {
@@ -51,7 +51,7 @@ async fn until_stalled<F: Future<Output = ()>>(
     progress: &Notify,
 ) {
     let mut seconds = 0;
-    while seconds < PATIENCE_SECONDS {
+    while seconds < STALL_TIMEOUT_SECONDS {
         until_events_wait().await;
         tokio::select! {
             biased;

@@ -69,7 +69,7 @@ pub(super) struct Store {
     budget: DiskBudget,
     /// Counted when the queue is full. `None` after a change that needs a new count.
     shares: Option<Shares>,
-    /// Set if events were refused for lack of room since some have last left.
+    /// Set if events were refused for lack of free space since some have last left.
     pub(super) shortage: Option<Shortage>,
 }
 
@@ -253,9 +253,9 @@ impl Store {
     /// Like [`Store::confirm`], for events that the region has refused.
     pub(super) fn refuse(&mut self, entries: &[Entry], reason: &str) -> io::Result<()> {
         // The events only move, and those behind them wait for that. But a reason for each one
-        // takes further room.
+        // takes further space.
         let reason_bytes = (reason.len() * entries.len()) as u64;
-        let has_room = self
+        let has_free_space = self
             .budget
             .check_growth(
                 DiskUse::RefusalReasons,
@@ -263,7 +263,7 @@ impl Store {
                 reason_bytes,
             )
             .is_ok();
-        let reason = if has_room { reason } else { SHORT_REASON };
+        let reason = if has_free_space { reason } else { SHORT_REASON };
         let refused = |entry: &Entry| SetAside {
             reason: reason.to_owned(),
             entry: Some(Entry {
@@ -290,11 +290,11 @@ impl Store {
             .chunk_by(|one, next| one.digest == next.digest)
             .filter_map(|parts| parts.last().copied())
             .collect();
-        let has_room = self.budget.check(
+        let has_free_space = self.budget.check(
             DiskUse::QueueProgress,
             requests.iter().map(CheckedOutbox::size_of).sum(),
         );
-        match has_room.and_then(|()| self.finished.add(&requests)) {
+        match has_free_space.and_then(|()| self.finished.add(&requests)) {
             // Only the removal frees the disk. The keys stay in memory.
             Err(error) if error.kind() == io::ErrorKind::StorageFull => {}
             added => added?,
@@ -373,7 +373,7 @@ impl Store {
         })
     }
 
-    /// Leaves out the duplicates. Each step frees its room, so that repeated failures do not fill
+    /// Leaves out the duplicates. Each step frees its space, so that repeated failures do not fill
     /// the disk.
     fn move_set_aside(&mut self, decide: impl Fn(SetAside) -> Fate) -> io::Result<u64> {
         let mut ids = if self.may_have_duplicates {

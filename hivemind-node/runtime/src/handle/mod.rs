@@ -321,7 +321,7 @@ impl NodeHandle {
         self.transport.ship_bytes().into_iter()
     }
 
-    /// The latencies of the node, and the room on its disk.
+    /// The latencies of the node, and the free space on its disk.
     pub fn measurements(&self) -> &Measurements {
         &self.measurements
     }

@@ -25,7 +25,7 @@ use crate::announcements::Announcements;
 use crate::group_calls::{group_of, result_of};
 
 /// How long a node repeats an operation after a refusal that passes by itself.
-const PATIENCE: Duration = Duration::from_secs(4);
+const RETRY_TIMEOUT: Duration = Duration::from_secs(4);
 /// The time between these attempts.
 const ATTEMPT_DELAY: Duration = Duration::from_millis(100);
 /// Each read has this long to succeed, even if the node seems to be offline.
@@ -144,7 +144,7 @@ pub(super) async fn propose(
                 is_patient,
             )
             .await;
-        let may_pass = match &mut outcome {
+        let is_transient = match &mut outcome {
             // A region follows the features a moment after the cluster. A step needs them too.
             GroupOutcome::Invalid => retry.is_some() || !operation.features().is_empty(),
             GroupOutcome::Denied { result } => waits_for_losses(operation, result),
@@ -156,12 +156,13 @@ pub(super) async fn propose(
             }
             _ => false,
         };
-        if !may_pass || Instant::now() >= *deadline.get_or_insert_with(|| Instant::now() + PATIENCE)
+        if !is_transient
+            || Instant::now() >= *deadline.get_or_insert_with(|| Instant::now() + RETRY_TIMEOUT)
         {
             return conclude(node, client, operation, outcome);
         }
 
-        // The region has a receipt for this attempt, and would repeat its refusal.
+        // The region has an idempotency record for this attempt, and would repeat its refusal.
         if matches!(outcome, GroupOutcome::Applied { .. }) {
             body = step_of(retry, &command);
         }

@@ -51,7 +51,7 @@ pub fn advertised_addresses(
 
 /// Stores the address that the routes of a ship's host gave. Returns the stored one while the link
 /// and its route are gone.
-pub(super) fn kept_aboard(
+pub(super) fn remember_address_aboard(
     routed: Option<AdvertisedAddresses>,
     folder: &Path,
 ) -> Option<AdvertisedAddresses> {

@@ -1,4 +1,4 @@
-//! Watches the disk with the data folder: tells the regions their room, and reports what an
+//! Watches the disk with the data folder: tells the regions their free space, and reports what an
 //! operator must repair.
 
 use std::path::PathBuf;
@@ -50,10 +50,13 @@ impl DiskMonitor {
             size_bytes: space.size,
         });
         let floor = self.node.disk_budget.floor_of_keys(space);
-        let room = space.free as i64 - (floor + DISK_RESERVE) as i64;
+        let free_space = space.free as i64 - (floor + DISK_RESERVE) as i64;
         // Without a minimum, small streams may use all of the disk.
-        self.record_files
-            .set_room(if floor == 0 { room.max(0) } else { room });
+        self.record_files.set_room(if floor == 0 {
+            free_space.max(0)
+        } else {
+            free_space
+        });
         let problem = (space.free < floor).then(|| {
             let host = self.node.status().machine.name;
             let state = if floor >> 20 == 0 {

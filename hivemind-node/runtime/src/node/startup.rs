@@ -39,7 +39,7 @@ use crate::event_queue::Queues;
 use crate::feed::FeedSender;
 use crate::handle::recent_commit::RecentCommit;
 use crate::handle::shared_waits::SharedWaits;
-use crate::port_trials::PortProber;
+use crate::port_probes::PortProber;
 use crate::problem_board::{ProblemBoard, ProblemSubscriber};
 use crate::reconciler::{
     ApplyStatus, LateHandle, LateStart, ReconcilerChannels, describe, spawn_reconciler, stop_role,

@@ -45,7 +45,8 @@ pub struct Outbox {
     max_bytes: u64,
     file_bytes: u64,
     budget: DiskBudget,
-    /// There was no room for an event. Then new ones are refused until there is enough room again.
+    /// There was no free space for an event. Then new ones are refused until there is enough free
+    /// space again.
     is_full: bool,
 }
 
@@ -105,7 +106,7 @@ impl Outbox {
         }
     }
 
-    /// Adds an event: one line of JSON. Returns `false` if there is no room.
+    /// Adds an event: one line of JSON. Returns `false` if there is no free space.
     pub fn add(&mut self, event: &str) -> io::Result<bool> {
         let size = event.len() as u64 + 1;
         let bytes = self.files.values().sum::<u64>() + size;

@@ -184,10 +184,13 @@ impl RpcClient {
         let mut pending: VecDeque<SocketAddr> = addresses.iter().copied().collect();
         let mut results = BTreeMap::new();
         let mut other_cluster = None;
-        let mut patience = CONNECT_TIMEOUT;
+        let mut connect_timeout = CONNECT_TIMEOUT;
         loop {
             while let Some(address) = pending.pop_front() {
-                match self.request_from(address, patience, &create_request).await {
+                match self
+                    .request_from(address, connect_timeout, &create_request)
+                    .await
+                {
                     Ok((EnrollmentResponse::Redirect { voters }, _)) => {
                         results.insert(address, "issues no certificates");
                         let new_voters = voters
@@ -229,9 +232,9 @@ impl RpcClient {
             let longest = if results.values().all(|why| *why == SILENT) {
                 CONNECT_TIMEOUT * 2
             } else {
-                patience
+                connect_timeout
             };
-            patience = deadline
+            connect_timeout = deadline
                 .duration_since(Instant::now())
                 .clamp(CONNECT_TIMEOUT, longest);
             tokio::time::sleep(RETRY_DELAY).await;
@@ -358,19 +361,19 @@ impl RpcClient {
         }
     }
 
-    /// Waits up to `patience` for the first answer. The time that this takes sets the limit for the
-    /// rest of the handshake.
+    /// Waits up to `connect_timeout` for the first answer. The time that this takes sets the limit
+    /// for the rest of the handshake.
     async fn connect(
         &self,
         config: &ClientConfig,
         address: SocketAddr,
-        patience: Duration,
+        connect_timeout: Duration,
     ) -> Result<Connection, Cause> {
         let mut connecting = self
             .endpoint
             .connect_with(config.clone(), address, "hivemind")?;
         let started = Instant::now();
-        let connected = match timeout(patience, connecting.handshake_data())
+        let connected = match timeout(connect_timeout, connecting.handshake_data())
             .await
             .map(|answer| answer.map(drop))
         {
@@ -394,15 +397,15 @@ impl RpcClient {
     async fn request_from(
         &self,
         address: SocketAddr,
-        patience: Duration,
+        connect_timeout: Duration,
         create_request: impl Fn(&VerifiedServer) -> EnrollmentRequest,
     ) -> Result<(EnrollmentResponse, VerifiedServer), Cause> {
         let result = self
-            .request_with(&self.config, address, patience, &create_request)
+            .request_with(&self.config, address, connect_timeout, &create_request)
             .await;
         let result = match &self.anonymous_config {
             Some(anonymous_config) if matches!(result, Err(Cause::CertificateRejected)) => {
-                self.request_with(anonymous_config, address, patience, &create_request)
+                self.request_with(anonymous_config, address, connect_timeout, &create_request)
                     .await
             }
             Some(_) | None => result,
@@ -414,10 +417,10 @@ impl RpcClient {
         &self,
         config: &ClientConfig,
         address: SocketAddr,
-        patience: Duration,
+        connect_timeout: Duration,
         create_request: impl Fn(&VerifiedServer) -> EnrollmentRequest,
     ) -> Result<(EnrollmentResponse, VerifiedServer), Cause> {
-        let connection = self.connect(config, address, patience).await?;
+        let connection = self.connect(config, address, connect_timeout).await?;
         let result = match self.verified_server(&connection, address) {
             Some(server) => {
                 let limit = extended_timeout(RESPONSE_TIMEOUT, round_trip(&connection));

@@ -81,7 +81,7 @@ pub(crate) enum EnrollmentRequest {
     Tunnel,
     /// Like `RegionCopies`, with the details of each copy. It needs the feature `v0-1-3`.
     DetailedCopies { known: Vec<RegionName> },
-    /// Send a piece of the file of a run. Only for its targets. It needs the feature `v0-1-3`, and
+    /// Send a chunk of the file of a run. Only for its targets. It needs the feature `v0-1-3`, and
     /// has a response of its own.
     RunFile(PieceRequest),
     /// Note that the host with this key does not trust the CA of the server.

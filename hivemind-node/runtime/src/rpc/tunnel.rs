@@ -88,8 +88,8 @@ impl NodeHandle {
         try_open_tunnel(self, members, attempts).await.ok()
     }
 
-    /// Opens a tunnel whose connection ends with it. A voter has no room for a lasting connection
-    /// of every host.
+    /// Opens a tunnel whose connection ends with it. A voter has no capacity for a lasting
+    /// connection of every host.
     pub async fn open_single_tunnel(&self, member: &MemberInfo) -> Option<Tunnel> {
         if !self.may_dial(member) {
             return None;

@@ -178,10 +178,10 @@ mod tests {
             ..fetched(folder, "signed")
         };
         assert!(matches!(not_a_file.copy(None), Err(CopyError::Changed)));
-        let without_room = fetched(folder, "signed");
-        without_room.budget.simulate(1 << 30, 1 << 20);
+        let on_full_disk = fetched(folder, "signed");
+        on_full_disk.budget.simulate(1 << 30, 1 << 20);
         assert!(
-            matches!(without_room.copy(None), Err(CopyError::Disk(error)) if error.kind() == io::ErrorKind::StorageFull)
+            matches!(on_full_disk.copy(None), Err(CopyError::Disk(error)) if error.kind() == io::ErrorKind::StorageFull)
         );
         assert_eq!(fs::read_dir(folder.join("copies")).unwrap().count(), 0);
     }

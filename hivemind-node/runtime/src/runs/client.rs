@@ -179,17 +179,17 @@ impl RunClient {
     pub async fn upload(&self, path: impl AsRef<Path>) -> Result<RunFile, RunClientError> {
         let upload = Upload::open(path.as_ref()).await?;
         let id = upload.id();
-        Ok(upload.send(|piece| self.put_piece(id, piece)).await?)
+        Ok(upload.send(|piece| self.put_chunk(id, piece)).await?)
     }
 
-    async fn put_piece(&self, upload: u128, piece: Piece) -> Result<u64, ClientError> {
+    async fn put_chunk(&self, upload: u128, piece: Piece) -> Result<u64, ClientError> {
         match &self.access {
             Access::Node(_) => {
                 self.region
                     .propose(requests::UploadRunFile { upload, piece })
                     .await
             }
-            Access::Http(client) => Box::pin(http::put_piece(client, upload, piece)).await,
+            Access::Http(client) => Box::pin(http::put_chunk(client, upload, piece)).await,
         }
     }
 
@@ -427,7 +427,7 @@ impl RunClient {
         Ok(chunk)
     }
 
-    /// `None` after an error too: the question to the target reports a missing right or voter, and
+    /// `None` after an error too: the request to the target reports a missing right or voter, and
     /// needs no feature.
     async fn kept_output(&self, id: RunId, host: NodeName, offset: u64) -> Option<OutputChunk> {
         // The node at the other end does that.

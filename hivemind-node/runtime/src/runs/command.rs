@@ -27,7 +27,7 @@ use crate::commands::{Call, Handler, Method};
 const LIMIT_STATUS: i32 = 124;
 /// The exit status of a handler that panicked, as for a Rust program.
 const PANIC_STATUS: i32 = 101;
-/// The number of pieces of output that wait for the disk.
+/// The number of chunks of output that wait for the disk.
 const OUTPUT_QUEUE: usize = 4;
 
 /// A command that is ready to start.
@@ -63,9 +63,9 @@ pub(super) async fn run_command(
 ) -> TargetResult {
     let spec = &order.run.request.spec;
     let nonce = order.run.request.nonce;
-    let (output, pieces) = mpsc::channel(OUTPUT_QUEUE);
+    let (output, chunks) = mpsc::channel(OUTPUT_QUEUE);
     let limit = spec.max_output;
-    let writer = spawn_blocking(move || store.write(nonce, pieces, limit));
+    let writer = spawn_blocking(move || store.write(nonce, chunks, limit));
     let turn = spec
         .rollout
         .as_ref()
@@ -220,7 +220,7 @@ async fn call_handler(
 ) -> ProcessEnd {
     let spec = &order.run.request.spec;
     // The handler gets a channel of its own, since it may keep that after its end.
-    let (sender, mut pieces) = mpsc::channel(1);
+    let (sender, mut chunks) = mpsc::channel(1);
     let call = Call {
         id: order.id,
         domain: spec.domain.clone(),
@@ -235,11 +235,11 @@ async fn call_handler(
         loop {
             tokio::select! {
                 biased;
-                Some(piece) = pieces.recv() => if output.send(piece).await.is_err() {
+                Some(chunk) = chunks.recv() => if output.send(chunk).await.is_err() {
                     return ProcessEnd::OutputLimitExceeded;
                 },
                 status = task.join_next() => {
-                    if let Ok(last) = pieces.try_recv() {
+                    if let Ok(last) = chunks.try_recv() {
                         // The writer itself notices the limit.
                         let _ = output.send(last).await;
                     }

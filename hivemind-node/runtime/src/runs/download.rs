@@ -1,7 +1,7 @@
 //! Fetches the file of a run, and finds out how long this host must keep it.
 //!
 //! On a ship, one target at a time has the *turn* to fetch from the voters. The others copy each
-//! piece from it, so any of them can continue. A host first claims the turn, and then asks the
+//! chunk from it, so any of them can continue. A host first claims the turn, and then asks the
 //! others once more. Of two that claim it together, at least one sees the other and gives way. A
 //! failed request ends the turn, so a host with a broken link holds up no other.
 
@@ -38,7 +38,7 @@ const TURN_TIME: Duration = Duration::from_secs(30);
 /// The pauses between the reports of progress. A long download has a slow link, on which their
 /// bytes count.
 const REPORTS: Backoff = Backoff::new(Duration::from_secs(3), Duration::from_secs(20));
-/// The pauses between the questions whether the file is still needed. A target that is down can
+/// The pauses between the checks whether the file is still needed. A target that is down can
 /// keep a run open for weeks.
 const CHECKS: Backoff = Backoff::new(Duration::from_secs(1), Duration::from_secs(300));
 /// A disk that damages a file more often would only use up the link.
@@ -50,7 +50,7 @@ pub(super) enum DownloadError {
     #[error(
         "this host has no room for the file, which needs twice its size; free space on the disk of its data folder"
     )]
-    NoRoom,
+    DiskFull,
     #[error("this host cannot store the file: {0}")]
     Disk(io::Error),
     #[error(
@@ -64,7 +64,7 @@ pub(super) enum DownloadError {
 impl From<io::Error> for DownloadError {
     fn from(error: io::Error) -> Self {
         if error.kind() == io::ErrorKind::StorageFull {
-            DownloadError::NoRoom
+            DownloadError::DiskFull
         } else {
             DownloadError::Disk(error)
         }
@@ -78,7 +78,7 @@ pub(super) fn has_link(view: &View) -> bool {
 }
 
 /// Whether a request is worth repeating. A ship can get an offer before it learns of the feature.
-pub(super) fn can_pass(error: &ClientError) -> bool {
+pub(super) fn is_retryable(error: &ClientError) -> bool {
     error.is_temporary() || *error == ClientError::Unsupported
 }
 
@@ -161,21 +161,21 @@ impl Download<'_> {
                 Consistency::Stale,
             )
         };
-        let mut pieces = Pipeline::new(
+        let mut chunks = Pipeline::new(
             self.length()..self.file.signed.bytes(),
             max_piece(self.node),
         );
         loop {
             if start.elapsed() >= TURN_TIME {
-                pieces.drain();
+                chunks.drain();
             }
-            match pieces.next(&mut self.size, &read).await {
-                // After a short piece, the next one would leave a hole.
+            match chunks.next(&mut self.size, &read).await {
+                // After a short chunk, the next one would leave a hole.
                 Ok(Some((range, bytes))) if range.start == self.length() => {
                     self.append(bytes).await?
                 }
                 Ok(_) => break,
-                Err(error) if can_pass(&error) => {
+                Err(error) if is_retryable(&error) => {
                     tracing::debug!(%error, "cannot fetch the file of a run; retrying");
                     self.file.has_turn.store(false, Ordering::SeqCst);
                     sleep(PAUSES.delay_after(1)).await;
@@ -265,7 +265,7 @@ async fn is_needed(node: &NodeHandle, file: &LocalFile) -> bool {
                 )
                 .await
             {
-                Err(error) if can_pass(&error) => {}
+                Err(error) if is_retryable(&error) => {}
                 answer => return answer != Ok(false),
             }
         }

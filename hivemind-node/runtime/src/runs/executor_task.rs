@@ -318,7 +318,7 @@ impl ExecutorTask {
         // `run` passes a panic on to the supervisor.
         self.jobs.spawn(async move {
             // A failure leaves old output, which the next command removes.
-            let _ = tokio::task::spawn_blocking(move || old_output.make_room(&running)).await;
+            let _ = tokio::task::spawn_blocking(move || old_output.free_up_space(&running)).await;
             let result = run_command(&order, &host, method, file, store, daemon, &stop).await;
             tracing::info!(run = %order.id, state = result.end.name(), exit_status = result.end.exit_status(), "a command has ended");
             Job::Ended(nonce, result)
@@ -345,7 +345,7 @@ fn read_journal(folder: &Path) -> Result<Journal, String> {
     ))
 }
 
-/// On a full disk, the output of all commands but the `running` ones makes room. So a command can
+/// On a full disk, the output of all commands but the `running` ones is deleted. So a command can
 /// still repair the host.
 fn write_journal(folder: Option<&Path>, journal: &[u8], running: &[u128]) -> Result<(), String> {
     let folder = folder.ok_or(

@@ -20,8 +20,8 @@ use crate::rpc::client::RpcClient;
 use crate::rpc::error::{Cause, within};
 use crate::rpc::protocol::{EnrollmentRequest, PieceRequest, receive_message, send_message};
 
-/// The maximum time for one piece within a site.
-const PIECE_TIMEOUT: Duration = Duration::from_secs(5);
+/// The maximum time for one chunk within a site.
+const CHUNK_TIMEOUT: Duration = Duration::from_secs(5);
 const MAX_SHARE_BYTES: usize = 2 * Piece::MAX_BYTES as usize;
 
 /// What another host has of a file, from an offset on.
@@ -61,7 +61,7 @@ impl FilePeers {
             offset,
         });
         for peer in peers {
-            match timeout(PIECE_TIMEOUT, self.ask_one(node, peer, &request)).await {
+            match timeout(CHUNK_TIMEOUT, self.ask_one(node, peer, &request)).await {
                 Ok(Ok(Share::Nothing)) => {}
                 Ok(Ok(share)) => {
                     self.source = Some(peer.key);
@@ -122,16 +122,16 @@ pub(crate) async fn share_files(
         let name = node
             .view()
             .and_then(|view| Some(view.cluster_state.member_by_key(&key)?.name.clone()));
-        let Some(asker) = name else {
+        let Some(requester) = name else {
             return Ok(());
         };
         let share = match node.run_files.get(request.nonce) {
             Some(file)
                 if request
                     .proof
-                    .proves(&asker, &file.offer.run.request.targets) =>
+                    .proves(&requester, &file.offer.run.request.targets) =>
             {
-                // In the other order, the last piece could arrive and end the turn between the two
+                // In the other order, the last chunk could arrive and end the turn between the two
                 // reads.
                 let has_turn = file.has_turn.load(Ordering::SeqCst);
                 match file.read(request.offset).await {
@@ -146,10 +146,10 @@ pub(crate) async fn share_files(
             }
             _ => Share::Nothing,
         };
-        within(PIECE_TIMEOUT, send_message(&mut send, &share)).await?;
+        within(CHUNK_TIMEOUT, send_message(&mut send, &share)).await?;
 
         let (next_send, mut receive) = connection.accept_bi().await?;
-        let next: EnrollmentRequest = within(PIECE_TIMEOUT, receive_message(&mut receive)).await?;
+        let next: EnrollmentRequest = within(CHUNK_TIMEOUT, receive_message(&mut receive)).await?;
         let EnrollmentRequest::RunFile(next) = next else {
             return Err(Cause::InvalidMessage);
         };

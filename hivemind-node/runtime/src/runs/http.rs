@@ -112,12 +112,12 @@ pub(super) async fn change(http: &HttpClient, command: &RunCommand) -> Result<Ru
         .map_err(|_| ClientError::OutcomeUnknown)
 }
 
-pub(super) async fn put_piece(
+pub(super) async fn put_chunk(
     http: &HttpClient,
     upload: u128,
-    piece: Piece,
+    chunk: Piece,
 ) -> Result<u64, ClientError> {
-    let body = model::UploadPiece::new(piece.size, piece.offset, BASE64.encode(&piece.bytes));
+    let body = model::UploadPiece::new(chunk.size, chunk.offset, BASE64.encode(&chunk.bytes));
     Ok(http
         .call::<model::UploadProgress>(&routes::upload(upload).post().json(&body))
         .await?

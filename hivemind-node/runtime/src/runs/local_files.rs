@@ -1,6 +1,6 @@
 //! The files of runs that this host has fetched, in whole or in part.
 //!
-//! Each run has a folder with its offer, the content, and a checksum for each piece. The pieces
+//! Each run has a folder with its offer, the content, and a checksum for each chunk. The chunks
 //! before the first wrong checksum are the only state of a download. So a crash and damage have the
 //! same remedy, and no other host copies the damage.
 
@@ -25,7 +25,7 @@ use tokio::task::spawn_blocking;
 
 const OFFER: &str = "offer";
 const CONTENT: &str = "content";
-/// For each piece: its end in the content, and the start of its SHA-256 hash. Both have eight
+/// For each chunk: its end in the content, and the start of its SHA-256 hash. Both have eight
 /// bytes.
 const CHECKSUMS: &str = "checksums";
 const ENTRY_BYTES: usize = 16;
@@ -111,8 +111,8 @@ impl LocalFile {
     pub(crate) async fn check(self: &Arc<Self>, budget: DiskBudget) -> io::Result<u64> {
         self.on_disk(move |file| {
             if !file.path().exists() {
-                // The command gets a copy. Without room for that, the file would cross the link in
-                // vain.
+                // The command gets a copy. Without free space for that, the file would cross the
+                // link in vain.
                 budget.check(DiskUse::RunFiles, 2 * file.signed.bytes())?;
                 DirBuilder::new()
                     .recursive(true)
@@ -125,7 +125,7 @@ impl LocalFile {
         .await
     }
 
-    /// Writes the piece that follows the first `offset` bytes.
+    /// Writes the chunk that follows the first `offset` bytes.
     pub(crate) async fn append(
         self: &Arc<Self>,
         offset: u64,
@@ -139,7 +139,7 @@ impl LocalFile {
         .await
     }
 
-    /// The next piece. It is empty at the end of what has arrived intact.
+    /// The next chunk. It is empty at the end of what has arrived intact.
     pub(crate) async fn read(self: &Arc<Self>, offset: u64) -> io::Result<Bytes> {
         self.on_disk(move |file| {
             // This must create nothing, because the folder may just be removed.
@@ -180,20 +180,20 @@ impl Content {
         Ok(Content { bytes, checksums })
     }
 
-    fn append(mut self, offset: u64, piece: &[u8]) -> io::Result<()> {
-        self.bytes.write_all_at(piece, offset)?;
+    fn append(mut self, offset: u64, chunk: &[u8]) -> io::Result<()> {
+        self.bytes.write_all_at(chunk, offset)?;
         self.bytes.sync_data()?;
-        self.checksums.write_all(&entry_of(offset, piece))?;
+        self.checksums.write_all(&entry_of(offset, chunk))?;
         self.checksums.sync_data()
     }
 
     fn read(self, offset: u64) -> Vec<u8> {
         let mut bytes = Vec::new();
-        for piece in self.intact_pieces(offset) {
-            if !bytes.is_empty() && (bytes.len() + piece.len()) as u64 > Piece::MAX_BYTES {
+        for chunk in self.intact_chunks(offset) {
+            if !bytes.is_empty() && (bytes.len() + chunk.len()) as u64 > Piece::MAX_BYTES {
                 break;
             }
-            bytes.extend(piece);
+            bytes.extend(chunk);
         }
         bytes
     }
@@ -201,8 +201,8 @@ impl Content {
     /// Returns the length that is left.
     fn keep_intact(self) -> io::Result<u64> {
         let lengths: Vec<u64> = self
-            .intact_pieces(0)
-            .map(|piece| piece.len() as u64)
+            .intact_chunks(0)
+            .map(|chunk| chunk.len() as u64)
             .collect();
         let length = lengths.iter().sum();
         self.checksums
@@ -211,8 +211,8 @@ impl Content {
         Ok(length)
     }
 
-    /// The content from an offset on, up to the first piece that is damaged or cannot be read.
-    fn intact_pieces(&self, mut offset: u64) -> impl Iterator<Item = Vec<u8>> {
+    /// The content from an offset on, up to the first chunk that is damaged or cannot be read.
+    fn intact_chunks(&self, mut offset: u64) -> impl Iterator<Item = Vec<u8>> {
         let mut entries = io::BufReader::new(&self.checksums);
         let mut end = 0;
         std::iter::from_fn(move || {
@@ -226,21 +226,21 @@ impl Content {
                     return None;
                 }
             }
-            let mut piece = vec![0; (end - start) as usize];
-            self.bytes.read_exact_at(&mut piece, start).ok()?;
-            if entry_of(start, &piece) != entry {
+            let mut chunk = vec![0; (end - start) as usize];
+            self.bytes.read_exact_at(&mut chunk, start).ok()?;
+            if entry_of(start, &chunk) != entry {
                 return None;
             }
-            piece.drain(..(offset - start) as usize);
+            chunk.drain(..(offset - start) as usize);
             offset = end;
-            Some(piece)
+            Some(chunk)
         })
     }
 }
 
-fn entry_of(offset: u64, piece: &[u8]) -> Vec<u8> {
-    let end = offset + piece.len() as u64;
-    [&end.to_le_bytes()[..], &hash(&[piece]).0[..8]].concat()
+fn entry_of(offset: u64, chunk: &[u8]) -> Vec<u8> {
+    let end = offset + chunk.len() as u64;
+    [&end.to_le_bytes()[..], &hash(&[chunk]).0[..8]].concat()
 }
 
 #[cfg(test)]

@@ -47,7 +47,7 @@ impl OutputStore {
     pub(super) fn write(
         &self,
         nonce: u128,
-        mut pieces: mpsc::Receiver<Vec<u8>>,
+        mut chunks: mpsc::Receiver<Vec<u8>>,
         limit: u64,
     ) -> Printed {
         let create = || {
@@ -63,17 +63,17 @@ impl OutputStore {
         let mut bytes = 0;
         let mut excerpt = Vec::new();
         let mut is_cut = false;
-        while !is_cut && let Some(mut piece) = pieces.blocking_recv() {
-            is_cut = piece.len() as u64 > limit - bytes;
-            piece.truncate((limit - bytes) as usize);
+        while !is_cut && let Some(mut chunk) = chunks.blocking_recv() {
+            is_cut = chunk.len() as u64 > limit - bytes;
+            chunk.truncate((limit - bytes) as usize);
             file = file.and_then(|mut file| {
                 self.budget
-                    .check_growth(DiskUse::RunOutput, bytes, piece.len() as u64)?;
-                file.write_all(&piece).map(|()| file)
+                    .check_growth(DiskUse::RunOutput, bytes, chunk.len() as u64)?;
+                file.write_all(&chunk).map(|()| file)
             });
-            hasher.update(&piece);
-            bytes += piece.len() as u64;
-            excerpt.extend_from_slice(&piece[piece.len().saturating_sub(MAX_EXCERPT_BYTES)..]);
+            hasher.update(&chunk);
+            bytes += chunk.len() as u64;
+            excerpt.extend_from_slice(&chunk[chunk.len().saturating_sub(MAX_EXCERPT_BYTES)..]);
             excerpt.drain(..excerpt.len().saturating_sub(MAX_EXCERPT_BYTES));
         }
         Printed {
@@ -111,13 +111,13 @@ impl OutputStore {
     }
 
     /// Removes the oldest files above the limits, except those of the `running` commands.
-    pub(super) fn make_room(&self, running: &[u128]) {
+    pub(super) fn free_up_space(&self, running: &[u128]) {
         // Each command gets an allowance, and these must not add up.
         let allowance = self.budget.allowance();
-        let has_room = self.budget.check(DiskUse::RunOutput, allowance).is_ok();
+        let has_free_space = self.budget.check(DiskUse::RunOutput, allowance).is_ok();
         self.keep_newest(
             MAX_FILES,
-            if has_room { MAX_BYTES } else { allowance },
+            if has_free_space { MAX_BYTES } else { allowance },
             running,
         );
     }
@@ -157,11 +157,11 @@ impl OutputStore {
 mod tests {
     use super::*;
 
-    fn write(store: &OutputStore, nonce: u128, pieces: &[&[u8]], limit: u64) -> Printed {
+    fn write(store: &OutputStore, nonce: u128, chunks: &[&[u8]], limit: u64) -> Printed {
         let (sender, receiver) = mpsc::channel(8);
-        pieces
+        chunks
             .iter()
-            .for_each(|piece| sender.try_send(piece.to_vec()).unwrap());
+            .for_each(|chunk| sender.try_send(chunk.to_vec()).unwrap());
         drop(sender);
         store.write(nonce, receiver, limit)
     }
@@ -199,7 +199,7 @@ mod tests {
         let folder = tempfile::tempdir().unwrap();
         let store = OutputStore::new(folder.path().into(), DiskBudget::default());
         (0..MAX_FILES as u128 + 10).for_each(|nonce| drop(write(&store, nonce, &[], 1)));
-        store.make_room(&[0]);
+        store.free_up_space(&[0]);
         assert_eq!(fs::read_dir(folder.path()).unwrap().count(), MAX_FILES + 1);
         assert!(store.read(0, 0).is_ok() && store.read(1, 0).is_err());
         store.clear(&[0]);
@@ -215,7 +215,7 @@ mod tests {
             let printed = write(&store, nonce, &[&[0; 3_000], &[0; 3_000]], u64::MAX);
             assert_eq!(printed.error.unwrap().kind(), io::ErrorKind::StorageFull);
         }
-        store.make_room(&[]);
+        store.free_up_space(&[]);
         assert!(store.read(1, 0).is_err());
         assert_eq!(store.read(2, 0).unwrap().total, 3_000);
     }

@@ -29,7 +29,7 @@ use hivemind_types::bounded_map::BoundedMap;
 use tokio::task::{JoinError, JoinSet};
 use tokio::time::sleep;
 
-use super::download::{self, DownloadError, can_pass, has_link};
+use super::download::{self, DownloadError, has_link, is_retryable};
 use super::local_files::LocalFile;
 use crate::NodeHandle;
 use crate::driver::ToExecutor;
@@ -279,21 +279,21 @@ async fn send_output(node: &NodeHandle, id: RunId, end: &OutputChunk) -> Result<
     let mut confirmed = 0;
     while confirmed < whole.len() as u64 {
         node.wait_for_view(has_link).await;
-        let piece = Piece::of(&whole, confirmed, size.bytes());
-        let bytes = piece.bytes.len() as u64;
+        let chunk = Piece::of(&whole, confirmed, size.bytes());
+        let bytes = chunk.bytes.len() as u64;
         match cross(
             &mut size,
             bytes,
             region.propose(requests::KeepOutput {
                 id,
                 host: host.clone(),
-                piece,
+                piece: chunk,
             }),
         )
         .await
         {
             Ok(length) => confirmed = length,
-            Err(error) if can_pass(&error) => {
+            Err(error) if is_retryable(&error) => {
                 tracing::debug!(%error, "cannot send the output of a run; retrying");
                 sleep(RETRY_DELAY).await;
             }

@@ -1,4 +1,4 @@
-//! Reads a file of this machine in pieces, and sends them to the voters.
+//! Reads a file of this machine in chunks, and sends them to the voters.
 
 use std::fmt::Display;
 use std::fs::Metadata;
@@ -76,7 +76,7 @@ impl Upload {
         self.described.upload()
     }
 
-    /// Gives each piece to `put`, which returns the length that the voters have.
+    /// Gives each chunk to `put`, which returns the length that the voters have.
     ///
     /// # Errors
     /// The error of `put`, or [`ClientError::Invalid`] if the file changes meanwhile.
@@ -86,19 +86,19 @@ impl Upload {
         F: Future<Output = Result<u64, E>>,
     {
         let size = self.described.bytes();
-        let mut piece_size = PieceSize::default();
+        let mut chunk_size = PieceSize::default();
         let mut hasher = Hasher::default();
         let mut offset = 0;
         while offset < size {
-            let length = piece_size.bytes().min(size - offset);
-            let piece = Piece {
+            let length = chunk_size.bytes().min(size - offset);
+            let chunk = Piece {
                 size,
                 offset,
                 bytes: self.read(length).await?.into(),
             };
-            hasher.update(&piece.bytes);
-            offset = cross(&mut piece_size, length, RETRIES.run(|| put(piece.clone()))).await?;
-            if offset != piece.end() {
+            hasher.update(&chunk.bytes);
+            offset = cross(&mut chunk_size, length, RETRIES.run(|| put(chunk.clone()))).await?;
+            if offset != chunk.end() {
                 return Err(ClientError::from(Refusal::RunFile(FileRefusal::Incomplete)).into());
             }
         }
@@ -146,9 +146,9 @@ mod tests {
     async fn a_file_that_changes_during_its_upload_gets_no_hash_to_sign() {
         let file = tempfile::NamedTempFile::new().unwrap();
         file.as_file().set_len(2 * Piece::MAX_BYTES).unwrap();
-        let put = |piece: Piece| {
+        let put = |chunk: Piece| {
             file.as_file().set_len(3 * Piece::MAX_BYTES).unwrap();
-            std::future::ready(Ok(piece.end()))
+            std::future::ready(Ok(chunk.end()))
         };
         let sent: Result<RunFile, ClientError> =
             Upload::open(file.path()).await.unwrap().send(put).await;

@@ -77,7 +77,7 @@ pub trait StateMachine: Clone + Send + 'static {
     /// A change, of at most 1 MiB. A voter that cannot parse a committed one stops this state
     /// machine until its program is upgraded.
     type Command: Serialize + DeserializeOwned;
-    /// A question, of at most 32 KiB.
+    /// A query, of at most 32 KiB.
     type Query: Serialize + DeserializeOwned;
     /// A result: at most 4,000 bytes for a command, and 1 MiB for a query.
     type Output: Serialize + DeserializeOwned;

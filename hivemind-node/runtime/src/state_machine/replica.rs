@@ -49,9 +49,9 @@ impl Installation {
 
     /// The groups, or the name that cannot be used.
     pub(crate) fn into_groups(all: Vec<Installation>) -> Result<Vec<InstalledGroup>, &'static str> {
-        for (place, Installation { name, group }) in all.iter().enumerate() {
+        for (index, Installation { name, group }) in all.iter().enumerate() {
             if group.is_none()
-                || all[..place]
+                || all[..index]
                     .iter()
                     .any(|earlier| group_of(earlier.name) == group_of(name))
             {

@@ -12,7 +12,7 @@ use super::{Replicated, StateMachine, StateMachineError};
 
 const TIMEOUT: Duration = Duration::from_secs(5);
 const POLL_INTERVAL: Duration = Duration::from_millis(20);
-/// A voter that has just started does not answer, so the question is repeated after this many
+/// A voter that has just started does not answer, so the request is repeated after this many
 /// polls.
 const POLLS_PER_SURVEY: u32 = 100;
 

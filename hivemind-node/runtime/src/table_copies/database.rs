@@ -3,8 +3,8 @@
 //!
 //! | sled | so this module |
 //! |---|---|
-//! | puts large pages in files that it deletes late | cuts the changes into small pieces |
-//! | keeps the pages of its last 16,000 accesses in memory, whatever the size of its cache | only appends pieces, which touches few pages |
+//! | puts large pages in files that it deletes late | cuts the changes into small chunks |
+//! | keeps the pages of its last 16,000 accesses in memory, whatever the size of its cache | only appends chunks, which touches few pages |
 //! | leaves removed values in its file, which never shrinks | can [replace](Database::rewrite) the database with a new one |
 //! | can skip a damaged part of its log without an error | ends each write with a checksum of all entries |
 //!
@@ -29,9 +29,9 @@ pub(super) const MAX_CHANGE_BYTES: usize = MAX_BODY_BYTES + (64 << 10);
 /// The copies are in memory, so only the start reads from the database.
 const CACHE_BYTES: u64 = 256 << 10;
 /// The maximum size of a value in sled. Up to about 8,000 of them stay in its memory.
-const PIECE_BYTES: usize = 1 << 10;
-const PIECES_PER_FLUSH: u64 = 512;
-/// Its value is the number of pieces of all complete writes. No key of format 1 starts with its
+const CHUNK_BYTES: usize = 1 << 10;
+const CHUNKS_PER_FLUSH: u64 = 512;
+/// Its value is the number of chunks of all complete writes. No key of format 1 starts with its
 /// first byte.
 const COUNT_KEY: &[u8] = &[0xfe, FORMAT];
 const CHECKSUM_KEY: &[u8] = &[0xff];
@@ -98,7 +98,7 @@ impl Database {
         guarded(|| {
             let sled = open_sled(&self.folder)?;
             let found = match sled.get(COUNT_KEY)? {
-                Some(count) => read_pieces(&sled, &count, apply)?,
+                Some(count) => read_chunks(&sled, &count, apply)?,
                 None => read_first_format(&sled, apply)?,
             };
             let expected = sled
@@ -180,8 +180,8 @@ impl Database {
 struct Writer {
     sled: sled::Db,
     file: File,
-    pieces: u64,
-    /// The sum of the checksums of all pieces.
+    chunks: u64,
+    /// The sum of the checksums of all chunks.
     checksum: u64,
 }
 
@@ -193,10 +193,10 @@ impl Writer {
         let writer = Writer {
             sled,
             file,
-            pieces: 0,
+            chunks: 0,
             checksum: 0,
         };
-        // Without a count, the pieces of an interrupted first write would look like damage.
+        // Without a count, the chunks of an interrupted first write would look like damage.
         writer.commit()?;
         Ok(writer)
     }
@@ -217,37 +217,37 @@ impl Writer {
             bytes += encoded.len() as u64;
             waiting.extend_from_slice(&(encoded.len() as u32).to_le_bytes());
             waiting.extend_from_slice(&encoded);
-            let whole = waiting.len() - waiting.len() % PIECE_BYTES;
-            self.add_pieces(&waiting[..whole], max_file_bytes)?;
+            let whole = waiting.len() - waiting.len() % CHUNK_BYTES;
+            self.add_chunks(&waiting[..whole], max_file_bytes)?;
             waiting.drain(..whole);
         }
-        self.add_pieces(&waiting, max_file_bytes)?;
+        self.add_chunks(&waiting, max_file_bytes)?;
         self.commit()?;
         // This survives the end of the process. It calls `sync_file_range`, and no fsync.
         self.sled.flush()?;
         Ok(bytes)
     }
 
-    fn add_pieces(&mut self, bytes: &[u8], max_file_bytes: u64) -> Result<(), DatabaseError> {
-        for piece in bytes.chunks(PIECE_BYTES) {
+    fn add_chunks(&mut self, bytes: &[u8], max_file_bytes: u64) -> Result<(), DatabaseError> {
+        for chunk in bytes.chunks(CHUNK_BYTES) {
             if self.file.metadata()?.len() > max_file_bytes {
                 return Err(DatabaseError::NeedsRewrite);
             }
-            let key = piece_key(self.pieces);
-            self.sled.insert(&key, piece)?;
-            self.pieces += 1;
-            self.checksum = self.checksum.wrapping_add(checksum_of(&key, piece));
+            let key = chunk_key(self.chunks);
+            self.sled.insert(&key, chunk)?;
+            self.chunks += 1;
+            self.checksum = self.checksum.wrapping_add(checksum_of(&key, chunk));
             // sled has no limit for the buffers that wait for a slow disk.
-            if self.pieces.is_multiple_of(PIECES_PER_FLUSH) {
+            if self.chunks.is_multiple_of(CHUNKS_PER_FLUSH) {
                 self.sled.flush()?;
             }
         }
         Ok(())
     }
 
-    /// Makes the pieces so far visible to the next start.
+    /// Makes the chunks so far visible to the next start.
     fn commit(&self) -> sled::Result<()> {
-        let count = self.pieces.to_le_bytes();
+        let count = self.chunks.to_le_bytes();
         let checksum = self.checksum.wrapping_add(checksum_of(COUNT_KEY, &count));
         let mut batch = sled::Batch::default();
         batch.insert(COUNT_KEY, &count);
@@ -256,8 +256,8 @@ impl Writer {
     }
 }
 
-/// Joins the pieces to changes, each of which follows its length. Returns the checksum.
-fn read_pieces(
+/// Joins the chunks to changes, each of which follows its length. Returns the checksum.
+fn read_chunks(
     sled: &sled::Db,
     count: &[u8],
     mut apply: impl FnMut(Change),
@@ -265,10 +265,10 @@ fn read_pieces(
     let mut checksum = checksum_of(COUNT_KEY, count);
     let mut waiting = Vec::new();
     // An iterator of sled makes so few accesses that all pages would stay in memory.
-    for key in (0..number_in(count)?).map(piece_key) {
-        let piece = sled.get(&key)?.ok_or(DatabaseError::Damaged)?;
-        checksum = checksum.wrapping_add(checksum_of(&key, &piece));
-        waiting.extend_from_slice(&piece);
+    for key in (0..number_in(count)?).map(chunk_key) {
+        let chunk = sled.get(&key)?.ok_or(DatabaseError::Damaged)?;
+        checksum = checksum.wrapping_add(checksum_of(&key, &chunk));
+        waiting.extend_from_slice(&chunk);
         while let Some((length, rest)) = waiting.split_first_chunk()
             && let Some(encoded) = rest.get(..u32::from_le_bytes(*length) as usize)
         {
@@ -303,7 +303,7 @@ fn read_first_format(sled: &sled::Db, mut apply: impl FnMut(Change)) -> Result<u
     Ok(checksum)
 }
 
-fn piece_key(number: u64) -> Vec<u8> {
+fn chunk_key(number: u64) -> Vec<u8> {
     [COUNT_KEY, &number.to_be_bytes()].concat()
 }
 
@@ -393,7 +393,7 @@ mod tests {
 
     #[test]
     fn changes_of_any_size_return_in_their_order() {
-        let sizes = (PIECE_BYTES - 16..PIECE_BYTES + 2).chain([0, MAX_BODY_BYTES, 1]);
+        let sizes = (CHUNK_BYTES - 16..CHUNK_BYTES + 2).chain([0, MAX_BODY_BYTES, 1]);
         let changes: Vec<Change> = sizes
             .map(|size| ("key".into(), Some(vec![7; size].into())))
             .chain([("key".into(), None)])
@@ -482,15 +482,15 @@ mod tests {
     }
 
     #[test]
-    fn a_lost_or_changed_piece_is_noticed() {
-        for piece in [None, Some(vec![b'b'; PIECE_BYTES])] {
+    fn a_lost_or_changed_chunk_is_noticed() {
+        for chunk in [None, Some(vec![b'b'; CHUNK_BYTES])] {
             let (_parent, mut database) = create(&puts(1, &"a".repeat(20)));
             database
                 .writer
                 .as_ref()
                 .unwrap()
                 .sled
-                .fetch_and_update(piece_key(1), |_| piece.clone())
+                .fetch_and_update(chunk_key(1), |_| chunk.clone())
                 .unwrap();
             assert!(matches!(
                 restart(&mut database),

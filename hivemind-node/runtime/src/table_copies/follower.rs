@@ -434,8 +434,8 @@ impl Follower {
                 entry.listed_bytes = copy.bytes();
                 entry.notify_progress();
                 self.next_copy = Some(copy);
-                let has_room = !entry.is_limited() || entries.listed_bytes() <= MAX_BYTES;
-                return if has_room {
+                let has_capacity = !entry.is_limited() || entries.listed_bytes() <= MAX_BYTES;
+                return if has_capacity {
                     Ok(())
                 } else {
                     Err(End::Impossible)

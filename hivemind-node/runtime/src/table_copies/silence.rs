@@ -21,7 +21,7 @@ use crate::NodeHandle;
 use crate::group_calls::group_of;
 
 /// The voters are silent if a probe has no answer for this time and two round trips.
-const PATIENCE: Duration = Duration::from_secs(1);
+const PROBE_TIMEOUT: Duration = Duration::from_secs(1);
 /// The time between a failed probe and the next one.
 const PAUSE: Duration = Duration::from_millis(250);
 
@@ -96,7 +96,7 @@ impl Silence {
 impl Probing {
     async fn run(&self, node: &NodeHandle) {
         let mut answer = pin!(self.until_answered(node));
-        if timeout(PATIENCE + 2 * self.round_trip(node), &mut answer)
+        if timeout(PROBE_TIMEOUT + 2 * self.round_trip(node), &mut answer)
             .await
             .is_ok()
         {

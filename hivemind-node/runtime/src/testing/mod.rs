@@ -38,7 +38,7 @@ use thiserror::Error;
 use tokio::sync::watch;
 use tokio::task::JoinSet;
 
-use options::DEFAULT_PATIENCE;
+use options::DEFAULT_TIMEOUT;
 pub use options::{MAX_NODES, TestClusterOptions};
 use test_node::{NodeFactory, TestNode};
 
@@ -155,7 +155,7 @@ impl TestCluster {
             };
             views.len() == members && views.values().all(knows_all)
         };
-        let bound = cluster.options.patience.max(DEFAULT_PATIENCE);
+        let bound = cluster.options.patience.max(DEFAULT_TIMEOUT);
         cluster
             .wait_within(
                 bound,

@@ -14,7 +14,7 @@ use crate::node::NodeBuilder;
 /// The largest test cluster. With more nodes, the processor limits the cluster, not the protocol.
 pub const MAX_NODES: u16 = 40;
 /// The default timeout of [`TestCluster::wait_for`], and the shortest for the start.
-pub(super) const DEFAULT_PATIENCE: Duration = Duration::from_secs(60);
+pub(super) const DEFAULT_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// Configures and starts a [`TestCluster`].
 ///
@@ -66,7 +66,7 @@ impl TestClusterOptions {
             nodes,
             voters: 3,
             settings: Settings::one_machine(),
-            patience: DEFAULT_PATIENCE,
+            patience: DEFAULT_TIMEOUT,
             configure: Arc::new(|_, node| node),
         }
     }
@@ -89,6 +89,7 @@ impl TestClusterOptions {
     /// The timeout of [`TestCluster::wait_for`]. Default: one minute, so that a busy computer does
     /// not fail a test. A shorter value does not shorten the timeout of the start.
     #[must_use]
+    #[doc(alias = "timeout")]
     pub fn patience(mut self, patience: Duration) -> Self {
         self.patience = patience;
         self

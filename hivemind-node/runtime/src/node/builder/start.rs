@@ -39,7 +39,9 @@ use crate::enroll::ca_key_store::CaKeyStore;
 use crate::event_queue::EventQueue;
 use crate::handle::NodePublishError;
 use crate::node::Node;
-use crate::node::advertised_address::{AdvertisedAddresses, advertised_addresses, kept_aboard};
+use crate::node::advertised_address::{
+    AdvertisedAddresses, advertised_addresses, remember_address_aboard,
+};
 use crate::node::disk_monitor::DiskMonitor;
 use crate::node::error::NodeStartError;
 use crate::node::identity_setup::{
@@ -283,7 +285,7 @@ impl NodeBuilder {
             && depends_on_route
             && let Some(folder) = &profile.folder
         {
-            advertised = kept_aboard(advertised, folder);
+            advertised = remember_address_aboard(advertised, folder);
         }
         // A host behind NAT must start even if its network is down.
         advertised
@@ -349,7 +351,7 @@ impl NodeBuilder {
             keys: profile.identity.keys().clone(),
             seed,
         };
-        let mut driver = match Driver::new(startup, storage, self.errands.take()) {
+        let mut driver = match Driver::new(startup, storage, self.inline_tasks.take()) {
             Ok(driver) => driver,
             Err(error) => {
                 drop(incoming);

@@ -173,14 +173,14 @@ impl ScopedAddress {
 }
 
 /// An entry, and where its instances run now.
-struct PlacedEntry {
+struct ResolvedEntry {
     entry: EntryInstances,
     /// The host of each instance, or that of its outside node. `None`: it is not a member, or the
     /// outside node has the name of one.
     hosts: Vec<Option<NodeId>>,
 }
 
-impl PlacedEntry {
+impl ResolvedEntry {
     fn services_on(&self, host: NodeId) -> impl Iterator<Item = &(Target, ServiceEntry)> {
         self.entry
             .instances
@@ -246,7 +246,7 @@ struct RegisteredServices {
     remote_services: RemoteServices,
     announced: Announced,
     name_owners: NameOwners,
-    entries: BTreeMap<Subject, PlacedEntry>,
+    entries: BTreeMap<Subject, ResolvedEntry>,
     /// The entries that were deleted while their hosts are down. They stay until these return.
     outlived: BTreeSet<Subject>,
     /// The entries with an endpoint on each host.
@@ -255,8 +255,8 @@ struct RegisteredServices {
     shown: BTreeMap<NodeId, RegistryHost>,
     /// The entries that the roles do not get completely, with the reason.
     faults: BTreeMap<Subject, String>,
-    /// The entries for which a host has no room.
-    without_room: BTreeMap<NodeId, Vec<Subject>>,
+    /// The entries for which a host has no capacity.
+    over_capacity: BTreeMap<NodeId, Vec<Subject>>,
     /// The problem of each outside node whose entries have different addresses.
     disputes: BTreeMap<NodeId, String>,
     has_new_problems: bool,
@@ -317,11 +317,11 @@ impl RegisteredServices {
             });
             self.by_address = by_address.collect();
             let has_moved =
-                |placed: &PlacedEntry| self.hosts_of(&placed.entry, view) != placed.hosts;
+                |resolved: &ResolvedEntry| self.hosts_of(&resolved.entry, view) != resolved.hosts;
             let moved: Vec<Subject> = self
                 .entries
                 .iter()
-                .filter(|(_, placed)| has_moved(placed))
+                .filter(|(_, resolved)| has_moved(resolved))
                 .map(|(key, _)| key.clone())
                 .collect();
             moved
@@ -332,7 +332,7 @@ impl RegisteredServices {
         let has_returned = |key: &Subject| {
             self.entries
                 .get(key)
-                .is_none_or(|placed| !placed.is_bound_to_down_host(view))
+                .is_none_or(|resolved| !resolved.is_bound_to_down_host(view))
         };
         let ended: Vec<Subject> = self
             .outlived
@@ -392,16 +392,16 @@ impl RegisteredServices {
                     .instances
                     .retain(|(_, service)| self.remote_services.includes(&service.name));
             }
-            let placed = PlacedEntry {
+            let resolved = ResolvedEntry {
                 hosts: self.hosts_of(&entry, view),
                 entry,
             };
-            let has_unknown_host = placed
+            let has_unknown_host = resolved
                 .hosts
                 .iter()
                 .any(|host| host.is_none_or(|host| host.is_outside()));
             self.may_lack_hosts |= has_unknown_host && self.remote_services.labels().is_some();
-            for host in placed.hosts.iter().flatten() {
+            for host in resolved.hosts.iter().flatten() {
                 self.entries_of
                     .entry(*host)
                     .or_default()
@@ -409,8 +409,8 @@ impl RegisteredServices {
                 affected.insert(*host);
             }
             self.faults
-                .extend(placed.fault().map(|fault| (key.clone(), fault)));
-            self.entries.insert(key.clone(), placed);
+                .extend(resolved.fault().map(|fault| (key.clone(), fault)));
+            self.entries.insert(key.clone(), resolved);
         }
         self.has_new_problems |= self.faults.get(key) != former_fault.as_ref();
     }
@@ -484,27 +484,27 @@ impl RegisteredServices {
         keys.retain(|key| {
             self.entries
                 .get(key)
-                .is_some_and(|placed| placed.hosts.contains(&Some(host)))
+                .is_some_and(|resolved| resolved.hosts.contains(&Some(host)))
         });
-        let without_room = self.entries_without_room(host, &keys);
+        let over_capacity = self.entries_over_capacity(host, &keys);
         let entries = keys
             .iter()
-            .filter(|key| without_room.binary_search(key).is_err())
+            .filter(|key| over_capacity.binary_search(key).is_err())
             .filter_map(|key| self.entries.get(key));
-        let entries: Vec<&PlacedEntry> = entries.collect();
+        let entries: Vec<&ResolvedEntry> = entries.collect();
         let mut registered = registry_host(host, &entries, self.shown.get(&host), view);
         if host.is_outside() {
             registered.datacenter = entries
                 .first()
-                .and_then(|placed| self.datacenter_of(&placed.entry, view));
+                .and_then(|resolved| self.datacenter_of(&resolved.entry, view));
         }
         let dispute = dispute_among(&entries);
         self.has_new_problems |= self.disputes.remove(&host) != dispute;
         self.disputes.extend(dispute.map(|problem| (host, problem)));
         self.has_new_problems |=
-            self.without_room.remove(&host).unwrap_or_default() != without_room;
-        self.without_room
-            .extend((!without_room.is_empty()).then_some((host, without_room)));
+            self.over_capacity.remove(&host).unwrap_or_default() != over_capacity;
+        self.over_capacity
+            .extend((!over_capacity.is_empty()).then_some((host, over_capacity)));
         self.entries_of
             .extend((!keys.is_empty()).then_some((host, keys)));
         if registered == RegistryHost::default() {
@@ -522,20 +522,23 @@ impl RegisteredServices {
     /// The sorted entries that exceed the limit of a host. Smaller services have priority, so that
     /// one cannot crowd out the others. Among equal ones, a new entry does not displace an older
     /// one.
-    fn entries_without_room(&self, host: NodeId, keys: &BTreeSet<Subject>) -> Vec<Subject> {
+    fn entries_over_capacity(&self, host: NodeId, keys: &BTreeSet<Subject>) -> Vec<Subject> {
         let mut entries: Vec<_> = keys
             .iter()
             .filter_map(|key| self.entries.get_key_value(key))
             .collect();
         let mut sizes: BTreeMap<&str, usize> = BTreeMap::new();
-        for (key, placed) in entries.iter().copied() {
-            *sizes.entry(service_in(key)).or_default() += placed.services_on(host).count();
+        for (key, resolved) in entries.iter().copied() {
+            *sizes.entry(service_in(key)).or_default() += resolved.services_on(host).count();
         }
-        entries.sort_by_cached_key(|(key, placed)| (sizes[service_in(key)], placed.entry.revision));
-        let mut room = MAX_ENDPOINTS_PER_HOST;
-        entries.retain(|(_, placed)| {
-            room.checked_sub(placed.services_on(host).count())
-                .map(|left| room = left)
+        entries.sort_by_cached_key(|(key, resolved)| {
+            (sizes[service_in(key)], resolved.entry.revision)
+        });
+        let mut capacity = MAX_ENDPOINTS_PER_HOST;
+        entries.retain(|(_, resolved)| {
+            capacity
+                .checked_sub(resolved.services_on(host).count())
+                .map(|left| capacity = left)
                 .is_none()
         });
         entries
@@ -551,18 +554,18 @@ impl RegisteredServices {
         let faults = self.faults.iter().map(|(key, fault)| {
             format!("the entry /{key} is missing in DNS and proxies: {fault}. Correct the entry, or give it the field \"{IGNORE_DNS_PROBLEMS}\": true")
         });
-        let without_room = self
-            .without_room
+        let over_capacity = self
+            .over_capacity
             .values()
             .flatten()
             .map(|key| format!("the entry /{key} is missing in DNS and proxies: a host can have {MAX_ENDPOINTS_PER_HOST} registered endpoints; delete some"));
-        let count = self.faults.len() + self.without_room.values().map(Vec::len).sum::<usize>();
+        let count = self.faults.len() + self.over_capacity.values().map(Vec::len).sum::<usize>();
         let others = (count > MAX_LISTED)
             .then(|| format!("{count} entries of the registry are missing in DNS and proxies; {MAX_LISTED} are listed"));
         others
             .into_iter()
             .chain(
-                without_room
+                over_capacity
                     .chain(faults)
                     .chain(self.disputes.values().cloned())
                     .take(MAX_LISTED),
@@ -572,10 +575,10 @@ impl RegisteredServices {
 }
 
 /// The problem of an outside node, if its entries have different addresses.
-fn dispute_among(entries: &[&PlacedEntry]) -> Option<String> {
+fn dispute_among(entries: &[&ResolvedEntry]) -> Option<String> {
     let mut copies = entries
         .iter()
-        .filter_map(|placed| placed.entry.outside_node.as_ref());
+        .filter_map(|resolved| resolved.entry.outside_node.as_ref());
     let first = copies.next()?;
     let other = copies.find(|copy| copy.address != first.address)?;
     Some(format!(
@@ -588,7 +591,7 @@ fn dispute_among(entries: &[&PlacedEntry]) -> Option<String> {
 /// result.
 fn registry_host(
     host: NodeId,
-    entries: &[&PlacedEntry],
+    entries: &[&ResolvedEntry],
     former: Option<&RegistryHost>,
     view: &View,
 ) -> RegistryHost {
@@ -604,7 +607,7 @@ fn registry_host(
             .zip(agreed)
             .is_some_and(|(copy, node)| copy.address == node.address)
     };
-    let mut by_age: Vec<&EntryInstances> = entries.iter().map(|placed| &placed.entry).collect();
+    let mut by_age: Vec<&EntryInstances> = entries.iter().map(|resolved| &resolved.entry).collect();
     by_age.sort_by_key(|entry| (!has_stayed(entry), entry.revision));
     let mut registered = RegistryHost::default();
     registered.is_disputed =
@@ -618,10 +621,10 @@ fn registry_host(
         .first()
         .and_then(|oldest| address_of_outside_node(oldest, view));
     let mut ids = BTreeSet::new();
-    for placed in entries {
-        for (target, service) in placed.services_on(host) {
+    for resolved in entries {
+        for (target, service) in resolved.services_on(host) {
             let mut service = service.clone();
-            if let Some((copy, node)) = placed
+            if let Some((copy, node)) = resolved
                 .entry
                 .outside_node
                 .as_ref()
@@ -636,7 +639,7 @@ fn registry_host(
                     id.push('+');
                 }
             }
-            if placed
+            if resolved
                 .entry
                 .owner
                 .as_ref()
@@ -651,7 +654,7 @@ fn registry_host(
             if let Target::Address(ip) = target
                 && host.is_outside()
             {
-                address = Some(ScopedAddress::in_entry(*ip, &placed.entry, view));
+                address = Some(ScopedAddress::in_entry(*ip, &resolved.entry, view));
             }
         }
     }

@@ -52,7 +52,7 @@ impl Readers {
         self.idle()
             .retain(|node, _| readers.iter().any(|reader| reader.node == *node));
         let host = self.node.status().machine.name.to_string();
-        let question = Arc::new(Question {
+        let query = Arc::new(ServiceQuery {
             service: service.to_owned(),
             host,
             instances: state.instances.clone(),
@@ -61,7 +61,7 @@ impl Readers {
         for reader in readers {
             state.silent_readers.push(reader.name.to_string());
             let peer = reader.name.clone();
-            let answer = Box::pin(self.clone().ask(reader.clone(), Arc::clone(&question)));
+            let answer = Box::pin(self.clone().ask(reader.clone(), Arc::clone(&query)));
             // Not supervised: a reader without an answer counts as silent.
             answers.spawn(async move {
                 let result = timeout(ANSWER_TIMEOUT, answer).await;
@@ -89,15 +89,15 @@ impl Readers {
         state.silent_readers.dedup();
     }
 
-    async fn ask(self, reader: MemberInfo, question: Arc<Question>) -> Option<ReaderState> {
+    async fn ask(self, reader: MemberInfo, query: Arc<ServiceQuery>) -> Option<ReaderState> {
         let idle = self.idle().remove(&reader.node);
         if let Some(connection) = idle
-            && let Some(state) = self.ask_over(connection, &reader, &question).await
+            && let Some(state) = self.ask_over(connection, &reader, &query).await
         {
             return Some(state);
         }
         let tunnel = self.node.open_single_tunnel(&reader).await?;
-        self.ask_over(http_over(tunnel.stream).await?, &reader, &question)
+        self.ask_over(http_over(tunnel.stream).await?, &reader, &query)
             .await
     }
 
@@ -105,9 +105,9 @@ impl Readers {
         &self,
         mut connection: Connection,
         reader: &MemberInfo,
-        question: &Question,
+        query: &ServiceQuery,
     ) -> Option<ReaderState> {
-        let state = read_state(&mut connection, reader, question).await?;
+        let state = read_state(&mut connection, reader, query).await?;
         connection.close_if_idle(IDLE_TIME, ());
         self.idle().insert(reader.node, connection);
         Some(state)
@@ -119,7 +119,7 @@ impl Readers {
 }
 
 /// This host, and its instances of the service.
-struct Question {
+struct ServiceQuery {
     service: String,
     host: String,
     instances: Vec<InstanceState>,
@@ -155,13 +155,13 @@ fn choose_readers(view: &View) -> Vec<&MemberInfo> {
 async fn read_state(
     connection: &mut Connection,
     reader: &MemberInfo,
-    question: &Question,
+    query: &ServiceQuery,
 ) -> Option<ReaderState> {
-    let Question {
+    let ServiceQuery {
         service,
         host,
         instances,
-    } = question;
+    } = query;
     let mut state = ReaderState {
         name: reader.name.to_string(),
         ..ReaderState::default()

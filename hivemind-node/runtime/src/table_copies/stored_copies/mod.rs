@@ -184,12 +184,12 @@ impl StoredCopies {
             return Ok(0);
         }
         let size = size_of_all(states);
-        // Without room, former values must give way to a rewrite sooner.
-        let has_room = self
+        // Without free space, former values must give way to a rewrite sooner.
+        let has_free_space = self
             .budget
             .check(DiskUse::TableCopies, REWRITE_GROWTH * size)
             .is_ok();
-        let max_file_bytes = if has_room {
+        let max_file_bytes = if has_free_space {
             MAX_GROWTH * size + SPARE_BYTES
         } else {
             self.budget.allowance()

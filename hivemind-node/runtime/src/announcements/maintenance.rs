@@ -32,13 +32,13 @@ struct SavedEntries {
     entries: BTreeMap<Subject, OwnEntry>,
 }
 
-pub(super) struct Keeper {
+pub(super) struct Maintenance {
     node: NodeHandle,
     /// `None` without a data folder.
     file: Option<PathBuf>,
 }
 
-impl Keeper {
+impl Maintenance {
     /// Gives the node the entries of its last run.
     pub(super) fn load(node: &NodeHandle, folder: Option<&Path>) -> Self {
         let file = folder.map(|folder| folder.join(FILE));
@@ -66,7 +66,7 @@ impl Keeper {
                 tracing::warn!(%error, "cannot read the announced instances; each returns with its next renewal")
             }
         }
-        Keeper {
+        Maintenance {
             node: node.clone(),
             file,
         }

@@ -1,15 +1,17 @@
-//! Decides which work becomes an [errand](super::protocol_runtime). Only speed depends on that.
+//! Decides which work becomes an [inline task](super::protocol_runtime). Only speed depends on
+//! that.
 //!
-//! An errand saves two wake-ups, but inputs wait while it runs. So it must be likely to end before
-//! more than two inputs arrive. On a busy node, and with a slow disk, work goes to its own thread,
-//! and runs beside the protocol.
+//! An inline task saves two wake-ups, but inputs wait while it runs. So it must be likely to end
+//! before more than two inputs arrive. On a busy node, and with a slow disk, work goes to its own
+//! thread, and runs beside the protocol.
 
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
 use tokio::time::Instant;
 
-/// A hand-over and its answer take about this long, so shorter work is an errand under any load.
+/// A hand-over and its answer take about this long, so shorter work is an inline task under any
+/// load.
 const MIN_BUDGET: Duration = Duration::from_micros(200);
 /// For longer work, a hand-over makes little difference.
 const MAX_BUDGET: Duration = Duration::from_millis(1);
@@ -44,15 +46,15 @@ impl UsualTime {
     }
 }
 
-/// The time that the errands of one step of the driver may take.
+/// The time that the inline tasks of one step of the driver may take.
 #[derive(Default)]
-pub(super) struct ErrandBudget {
+pub(super) struct InlineBudget {
     last_input: Option<Instant>,
     between_inputs: UsualTime,
     left: Duration,
 }
 
-impl ErrandBudget {
+impl InlineBudget {
     /// Begins a step with this many inputs.
     pub(super) fn renew(&mut self, inputs: usize, now: Instant) {
         for _ in 0..inputs {
@@ -78,7 +80,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_step_has_fewer_errands_the_longer_they_take_and_the_busier_the_node_is() {
+    fn a_step_has_fewer_inline_tasks_the_longer_they_take_and_the_busier_the_node_is() {
         for (inputs_per_ms, work_us, expected) in [
             (1, 90, 11),
             (1, 600, 1),
@@ -86,16 +88,16 @@ mod tests {
             (50, 90, 2),
             (50, 600, 0),
         ] {
-            let mut budget = ErrandBudget::default();
+            let mut budget = InlineBudget::default();
             let work = UsualTime::default();
             let start = Instant::now();
             for step in 0..300 {
                 budget.renew(inputs_per_ms, start + Duration::from_millis(step));
                 work.add(Duration::from_micros(work_us));
             }
-            let errands = (0..100).take_while(|_| budget.take(&work)).count();
+            let inline_tasks = (0..100).take_while(|_| budget.take(&work)).count();
             assert_eq!(
-                errands, expected,
+                inline_tasks, expected,
                 "{inputs_per_ms} inputs per ms, work of {work_us} µs"
             );
         }

@@ -1,7 +1,7 @@
 //! Tries the ports of instances whose daemons this node does not hear, and gives the results to the
 //! machine, for its view.
 //!
-//! A trial opens a TCP connection and closes it without sending anything. While all hosts are
+//! A probe opens a TCP connection and closes it without sending anything. While all hosts are
 //! heard, there are none.
 
 mod schedule;
@@ -19,12 +19,12 @@ use tokio::net::TcpSocket;
 use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep, sleep_until, timeout};
 
-use self::schedule::{Schedule, Trial};
+use self::schedule::{Probe, Schedule};
 use crate::NodeHandle;
 
 /// The least time between two rounds. The results of a round reach the roles together.
 const ROUND: Duration = Duration::from_millis(50);
-/// The maximum number of trials that a round starts: 500 in a second.
+/// The maximum number of probes that a round starts: 500 in a second.
 const MAX_PER_ROUND: usize = 25;
 /// The maximum number of sockets.
 const MAX_RUNNING: usize = 256;
@@ -58,7 +58,7 @@ impl PortProber {
 
     /// Runs until the node stops.
     pub(crate) async fn run(&mut self) {
-        // The trials of a run that has failed will never end.
+        // The probes of a run that has failed will never end.
         self.planner = TrialPlanner::default();
         self.schedule = Schedule::default();
         let mut running = JoinSet::new();
@@ -73,17 +73,17 @@ impl PortProber {
                 planned = Some(view);
             }
             while let Some(ended) = running.try_join_next() {
-                // A trial is only cancelled when the runtime shuts down.
-                let Ok((trial, state)) = ended else { return };
-                self.schedule.finish(&trial, state, Instant::now());
+                // A probe is only cancelled when the runtime shuts down.
+                let Ok((probe, state)) = ended else { return };
+                self.schedule.finish(&probe, state, Instant::now());
             }
             let is_one_machine = planned.as_deref().is_some_and(is_on_one_machine);
-            for trial in self.schedule.advance(
+            for probe in self.schedule.advance(
                 Instant::now(),
                 MAX_PER_ROUND.min(MAX_RUNNING - running.len()),
             ) {
                 // Not supervised: it ends with its timeout, or with this task.
-                running.spawn(carry_out(trial, is_one_machine));
+                running.spawn(run_probe(probe, is_one_machine));
             }
             self.send_results().await;
             if planned
@@ -145,16 +145,16 @@ fn is_on_one_machine(view: &View) -> bool {
         .any(is_on_loopback)
 }
 
-async fn carry_out(trial: Trial, is_one_machine: bool) -> (Trial, PortState) {
+async fn run_probe(probe: Probe, is_one_machine: bool) -> (Probe, PortState) {
     // In a cluster on a single machine, other addresses are only examples. They may belong to
     // strangers.
-    let is_example = is_one_machine && !is_local_address(trial.port.ip());
+    let is_example = is_one_machine && !is_local_address(probe.port.ip());
     let state = if is_example {
         PortState::Closed
     } else {
-        connect(trial.port).await
+        connect(probe.port).await
     };
-    (trial, state)
+    (probe, state)
 }
 
 async fn connect(port: SocketAddr) -> PortState {

@@ -16,17 +16,17 @@ const FIRST_RESULT: Duration = Duration::from_millis(750);
 /// After a daemon has announced a restart, an open port counts as much as that daemon for this
 /// time.
 const RESTART: Duration = Duration::from_secs(10);
-/// The pauses between the trials of a port. They grow while it is closed.
+/// The pauses between the probes of a port. They grow while it is closed.
 const PAUSES: Backoff = Backoff::new(Duration::from_millis(500), Duration::from_secs(8));
 /// Over the link of a ship, the pauses are longer by this factor.
 const UPLINK_FACTOR: u32 = 30;
 
 /// A connection to make.
 #[derive(Clone, Debug)]
-pub(super) struct Trial {
+pub(super) struct Probe {
     pub(super) port: SocketAddr,
     host: NodeName,
-    /// Tells it from a trial during an earlier silence of the host.
+    /// Tells it from a probe during an earlier silence of the host.
     planned_at: Instant,
 }
 
@@ -48,7 +48,7 @@ struct Host {
 struct Port {
     planned_at: Instant,
     state: Option<PortState>,
-    /// `None` while a trial runs.
+    /// `None` while a probe runs.
     due: Option<Instant>,
     pauses: Backoff,
 }
@@ -79,8 +79,8 @@ impl Schedule {
         }
     }
 
-    /// Lets time pass, and returns at most `limit` trials to start.
-    pub(super) fn advance(&mut self, now: Instant, limit: usize) -> Vec<Trial> {
+    /// Lets time pass, and returns at most `limit` probes to start.
+    pub(super) fn advance(&mut self, now: Instant, limit: usize) -> Vec<Probe> {
         let mut due = Vec::new();
         let mut has_all_results = self.knows_all_hosts;
         for (name, host) in &mut self.hosts {
@@ -102,26 +102,26 @@ impl Schedule {
         self.has_started |= has_all_results;
         // Machines that have been dead for long must not delay a first result.
         due.sort_by_key(|(_, _, port)| (port.state.is_some(), port.due));
-        let mut trials = Vec::new();
+        let mut probes = Vec::new();
         for (name, address, port) in due.into_iter().take(limit) {
             port.due = None;
-            trials.push(Trial {
+            probes.push(Probe {
                 port: address,
                 host: name.clone(),
                 planned_at: port.planned_at,
             });
         }
-        trials
+        probes
     }
 
-    pub(super) fn finish(&mut self, trial: &Trial, state: PortState, now: Instant) {
-        let Some(host) = self.hosts.get_mut(&trial.host) else {
+    pub(super) fn finish(&mut self, probe: &Probe, state: PortState, now: Instant) {
+        let Some(host) = self.hosts.get_mut(&probe.host) else {
             return;
         };
         let Some(port) = host
             .ports
-            .get_mut(&trial.port)
-            .filter(|port| port.planned_at == trial.planned_at)
+            .get_mut(&probe.port)
+            .filter(|port| port.planned_at == probe.planned_at)
         else {
             return;
         };
@@ -137,7 +137,7 @@ impl Schedule {
         port.state = Some(state);
     }
 
-    /// When to [advance](Self::advance) again, if no trial runs.
+    /// When to [advance](Self::advance) again, if no probe runs.
     pub(super) fn next_due(&self) -> Option<Instant> {
         self.hosts
             .values()
@@ -215,9 +215,9 @@ mod tests {
         let start = Instant::now();
         let mut schedule = Schedule::default();
         schedule.follow(plan(3, None), true, start);
-        let trials = schedule.advance(start, 2);
+        let probes = schedule.advance(start, 2);
         assert!(schedule.results().is_starting);
-        schedule.finish(&trials[0], PortState::Open, start);
+        schedule.finish(&probes[0], PortState::Open, start);
         schedule.advance(start + FIRST_RESULT, 0);
         assert!(results(&schedule).ports.into_values().eq([
             PortState::Open,
@@ -230,7 +230,7 @@ mod tests {
         let order: Vec<_> = schedule
             .advance(start + RESTART, 9)
             .iter()
-            .map(|trial| trial.port.port())
+            .map(|probe| probe.port.port())
             .collect();
         assert_eq!(
             order,
@@ -244,11 +244,11 @@ mod tests {
         let start = Instant::now();
         let mut schedule = Schedule::default();
         schedule.follow(plan(1, None), true, start);
-        let trials = schedule.advance(start, 1);
+        let probes = schedule.advance(start, 1);
         schedule.follow(TrialPlan::default(), true, start);
         assert_eq!(schedule.next_due(), None);
         schedule.follow(plan(1, None), true, start + FIRST_RESULT);
-        schedule.finish(&trials[0], PortState::Closed, start + FIRST_RESULT);
+        schedule.finish(&probes[0], PortState::Closed, start + FIRST_RESULT);
         assert!(results(&schedule).ports.is_empty());
     }
 
