@@ -4,6 +4,16 @@
 //!
 //! [`Node`] starts it, and all other parts use it through a [`NodeHandle`]. It knows no rule of the
 //! protocol, and no concrete role.
+//!
+//! | subject | modules |
+//! |---|---|
+//! | start, stop and the event loop | `node`, `driver`, `handle`, `reconciler` |
+//! | calls to one other node | `rpc`, `rpc_server` |
+//! | certificates and the CA key | `enroll` |
+//! | working without a quorum | `table_copies`, `event_queue`, `outbox`, `announcements` |
+//! | service discovery | `registry`, `port_probes` |
+//! | disaster recovery | `backup`, `recovery` |
+//! | commands and embedded applications | `runs`, `state_machine` |
 
 mod announcements;
 mod api_node;

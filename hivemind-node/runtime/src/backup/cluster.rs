@@ -1,4 +1,17 @@
-//! Creates backups of the cluster on a voter.
+//! Creates a backup of the cluster on a voter.
+//!
+//! The control plane and each region are separate Raft groups, and a voter need not have a replica
+//! of each. So it collects the backup in three steps:
+//!
+//! 1. It confirms with a quorum that its own replicas are current, and takes their snapshots.
+//! 2. It fetches the snapshot of each other region from one of that region's hosts.
+//! 3. It streams the files that the snapshots name. Remote files come first, because their hosts
+//!    keep them only while the connection lasts.
+//!
+//! The groups are not saved at one common instant. Without a quorum of the control plane or of
+//! `global`, the backup fails. Any other region that cannot be fetched is left out, so that it does
+//! not prevent the backup of the rest. The saved cluster state still lists it, so a reader of the
+//! file notices the gap.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::fmt::Display;

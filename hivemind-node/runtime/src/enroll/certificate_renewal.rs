@@ -1,4 +1,17 @@
-//! Renews a node's certificate after half of its lifetime, without closing connections.
+//! Renews a node's certificate without closing connections.
+//!
+//! A certificate is normally renewed after half of its lifetime. It is renewed earlier if:
+//!
+//! - the wall clock jumps, so that its dates must be compared again;
+//! - it lacks an address that the node advertises;
+//! - a CA rotation has replaced its issuer, or it has the form of an older version;
+//! - handshakes fail because of the CA while the leader is silent, which suggests a missed
+//!   rotation.
+//!
+//! A voter with the CA key signs its own certificate, unless it doubts its clock or its CA. Other
+//! nodes send a request to the voters. After a failure, the node keeps its certificate and retries
+//! with backoff. A ship without a quorum waits much longer, to save traffic, but retries as soon as
+//! the quorum is back.
 
 use std::net::{IpAddr, SocketAddr};
 use std::path::PathBuf;

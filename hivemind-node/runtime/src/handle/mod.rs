@@ -35,7 +35,7 @@ use hivemind_pki::{NodeIdentity, Validity};
 use hivemind_sections::IntoSections;
 use hivemind_supervisor::{Supervisor, TaskOwner};
 use hivemind_transport::LinkBytes;
-use tokio::sync::{oneshot, watch};
+use tokio::sync::oneshot;
 use tokio::time::Instant;
 
 pub use error::{NodePublishError, ReadError};
@@ -653,6 +653,7 @@ impl TaskOwner for NodeHandle {
 #[cfg(test)]
 mod tests {
     use hivemind_supervisor::TaskTracker;
+    use tokio::sync::watch;
 
     use super::*;
 

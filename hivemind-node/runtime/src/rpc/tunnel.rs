@@ -1,9 +1,10 @@
 //! Byte streams over which one member forwards HTTP requests to another. Each [`Tunnel`] is a QUIC
 //! stream of an RPC connection.
 //!
-//! The client starts a stream with [`EnrollmentRequest::Tunnel`], and the server confirms it with
-//! one byte. Until then, the client can still choose another member, because it has sent no
-//! request.
+//! A forwarded write must not be sent to a second member if the first one may have executed it. So
+//! a tunnel opens in two steps: the client sends [`EnrollmentRequest::Tunnel`], and the server
+//! confirms with one byte once it has a slot in its queue. The client sends the HTTP request only
+//! after that. After any earlier failure, it can safely try another member.
 
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
