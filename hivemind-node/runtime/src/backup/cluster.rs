@@ -26,11 +26,16 @@ use hivemind_core::view::View;
 use hivemind_pki::node_keys::KeyError;
 use thiserror::Error;
 
+use super::region_fetch::describe_host;
 use super::remote_region::RemoteRegion;
 use super::{BackupFile, BackupStream, FileSource, SealedText};
 use crate::NodeHandle;
 use crate::handle::ReadError;
 use crate::rpc::region_copies::ask_for_copies;
+
+/// Why a host that the view no longer lists is not called at all.
+const MARKED_DOWN: &str =
+    "it is marked as down, because its probes timed out (it has stopped, or a firewall blocks it)";
 
 /// Why a node did not create a backup.
 #[derive(Debug, Error)]
@@ -307,10 +312,13 @@ impl NodeHandle {
                 fetched.files.extend(own.into_iter().map(FileSource::Own));
                 break;
             }
-            let Some(host) = view
-                .member(node)
-                .filter(|host| view.cluster_state.can_connect(view.node, host.node))
-            else {
+            // A backup of the cluster is expected to lack the regions on ships.
+            if !view.cluster_state.can_connect(view.node, node) {
+                continue;
+            }
+            let Some(host) = view.member(node) else {
+                let error = format!("{}: {MARKED_DOWN}", describe_host(view, node));
+                fetched.report_failure(view, group, &error);
                 continue;
             };
             let (bytes, remote) = match RemoteRegion::fetch(&identity, host, group).await {

@@ -35,7 +35,7 @@ pub(super) enum FetchError {
 
 /// The name of a host for messages, with its address if this node can connect to it.
 pub(super) fn describe_host(view: &View, host: NodeId) -> String {
-    let Some(member) = view.member(host) else {
+    let Some(member) = view.cluster_state.member(host) else {
         return format!("node {host}");
     };
     match member.addresses.first() {

@@ -655,8 +655,6 @@ mod tests {
     use hivemind_supervisor::TaskTracker;
     use tokio::sync::watch;
 
-    use super::*;
-
     #[tokio::test]
     async fn a_task_that_fails_is_a_problem_of_the_node_and_runs_again_until_the_node_stops() {
         let cluster = crate::testing::TestCluster::start(1).await.unwrap();
