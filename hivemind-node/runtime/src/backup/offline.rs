@@ -12,13 +12,15 @@ use rustls::pki_types::CertificateDer;
 use rustls::pki_types::pem::PemObject as _;
 
 use super::{BackupFile, BackupStream, FileSource, SealedText};
-use crate::ca_key_store;
 use crate::enroll::CERTIFICATE_FILE;
+use crate::enroll::ca_key_store;
 
 /// The CA with which the node of a data folder has issued certificates. `None` if it is missing or
 /// damaged.
 fn stored_ca(folder: &Path) -> Option<CertificateAuthority> {
-    CertificateAuthority::load(&folder.join(ca_key_store::FOLDER)).ok()?
+    CertificateAuthority::load(&folder.join(ca_key_store::FOLDER))
+        .inspect_err(|error| tracing::debug!(%error, "cannot load the stored CA"))
+        .ok()?
 }
 
 /// The CAs that the node of a data folder has trusted. `None` if no certificate of one can be read.

@@ -1,21 +1,23 @@
 //! Fetches the backup of one region from a host, over the connections that the members have anyway.
 //!
-//! One piece is under way at a time. If it is overdue, it may be lost or only slow. So the voter
-//! asks for empty pieces until one arrives. Answers keep their order, so the piece has then arrived
+//! One chunk is under way at a time. If it is overdue, it may be lost or only slow. So the voter
+//! asks for empty chunks until one arrives. Answers keep their order, so the chunk has then arrived
 //! too, or is lost.
 
 use std::time::Duration;
 
 use bytes::Bytes;
-use hivemind_core::ids::GroupId;
+use hivemind_core::ids::{GroupId, NodeId};
 use hivemind_core::internal::{BackupMessage, BackupStep, BackupTransfer};
 use hivemind_core::machine::MachineInput;
 use hivemind_core::storage::FileError;
+use hivemind_core::view::View;
 use hivemind_records::internal::{Piece, PieceSize};
+use thiserror::Error;
 use tokio::sync::broadcast;
 use tokio::time::{Instant, timeout};
 
-use crate::handle::NodeHandle;
+use crate::NodeHandle;
 
 /// A transfer outlasts an outage of the link of this length.
 pub(super) const MAX_SILENCE: Duration = Duration::from_mins(8);
@@ -23,17 +25,32 @@ pub(super) const MAX_SILENCE: Duration = Duration::from_mins(8);
 const ANSWER_TIME: Duration = Duration::from_secs(8);
 
 /// Why a host sends no backup.
-#[derive(Clone, Copy, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Error)]
 pub(super) enum FetchError {
+    #[error("timed out (the host or its link is down, or a firewall blocks it)")]
     Silent,
+    #[error("the host has restarted, or cannot read its replica")]
     Failed,
+}
+
+/// The name of a host for messages, with its address if this node can connect to it.
+pub(super) fn describe_host(view: &View, host: NodeId) -> String {
+    let Some(member) = view.cluster_state.member(host) else {
+        return format!("node {host}");
+    };
+    match member.addresses.first() {
+        Some(address) if view.cluster_state.can_connect(view.node, host) => {
+            format!("{} at {address} (UDP)", member.name)
+        }
+        _ => member.name.to_string(),
+    }
 }
 
 pub(super) struct RegionFetch {
     node: NodeHandle,
     transfer: BackupTransfer,
     messages: broadcast::Receiver<BackupMessage>,
-    piece_size: PieceSize,
+    chunk_size: PieceSize,
     received: u64,
     size: u64,
 }
@@ -51,7 +68,7 @@ impl RegionFetch {
             node: node.clone(),
             transfer,
             messages,
-            piece_size: PieceSize::default(),
+            chunk_size: PieceSize::default(),
             received: 0,
             size: 0,
         };
@@ -69,16 +86,14 @@ impl RegionFetch {
     }
 
     /// `None` at the end.
-    pub(super) async fn next_piece(&mut self) -> Result<Option<Bytes>, FileError> {
+    pub(super) async fn next_chunk(&mut self) -> Result<Option<Bytes>, FileError> {
         if self.received >= self.size {
             return Ok(None);
         }
-        let Ok(Ok(bytes)) = timeout(MAX_SILENCE, self.fetch_piece()).await else {
-            return Err(FileError::Failed(
-                "the host of the region has lost its link, has restarted, or cannot read its copy"
-                    .to_owned(),
-            ));
-        };
+        let bytes = timeout(MAX_SILENCE, self.fetch_chunk())
+            .await
+            .unwrap_or(Err(FetchError::Silent))
+            .map_err(|cause| self.file_error(cause))?;
         self.received += bytes.len() as u64;
         if self.received == self.size {
             self.send(BackupStep::Wanted {
@@ -90,28 +105,36 @@ impl RegionFetch {
         Ok(Some(bytes))
     }
 
-    async fn fetch_piece(&mut self) -> Result<Bytes, FetchError> {
+    fn file_error(&self, cause: FetchError) -> FileError {
+        let host = match self.node.view() {
+            Some(view) => describe_host(&view, self.transfer.host),
+            None => format!("node {}", self.transfer.host),
+        };
+        FileError::Failed(format!("cannot fetch it from {host}: {cause}"))
+    }
+
+    async fn fetch_chunk(&mut self) -> Result<Bytes, FetchError> {
         loop {
             let start = Instant::now();
-            let piece = match self.ask(self.piece_size.bytes()).await {
-                Ok(piece) => {
-                    self.piece_size
-                        .confirmed(piece.bytes.len() as u64, start.elapsed());
-                    piece
+            let chunk = match self.ask(self.chunk_size.bytes()).await {
+                Ok(chunk) => {
+                    self.chunk_size
+                        .confirmed(chunk.bytes.len() as u64, start.elapsed());
+                    chunk
                 }
                 Err(FetchError::Silent) => {
-                    self.piece_size.failed();
+                    self.chunk_size.failed();
                     self.wait_for_host().await?
                 }
                 Err(error) => return Err(error),
             };
-            if !piece.bytes.is_empty() {
-                return Ok(piece.bytes);
+            if !chunk.bytes.is_empty() {
+                return Ok(chunk.bytes);
             }
         }
     }
 
-    /// Returns an empty piece, or the overdue one.
+    /// Returns an empty chunk, or the overdue one.
     async fn wait_for_host(&mut self) -> Result<Piece, FetchError> {
         let start = Instant::now();
         loop {
@@ -126,13 +149,13 @@ impl RegionFetch {
     async fn ask(&mut self, max: u64) -> Result<Piece, FetchError> {
         let offset = self.received;
         self.send(BackupStep::Wanted { offset, max }).await;
-        let piece = async {
+        let chunk = async {
             loop {
                 match self.answer().await {
-                    BackupStep::Piece(piece)
-                        if piece.offset == offset && (max == 0 || !piece.bytes.is_empty()) =>
+                    BackupStep::Piece(chunk)
+                        if chunk.offset == offset && (max == 0 || !chunk.bytes.is_empty()) =>
                     {
-                        return Ok(piece);
+                        return Ok(chunk);
                     }
                     BackupStep::Failed => return Err(FetchError::Failed),
                     // It answers an earlier request.
@@ -140,7 +163,7 @@ impl RegionFetch {
                 }
             }
         };
-        timeout(ANSWER_TIME, piece)
+        timeout(ANSWER_TIME, chunk)
             .await
             .unwrap_or(Err(FetchError::Silent))
     }

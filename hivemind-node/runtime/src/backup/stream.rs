@@ -7,8 +7,8 @@ use bytes::Bytes;
 use hivemind_core::storage::{File, FileError, FileId, FileReader};
 
 use super::region_fetch::RegionFetch;
+use super::remote_region::{RemoteFile, RemoteRegion};
 use super::scanner::{FILE_PREFIX_BYTES, file_prefix};
-use crate::enroll::{RemoteFile, RemoteRegion};
 
 /// Where a file of a backup is.
 pub(crate) enum FileSource {
@@ -48,6 +48,12 @@ pub struct BackupStream {
     pub head: Bytes,
     files: VecDeque<FileSource>,
     reading: Option<Reading>,
+    pub(super) failures: Vec<String>,
+}
+
+/// Why regions are missing from a backup: one message for each host that did not send one.
+pub fn backup_failures(backup: &BackupStream) -> &[String] {
+    &backup.failures
 }
 
 impl BackupStream {
@@ -56,6 +62,7 @@ impl BackupStream {
             head,
             files,
             reading: None,
+            failures: Vec::new(),
         }
     }
 
@@ -64,6 +71,7 @@ impl BackupStream {
             head: Bytes::new(),
             files: VecDeque::new(),
             reading: Some(Reading::Fetched(Box::new(fetch))),
+            failures: Vec::new(),
         }
     }
 
@@ -92,9 +100,9 @@ impl BackupStream {
                 .await?
                 .map(|chunk| (chunk, Reading::Remote(file))),
             Some(Reading::Fetched(mut fetch)) => fetch
-                .next_piece()
+                .next_chunk()
                 .await?
-                .map(|piece| (piece, Reading::Fetched(fetch))),
+                .map(|chunk| (chunk, Reading::Fetched(fetch))),
             None => None,
         };
         let (chunk, reading) = match next {

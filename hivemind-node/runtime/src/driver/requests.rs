@@ -119,7 +119,7 @@ pub(crate) enum MachineQuery {
         key: PublicKey,
         response: oneshot::Sender<Option<NodeName>>,
     },
-    /// Any other question.
+    /// Any other request.
     Call(Box<dyn FnOnce(&Machine) + Send>),
     /// The one exception, for released programs that call `NodeHandle::change`.
     ReleasedChange(Box<dyn FnOnce(&mut Machine) + Send>),
@@ -136,14 +136,14 @@ impl MachineQuery {
         match self {
             MachineQuery::Tokens { response } => drop(response.send(machine.queries().tokens())),
             MachineQuery::Admitted { response } => {
-                drop(response.send(machine.queries().enrolled_keys()))
+                let _ = response.send(machine.queries().enrolled_keys());
             }
             MachineQuery::VoterOverrides { response } => {
-                drop(response.send(machine.queries().voter_overrides()))
+                let _ = response.send(machine.queries().voter_overrides());
             }
             MachineQuery::History { response } => drop(response.send(machine.queries().history())),
             MachineQuery::AdmittedName { key, response } => {
-                drop(response.send(machine.queries().admitted_name(&key)))
+                let _ = response.send(machine.queries().admitted_name(&key));
             }
             MachineQuery::Call(call) => call(machine),
             MachineQuery::ReleasedChange(change) => change(machine),
@@ -220,7 +220,7 @@ impl PendingRequests {
         self.now = Instant::now();
     }
 
-    pub(super) fn has_room(&self) -> bool {
+    pub(super) fn has_capacity(&self) -> bool {
         self.senders.len() - self.local_queries.len() < MAX_PENDING
             && self.local_queries.len() < MAX_LOCAL_QUERIES
     }
@@ -360,32 +360,32 @@ impl PendingRequests {
         }
         match (sender, reply) {
             (ResponseSender::Publish(response), Reply::Published { seq }) => {
-                drop(response.send(Ok(seq)))
+                let _ = response.send(Ok(seq));
             }
             (ResponseSender::Publish(response), Reply::NotPublished(error)) => {
-                drop(response.send(Err(error)))
+                let _ = response.send(Err(error));
             }
             (ResponseSender::Propose(response), Reply::Proposed(outcome)) => {
-                drop(response.send(outcome))
+                let _ = response.send(outcome);
             }
             (ResponseSender::Read(response), Reply::Readable { position }) => {
-                drop(response.send(Some(position)))
+                let _ = response.send(Some(position));
             }
             (ResponseSender::Read(response), Reply::NotReadable) => drop(response.send(None)),
             (ResponseSender::ProposeToGroup(response), Reply::GroupOutcome(outcome)) => {
-                drop(response.send(outcome))
+                let _ = response.send(outcome);
             }
             (ResponseSender::ReadGroup(response), Reply::GroupRead { is_confirmed }) => {
-                drop(response.send(is_confirmed))
+                let _ = response.send(is_confirmed);
             }
             (ResponseSender::QueryGroup(response), Reply::GroupAnswer(answer)) => {
-                drop(response.send(answer))
+                let _ = response.send(answer);
             }
             (ResponseSender::ConfirmAtVoters(response), Reply::ConfirmedAtVoters { missing }) => {
-                drop(response.send(missing))
+                let _ = response.send(missing);
             }
             (ResponseSender::Recover(response), Reply::Recovered(result)) => {
-                drop(response.send(result))
+                let _ = response.send(result);
             }
             (
                 ResponseSender::ListProblems(response),

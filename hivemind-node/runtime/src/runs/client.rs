@@ -25,7 +25,7 @@ use thiserror::Error;
 use super::http;
 use super::signing_key::SigningKey;
 use super::upload::Upload;
-use crate::handle::NodeHandle;
+use crate::NodeHandle;
 
 /// The clocks of the sender and of the node may differ by this much, in milliseconds.
 const MAX_CLOCK_DIFFERENCE_MS: u64 = 300_000;
@@ -179,17 +179,17 @@ impl RunClient {
     pub async fn upload(&self, path: impl AsRef<Path>) -> Result<RunFile, RunClientError> {
         let upload = Upload::open(path.as_ref()).await?;
         let id = upload.id();
-        Ok(upload.send(|piece| self.put_piece(id, piece)).await?)
+        Ok(upload.send(|piece| self.put_chunk(id, piece)).await?)
     }
 
-    async fn put_piece(&self, upload: u128, piece: Piece) -> Result<u64, ClientError> {
+    async fn put_chunk(&self, upload: u128, piece: Piece) -> Result<u64, ClientError> {
         match &self.access {
             Access::Node(_) => {
                 self.region
                     .propose(requests::UploadRunFile { upload, piece })
                     .await
             }
-            Access::Http(client) => Box::pin(http::put_piece(client, upload, piece)).await,
+            Access::Http(client) => Box::pin(http::put_chunk(client, upload, piece)).await,
         }
     }
 
@@ -427,7 +427,7 @@ impl RunClient {
         Ok(chunk)
     }
 
-    /// `None` after an error too: the question to the target reports a missing right or voter, and
+    /// `None` after an error too: the request to the target reports a missing right or voter, and
     /// needs no feature.
     async fn kept_output(&self, id: RunId, host: NodeName, offset: u64) -> Option<OutputChunk> {
         // The node at the other end does that.
@@ -438,6 +438,9 @@ impl RunClient {
             .region
             .read(requests::KeptOutput { id, host }, Consistency::Latest)
             .await
+            .inspect_err(
+                |error| tracing::debug!(%error, "cannot read the output that the voters keep"),
+            )
             .ok()??;
         let skipped = (bytes.len() as u64).checked_sub(total.saturating_sub(offset))?;
         Some(OutputChunk {

@@ -1,0 +1,444 @@
+//! Writes the queued events of one region to their streams.
+//!
+//! Each round sends the oldest events, with one command for each run of the same caller and stream.
+//! The commands travel together, and each requires the event before it. So a round takes one round
+//! trip, and keeps the order.
+//!
+//! A round is as large as one [`Piece`], and a larger event takes several. The region tells how
+//! much it has, so neither a cut of the link nor a restart wastes more than the chunks under way.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use hivemind_client::ClientError;
+use hivemind_client::internal::{
+    Piece, PieceSize, Refusal, Reply, Request as _, count_within, cross, requests, wire,
+};
+use hivemind_client::later::QueuedBatch;
+use hivemind_core::groups::AccessError;
+use hivemind_core::ids::NodeName;
+use hivemind_core::message::{GroupOutcome, GroupRequest};
+use hivemind_core::problem::ProblemKind;
+use hivemind_core::regions::{EVENTS, StreamConfig};
+use hivemind_core::wire::access::PresentedSecret;
+use hivemind_core::wire::feature::V0_1_3;
+use hivemind_core::wire::region::RegionName;
+use hivemind_supervisor::Backoff;
+use tokio::sync::{Notify, oneshot};
+use tokio::time::{sleep, timeout};
+
+use super::entry::Entry;
+use super::region_queue::RegionQueue;
+use super::stalls::{has_contact, report_stalls};
+use super::store::Store;
+use crate::NodeHandle;
+use crate::driver::Request;
+use crate::group_calls::{group_of, result_of};
+use crate::pipeline::{Pipeline, max_piece};
+
+const RETRY_DELAYS: Backoff = Backoff::new(Duration::from_millis(250), Duration::from_secs(4));
+/// The approximate size of an event in a command, without its subject and body.
+const EVENT_OVERHEAD: usize = 16;
+/// The number of events in the first round, and in the one after a failure. It grows with each
+/// success.
+const FIRST_ROUND: usize = 16;
+const MAX_ROUND: usize = 1_000;
+const MAX_COMMANDS: usize = 128;
+/// A larger command ends its round, because the channel lets small ones overtake it.
+const SMALL_COMMAND_BYTES: usize = 3 << 10;
+/// Delivered events leave the disk when the queue has been empty for this time.
+const ERASE_AFTER: Duration = Duration::from_secs(5);
+
+pub(super) struct Sender {
+    node: NodeHandle,
+    host: NodeName,
+    queue: Arc<RegionQueue>,
+    /// The maximum number of events in the next round.
+    round: usize,
+    /// The maximum size of the next round.
+    size: PieceSize,
+    /// The id of the event that travels in chunks, and the number of its bytes that the region has
+    /// confirmed.
+    confirmed: Option<(u128, u64)>,
+    /// Notified when a round has had an effect, or has a problem of its own.
+    progress: Arc<Notify>,
+}
+
+impl Sender {
+    pub(super) fn new(node: &NodeHandle, queue: Arc<RegionQueue>) -> Self {
+        Sender {
+            node: node.clone(),
+            host: node.status().machine.name,
+            queue,
+            round: FIRST_ROUND,
+            size: PieceSize::default(),
+            confirmed: None,
+            progress: Arc::default(),
+        }
+    }
+
+    /// Runs until the node has stopped.
+    pub(super) async fn run(&mut self) {
+        let node = self.node.clone();
+        let queue = Arc::clone(&self.queue);
+        let progress = Arc::clone(&self.progress);
+        tokio::select! {
+            () = report_stalls(&node, &queue, &progress) => {}
+            () = self.send_all() => {}
+            _ = node.stopped() => {}
+        }
+        Arc::clone(&self.queue).close().await;
+    }
+
+    async fn send_all(&mut self) {
+        let mut delays = RETRY_DELAYS;
+        loop {
+            let result = self.send_round().await;
+            // A refusal stays a problem between two contacts.
+            let is_unanswered = result.as_ref().is_err_and(is_temporary);
+            if !is_unanswered {
+                self.report(result.as_ref().err());
+                self.progress.notify_one();
+            }
+            if result.is_err() {
+                self.round = FIRST_ROUND;
+                // Without a link, an attempt costs nothing, and the next contact may be short.
+                if is_unanswered && self.node.view().is_some_and(|view| !has_contact(&view)) {
+                    delays.reset();
+                }
+                sleep(delays.next_delay()).await;
+                continue;
+            }
+            delays.reset();
+            if timeout(ERASE_AFTER, self.queue.until_events_wait())
+                .await
+                .is_err()
+            {
+                // If it fails, the file stays until the next events are delivered.
+                let _ = self.queue.run(Store::erase_delivered).await;
+                self.queue.until_events_wait().await;
+                // The link may have another speed by now.
+                self.size = PieceSize::default();
+            }
+        }
+    }
+
+    async fn send_round(&mut self) -> Result<(), ClientError> {
+        let limit = self.round;
+        let mut entries = self.queue.run(move |store| store.oldest(limit)).await?;
+        entries.truncate(
+            entries
+                .chunk_by(|one, next| next.id == one.id + 1)
+                .next()
+                .map_or(0, <[Entry]>::len),
+        );
+        self.round = MAX_ROUND.min(limit * 4);
+        if entries.is_empty() {
+            return Ok(());
+        }
+        let written = if self.needs_chunks(&entries[0]) {
+            entries.truncate(1);
+            self.write_chunks(&entries[0]).await
+        } else {
+            entries.truncate(count_within(
+                entries.iter().map(bytes_in_command),
+                self.chunk_bytes(),
+            ));
+            self.write(&entries).await
+        };
+        match written {
+            Ok(0) => Ok(()),
+            Ok(count) => self.confirm(entries, count).await,
+            Err(error @ (ClientError::NoSuchRegion { .. } | ClientError::NoRecords { .. })) => {
+                self.queue
+                    .run(move |store| store.refuse(&entries, &error.to_string()))
+                    .await
+            }
+            Err(ClientError::Refused(error)) if !error.is_about_lost_records() => {
+                entries.truncate(
+                    entries
+                        .chunk_by(share_command)
+                        .next()
+                        .map_or(0, <[Entry]>::len),
+                );
+                self.handle_refusal(entries, error.into()).await
+            }
+            Err(error) => Err(error),
+        }
+    }
+
+    fn chunk_bytes(&self) -> u64 {
+        self.size.bytes().min(max_piece(&self.node))
+    }
+
+    fn needs_chunks(&self, entry: &Entry) -> bool {
+        let has_begun = self.confirmed.is_some_and(|(id, _)| id == entry.id);
+        let is_large =
+            entry.event.body.len() > SMALL_COMMAND_BYTES.max(self.chunk_bytes() as usize);
+        (has_begun || is_large)
+            && self
+                .node
+                .view()
+                .is_some_and(|view| view.cluster_state.has_feature(V0_1_3))
+    }
+
+    /// Sends chunks of an event, until a reply has an unexpected length. Returns 1 if the region
+    /// has the whole event, and else 0.
+    async fn write_chunks(&mut self, entry: &Entry) -> Result<usize, ClientError> {
+        let start = self
+            .confirmed
+            .filter(|(id, _)| *id == entry.id)
+            .map_or(0, |(_, bytes)| bytes);
+        let mut event = entry.event.clone();
+        let body = std::mem::take(&mut event.body);
+        let total = body.len() as u64;
+        let mut batch = Box::new(self.empty_batch(entry));
+        batch.events.push(event);
+        let credential = self.credential_of(entry)?;
+        let node = &self.node;
+        let queue = &self.queue;
+        let send = |offset: u64, length: u64| {
+            let request = requests::WriteQueuedPiece {
+                batch: batch.clone(),
+                piece: Piece::of(&body, offset, length),
+            };
+            let command = GroupRequest {
+                body: wire::encode_operation(&request.into()).into(),
+                credential: credential.clone(),
+            };
+            async move { reply_to(propose(node, queue, command).await?).await }
+        };
+        let mut chunks = Pipeline::new(start..total, max_piece(node));
+        while let Some((range, reply)) = chunks.next(&mut self.size, &send).await? {
+            let arrived = requests::WriteQueuedPiece::typed_reply(reply?)
+                .ok_or(ClientError::OutcomeUnknown)?;
+            // This chunk has overtaken the one before it, so its reply is out of date.
+            if range.start > start && arrived < range.start {
+                break;
+            }
+            self.confirmed = Some((entry.id, arrived));
+            self.report(None);
+            self.progress.notify_one();
+            if arrived != range.end {
+                break;
+            }
+        }
+        Ok(usize::from(self.confirmed == Some((entry.id, total))))
+    }
+
+    /// Returns how many of the events the region has, from the first one on. An error concerns the
+    /// first command.
+    async fn write(&mut self, entries: &[Entry]) -> Result<usize, ClientError> {
+        let mut calls = Vec::new();
+        let mut bytes = 0;
+        for run in entries.chunk_by(share_command).take(MAX_COMMANDS) {
+            let command = match self.command_for(run, !calls.is_empty()) {
+                Ok(command) => command,
+                Err(error) if calls.is_empty() => return Err(error),
+                Err(_) => break,
+            };
+            let is_large = command.body.len() > SMALL_COMMAND_BYTES;
+            bytes += command.body.len() as u64;
+            calls.push((run.len(), propose(&self.node, &self.queue, command).await?));
+            if is_large {
+                break;
+            }
+        }
+        let outcomes = async {
+            let mut count = 0;
+            for (length, call) in calls {
+                match arrived(call).await {
+                    Ok(arrived) if arrived >= length => count += length,
+                    // A refusal has crossed the link too, and must not shrink the next round.
+                    Err(refusal @ ClientError::Refused(_)) if count == 0 => {
+                        return Ok(Err(refusal));
+                    }
+                    Err(error) if count == 0 => return Err(error),
+                    Ok(_) | Err(_) => break,
+                }
+            }
+            Ok(Ok(count))
+        };
+        cross(&mut self.size, bytes, outcomes).await?
+    }
+
+    fn empty_batch(&self, first: &Entry) -> QueuedBatch {
+        QueuedBatch::new(
+            self.host.clone(),
+            first.stream.clone(),
+            Arc::clone(&first.caller.author),
+            first.id,
+        )
+    }
+
+    fn credential_of(&self, entry: &Entry) -> Result<Option<PresentedSecret>, ClientError> {
+        let Some(sealed) = &entry.caller.credential else {
+            return Ok(None);
+        };
+        Ok(Some(
+            sealed
+                .open(self.node.identity().keys())
+                .ok_or(Refusal::Denied(AccessError::UnknownCredential))?,
+        ))
+    }
+
+    fn command_for(
+        &self,
+        run: &[Entry],
+        needs_previous: bool,
+    ) -> Result<GroupRequest, ClientError> {
+        let credential = self.credential_of(&run[0])?;
+        let mut batch = self.empty_batch(&run[0]);
+        batch.needs_previous = needs_previous;
+        batch.events = run.iter().map(|entry| entry.event.clone()).collect();
+        Ok(GroupRequest {
+            body: encode(batch).into(),
+            credential,
+        })
+    }
+
+    async fn confirm(&self, mut entries: Vec<Entry>, count: usize) -> Result<(), ClientError> {
+        entries.truncate(count);
+        self.queue.run(move |store| store.confirm(&entries)).await
+    }
+
+    /// Sets the events of a command aside, or prepares a round that finds the ones at fault.
+    async fn handle_refusal(&mut self, run: Vec<Entry>, error: Refusal) -> Result<(), ClientError> {
+        // An earlier attempt may have succeeded without an answer, before the caller lost its
+        // rights.
+        let question = encode(self.empty_batch(&run[0]));
+        let count = arrived(
+            propose(
+                &self.node,
+                &self.queue,
+                GroupRequest {
+                    body: question.into(),
+                    credential: None,
+                },
+            )
+            .await?,
+        )
+        .await?;
+        if count > 0 {
+            return self.confirm(run, count).await;
+        }
+        let concerns_all = match &error {
+            Refusal::NoSuchStream { stream }
+                if stream.as_str() == EVENTS && *self.queue.region == *RegionName::GLOBAL =>
+            {
+                // Each host may create this stream, as with a plain write.
+                return self
+                    .node
+                    .region(RegionName::GLOBAL)
+                    .create_stream(EVENTS, StreamConfig::events())
+                    .await
+                    .map(drop);
+            }
+            Refusal::BodyTooLarge { .. } => run.len() == 1,
+            Refusal::NoSuchStream { .. } | Refusal::Denied(AccessError::UnknownCredential) => true,
+            // A grant to append may cover some of the subjects.
+            Refusal::Denied(AccessError::Credential { needed, .. }) if !needed.only_appends() => {
+                true
+            }
+            _ => run
+                .iter()
+                .all(|entry| entry.event.subject == run[0].event.subject),
+        };
+        if !concerns_all {
+            self.round = run.len() / 2;
+            return Ok(());
+        }
+        let reason = match error {
+            Refusal::Denied(AccessError::UnknownCredential) => {
+                format!("{error}; a rotation without an overlap has the same effect")
+            }
+            _ => error.to_string(),
+        };
+        self.queue
+            .run(move |store| store.refuse(&run, &reason))
+            .await
+    }
+
+    /// Shows what needs an operator.
+    fn report(&self, error: Option<&ClientError>) {
+        let region = &self.queue.region;
+        // Each new text is sent to the voters, and logged.
+        let reason = error.map(|error| match error {
+            ClientError::Full { .. } => {
+                "the region is full; delete records, or lower the limits of its large streams"
+                    .to_owned()
+            }
+            _ => error.to_string(),
+        });
+        let problem = reason.map(|reason| {
+            format!("queued events for the region {region} wait on this host: {reason}")
+        });
+        self.node.set_problems_of(
+            &format!("queue sender {region}"),
+            ProblemKind::Region,
+            problem,
+        );
+    }
+}
+
+/// Passes a command to the node, and does not wait for its outcome.
+async fn propose(
+    node: &NodeHandle,
+    queue: &RegionQueue,
+    command: GroupRequest,
+) -> Result<oneshot::Receiver<GroupOutcome>, ClientError> {
+    let group = group_of(node, &queue.region)?;
+    let (response, call) = oneshot::channel();
+    let request = Request::ProposeToGroup {
+        group,
+        command,
+        is_patient: false,
+        response,
+    };
+    node.requests
+        .send(request)
+        .await
+        .map_err(|_| ClientError::Unavailable)?;
+    Ok(call)
+}
+
+fn is_temporary(error: &ClientError) -> bool {
+    matches!(
+        error,
+        ClientError::Busy
+            | ClientError::NotReady { .. }
+            | ClientError::OutcomeUnknown
+            | ClientError::Unavailable
+    )
+}
+
+fn bytes_in_command(entry: &Entry) -> usize {
+    entry.event.subject.as_str().len() + entry.event.body.len() + EVENT_OVERHEAD
+}
+
+fn share_command(one: &Entry, next: &Entry) -> bool {
+    one.stream == next.stream && one.caller == next.caller
+}
+
+fn encode(batch: QueuedBatch) -> Vec<u8> {
+    wire::encode_operation(
+        &requests::WriteQueued {
+            batch: Box::new(batch),
+        }
+        .into(),
+    )
+}
+
+/// The number of consecutive events that the region has, from the first one of a command on.
+async fn arrived(call: oneshot::Receiver<GroupOutcome>) -> Result<usize, ClientError> {
+    let reply = reply_to(call).await??;
+    let written = requests::WriteQueued::typed_reply(reply).ok_or(ClientError::OutcomeUnknown)?;
+    Ok(written.count as usize)
+}
+
+async fn reply_to(
+    call: oneshot::Receiver<GroupOutcome>,
+) -> Result<Result<Reply, Refusal>, ClientError> {
+    let result = result_of(call.await.unwrap_or(GroupOutcome::Unknown))?;
+    wire::decode_result(&result).ok_or(ClientError::OutcomeUnknown)
+}
