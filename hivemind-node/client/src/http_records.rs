@@ -303,23 +303,7 @@ impl HttpClient {
                     .with_optional("after", after.as_ref())
                     .with("limit", limit))
                 .await?;
-                let model::KeyPage {
-                    records,
-                    revision,
-                    next,
-                } = parse(&response)?;
-                let records = records.into_iter().map(record).collect::<Result<_, _>>()?;
-                let through = Revision(revision);
-                let has_more = next.is_some();
-                Ok(DatedReply {
-                    reply: Reply::Page(Page {
-                        records,
-                        through,
-                        has_gap: false,
-                        has_more,
-                    }),
-                    stale_since: stale_since(&response),
-                })
+                key_page(&response)
             }
             Query::Records {
                 stream,
@@ -334,24 +318,7 @@ impl HttpClient {
                 let path = path.with("from", start_text(*from)).with("limit", limit);
                 let path = if *wait { path.waiting(WAIT) } else { path };
                 let response = get(path).await?;
-                let model::RecordPage {
-                    records,
-                    gap,
-                    next,
-                    more,
-                } = parse(&response)?;
-                let records = records.into_iter().map(record).collect::<Result<_, _>>()?;
-                let through = Revision(next);
-                let has_gap = gap.is_some();
-                Ok(DatedReply {
-                    reply: Reply::Page(Page {
-                        records,
-                        through,
-                        has_gap,
-                        has_more: more,
-                    }),
-                    stale_since: stale_since(&response),
-                })
+                record_page(&response)
             }
             Query::Streams {} => {
                 let model::Streams { streams } =
@@ -378,20 +345,7 @@ impl HttpClient {
             Query::FailedRecords { stream, consumer } => {
                 let response = get(routes::consumer(stream, consumer).in_region(region)).await?;
                 let model::ConsumerDetail { failed_records, .. } = parse(&response)?;
-                let failed = failed_records.into_iter().map(|failed| {
-                    let model::FailedRecord {
-                        revision,
-                        subject,
-                        time_ms,
-                        attempts,
-                    } = failed;
-                    Ok(FailedRecord {
-                        revision: Revision(revision),
-                        subject: Subject::new(&subject)?,
-                        time: Timestamp(time_ms),
-                        attempts,
-                    })
-                });
+                let failed = failed_records.into_iter().map(failed_record);
                 Ok(Reply::FailedRecords(failed.collect::<Result<_, ClientError>>()?).into())
             }
             _ => Err(ClientError::NeedsNode),
@@ -526,6 +480,58 @@ fn stale_since(response: &ApiResponse) -> Option<Timestamp> {
     u64::try_from(time.unix_timestamp())
         .ok()
         .map(|seconds| Timestamp(seconds * 1000))
+}
+
+fn key_page(response: &ApiResponse) -> Result<DatedReply, ClientError> {
+    let model::KeyPage {
+        records,
+        revision,
+        next,
+    } = parse(response)?;
+    let records = records.into_iter().map(record).collect::<Result<_, _>>()?;
+    Ok(DatedReply {
+        reply: Reply::Page(Page {
+            records,
+            through: Revision(revision),
+            has_gap: false,
+            has_more: next.is_some(),
+        }),
+        stale_since: stale_since(response),
+    })
+}
+
+fn record_page(response: &ApiResponse) -> Result<DatedReply, ClientError> {
+    let model::RecordPage {
+        records,
+        gap,
+        next,
+        more,
+    } = parse(response)?;
+    let records = records.into_iter().map(record).collect::<Result<_, _>>()?;
+    Ok(DatedReply {
+        reply: Reply::Page(Page {
+            records,
+            through: Revision(next),
+            has_gap: gap.is_some(),
+            has_more: more,
+        }),
+        stale_since: stale_since(response),
+    })
+}
+
+fn failed_record(failed: model::FailedRecord) -> Result<FailedRecord, ClientError> {
+    let model::FailedRecord {
+        revision,
+        subject,
+        time_ms,
+        attempts,
+    } = failed;
+    Ok(FailedRecord {
+        revision: Revision(revision),
+        subject: Subject::new(&subject)?,
+        time: Timestamp(time_ms),
+        attempts,
+    })
 }
 
 /// The result of a write that a node refused.

@@ -54,7 +54,8 @@ use crate::settings_reload::RunningSettings;
 use hivemind_runtime::enroll::has_certificate;
 use hivemind_runtime::{EventQueue, Node, NodeBuilder, NodeHandle, NodeStartError, StopReason};
 use hivemind_server::{
-    HttpLimits, HttpListener, HttpSettings, SettingsRequest, tls_for_browsers, web_hook_settings,
+    HttpLimits, HttpListener, HttpServer, HttpSettings, SettingsRequest, tls_for_browsers,
+    web_hook_settings,
 };
 use hivemind_services::syslog::Syslog;
 use hivemind_services::web_hooks::WebHookTask;
@@ -184,12 +185,7 @@ async fn run_node(
     let node = with_protocol_runtime(builder.site(prepared.site.clone()), &protocol)
         .start()
         .await?;
-    let unkept = prepared
-        .keep_found()
-        .err()
-        .map(|error| format!("{error}; the next start looks for the name and the addresses again"));
-    node.handle()
-        .set_problems_of("name and addresses", ProblemKind::Storage, unkept);
+    save_name_and_addresses(&prepared, node.handle());
     node.handle()
         .set_problems_of("votes", ProblemKind::NotAdmitted, refused_votes);
     let syslog = Syslog::start(&settings.syslog, &settings.data_dir, node.handle());
@@ -240,28 +236,13 @@ async fn run_node(
     if !has_moved && !is_forgotten {
         daemon.notifier.send("STOPPING=1");
     }
-    if node.is_ephemeral() && end == Ok(StopSignal::Terminate) {
-        node.leave_for_shutdown().await;
-    } else if end.is_ok() {
-        if end == Ok(StopSignal::Terminate) && machine_shutdown::is_under_way().await {
-            node.handle().announce_shutdown().await;
-        }
-        daemon.announce_restart(node.handle()).await;
-        node.transfer_leadership().await;
+    if let Ok(signal) = &end {
+        hand_over(&daemon, &node, signal).await;
     }
     if end == Err(StopReason::Halted(HaltReason::Left)) {
         warn_of_queued_events(node.handle());
     }
-    let stop_all = async {
-        tokio::join!(http.stop(), web_hooks.stop());
-        syslog.stop().await;
-        node.stop().await;
-    };
-    if timeout(STOP_TIMEOUT, stop_all).await.is_err() {
-        tracing::warn!(
-            "a task did not stop in time, maybe because of a slow disk; all acknowledged writes are on disk"
-        );
-    }
+    stop_all(node, http, web_hooks, syslog).await;
     match end {
         _ if has_moved => Ok(NodeEnd::StartsAgain(Box::new(daemon.running))),
         Ok(_) | Err(StopReason::Requested) => {
@@ -276,6 +257,44 @@ async fn run_node(
             Ok(NodeEnd::StartsAgain(Box::new(daemon.running)))
         }
         Err(reason) => Err(reason.into()),
+    }
+}
+
+/// Saves what the daemon has detected for the next start. A failure becomes a problem of the node.
+fn save_name_and_addresses(prepared: &EffectiveSettings, node: &NodeHandle) {
+    let problem = prepared
+        .keep_found()
+        .err()
+        .map(|error| format!("{error}; the next start looks for the name and the addresses again"));
+    node.set_problems_of("name and addresses", ProblemKind::Storage, problem);
+}
+
+/// Prepares the cluster for the stop that `signal` has requested.
+async fn hand_over(daemon: &Daemon<'_>, node: &Node, signal: &StopSignal) {
+    if *signal == StopSignal::Terminate {
+        if node.is_ephemeral() {
+            node.leave_for_shutdown().await;
+            return;
+        }
+        if machine_shutdown::is_under_way().await {
+            node.handle().announce_shutdown().await;
+        }
+    }
+    daemon.announce_restart(node.handle()).await;
+    node.transfer_leadership().await;
+}
+
+/// Stops everything that uses the node, and then the node.
+async fn stop_all(node: Node, http: HttpServer, web_hooks: WebHookTask, syslog: Syslog) {
+    let stop = async {
+        tokio::join!(http.stop(), web_hooks.stop());
+        syslog.stop().await;
+        node.stop().await;
+    };
+    if timeout(STOP_TIMEOUT, stop).await.is_err() {
+        tracing::warn!(
+            "a task did not stop in time, maybe because of a slow disk; all acknowledged writes are on disk"
+        );
     }
 }
 

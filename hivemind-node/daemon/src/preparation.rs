@@ -47,6 +47,30 @@ struct Refused {
     retry_at: Instant,
 }
 
+impl Refused {
+    fn new(token: &JoinToken, loaded: &EffectiveSettings, error: &EnrollError) -> Self {
+        let vacancy = awaited_vacancy(token, error);
+        let delay = if vacancy.is_some() {
+            VACANCY_DELAY
+        } else {
+            REFUSAL_DELAY
+        };
+        let reason = vacancy.unwrap_or_else(|| {
+            format!(
+                "{}: {}. The daemon reads the file again when it changes",
+                loaded.token_file.display(),
+                Printable(error)
+            )
+        });
+        Refused {
+            token: token.line(),
+            settings: loaded.settings.clone(),
+            reason,
+            retry_at: Instant::now() + delay,
+        }
+    }
+}
+
 /// Returns when the node can start with the settings. `former` are those of its last run in this
 /// process. Cancel safe.
 pub(super) async fn prepare(
@@ -76,7 +100,7 @@ pub(super) async fn prepare(
 
 async fn attempt(
     config: &Path,
-    mut sources: SettingsSources,
+    sources: SettingsSources,
     refused: &mut Option<Refused>,
 ) -> Result<Attempt, DaemonError> {
     let loaded = EffectiveSettings::of(&sources)?;
@@ -118,6 +142,18 @@ async fn attempt(
     {
         return Ok(Attempt::Waiting(refused.reason.clone()));
     }
+    join(config, sources, &loaded, token, refused).await
+}
+
+/// Enrolls this host with `token`, and saves its settings. Records a refusal in `refused`.
+async fn join(
+    config: &Path,
+    mut sources: SettingsSources,
+    loaded: &EffectiveSettings,
+    token: JoinToken,
+    refused: &mut Option<Refused>,
+) -> Result<Attempt, DaemonError> {
+    let token_file = &loaded.token_file;
     let contacts = Contacts::resolve(token.clone(), &loaded.settings.seeds).await;
     sources.peers.clone_from(&contacts.peers);
     // New options would replace the options of an earlier join.
@@ -164,25 +200,10 @@ async fn attempt(
             return Err(hivemind_runtime::NodeStartError::from(error).into());
         }
         Err(error @ (EnrollError::Refused(_) | EnrollError::OtherCa { .. })) => {
-            let vacancy = awaited_vacancy(&token, &error);
-            let delay = if vacancy.is_some() {
-                VACANCY_DELAY
-            } else {
-                REFUSAL_DELAY
-            };
-            let reason = vacancy.unwrap_or_else(|| {
-                format!(
-                    "{}: {}. The daemon reads the file again when it changes",
-                    token_file.display(),
-                    Printable(&error)
-                )
-            });
-            *refused = Some(Refused {
-                token: token.line(),
-                settings: loaded.settings.clone(),
-                reason: reason.clone(),
-                retry_at: Instant::now() + delay,
-            });
+            let reason = refused
+                .insert(Refused::new(&token, loaded, &error))
+                .reason
+                .clone();
             return Ok(Attempt::Waiting(reason));
         }
         Err(error) => {
@@ -195,6 +216,15 @@ async fn attempt(
     if let Err(reason) = new.keep_with_options(&options) {
         return Ok(Attempt::Waiting(reason));
     }
+    create_default_files(config, &sources, settings);
+    tracing::info!(name = %settings.name, token_file = %token_file.display(), "the cluster has admitted this host");
+    Ok(Attempt::Ready(Box::new(
+        EffectiveSettings::load(config)?.complete()?,
+    )))
+}
+
+/// Creates the settings file and the directories of the roles, if possible.
+fn create_default_files(config: &Path, sources: &SettingsSources, settings: &NodeSettings) {
     if !sources.has_config() && !sources.keeps_options_in_data_dir() {
         // With it, the daemon also starts after the token file is deleted. The folder may be
         // read-only.
@@ -212,10 +242,6 @@ async fn attempt(
         // The role reports a missing folder.
         let _ = std::fs::create_dir_all(folder);
     }
-    tracing::info!(name = %settings.name, token_file = %token_file.display(), "the cluster has admitted this host");
-    Ok(Attempt::Ready(Box::new(
-        EffectiveSettings::load(config)?.complete()?,
-    )))
 }
 
 /// What `hivemind join` would add to the settings.

@@ -165,113 +165,124 @@ impl EndDate {
 
 /// The end dates of one kind that this node reports. `None`: it cannot read them now.
 pub(super) async fn list(app: &AppState, view: &View, kind: Kind) -> Option<Vec<EndDate>> {
-    let mut ends = Vec::new();
     if kind.is_of_cluster() && !view.cluster_state.is_voter(view.node) {
-        return Some(ends);
+        return Some(Vec::new());
     }
     let now = app.handle.wall_time();
-    let credentials = view.cluster_state.credential_table();
     match kind {
-        Kind::Credential => {
-            for known in credentials.iter() {
-                // An alert must not stay for a credential that was meant to end.
-                let lifetime = known
-                    .terms
-                    .lifetime
-                    .filter(|period| period.length() > SHORT_LIFETIME || !known.has_expired(now));
-                let Some(period) = lifetime else { continue };
-                let last_use = app
-                    .credential_uses
-                    .of_credential(known)
-                    .map(|last| last.time);
-                ends.push(EndDate {
-                    id: known.id.to_string(),
-                    name: known.credential.label.to_string(),
-                    period,
-                    last_use,
-                });
-            }
-        }
-        Kind::FormerSecret => {
-            for known in credentials.iter().filter(|known| !known.has_expired(now)) {
-                for (number, former) in known
-                    .terms
-                    .former_secrets
-                    .iter()
-                    .enumerate()
-                    .filter(|(_, former)| former.is_valid(now))
-                {
-                    let last_use = app
-                        .credential_uses
-                        .of_secret(former.hash)
-                        .map(|last| last.time);
-                    let id = format!("{}-{number}", known.id);
-                    ends.push(EndDate {
-                        id,
-                        name: known.credential.label.to_string(),
-                        period: former.overlap,
-                        last_use,
-                    });
-                }
-            }
-        }
-        Kind::JoinToken => {
-            let tokens = timeout(READ_TIMEOUT, app.handle.tokens()).await.ok()??;
-            // An ephemeral token gets its uses back.
-            let ephemeral = timeout(
-                READ_TIMEOUT,
-                app.handle
-                    .query(|machine| machine.queries().ephemeral_tokens()),
-            )
-            .await
-            .ok()?
-            .ok()??;
-            for info in tokens.iter().filter(|info| {
-                (info.token.uses > 0 || ephemeral.contains_key(&info.id))
-                    && info.token.expires > now
-            }) {
-                let token = &info.token;
-                let period = Period::new(
-                    token.created,
-                    Duration::from_millis(token.expires.0.saturating_sub(token.created.0)),
-                );
-                ends.push(EndDate {
-                    id: format!("{:.12}", info.id.to_string()),
-                    name: token.label.to_string(),
-                    period,
-                    last_use: None,
-                });
-            }
-        }
+        Kind::Credential => Some(of_credentials(app, view, now)),
+        Kind::FormerSecret => Some(of_former_secrets(app, view, now)),
+        Kind::JoinToken => of_join_tokens(app, now).await,
         Kind::CertificateAuthority => {
             let identity = app.handle.identity();
             let root = identity.roots().first()?;
-            ends.push(EndDate::of_certificate(
+            Some(vec![EndDate::of_certificate(
                 fingerprint(root),
                 String::new(),
                 certificate_validity(root)?,
-            ));
+            )])
         }
         Kind::NodeCertificate => {
             let validity = app.handle.certificate()?;
             // The period begins before the issue, for clocks that are behind.
             let since_issue = Validity::new(validity.until - validity.lifetime(), validity.until);
-            ends.push(EndDate::of_certificate(
+            Some(vec![EndDate::of_certificate(
                 String::new(),
                 String::new(),
                 since_issue,
-            ));
+            )])
         }
         Kind::HttpsCertificate => {
-            if let Some(files) = app.certificate_files.clone() {
-                let name = files.certificate.display().to_string();
-                let validity = timeout(READ_TIMEOUT, spawn_blocking(move || files.validity()))
-                    .await
-                    .ok()?
-                    .ok()??;
-                ends.push(EndDate::of_certificate(String::new(), name, validity));
-            }
+            let Some(files) = app.certificate_files.clone() else {
+                return Some(Vec::new());
+            };
+            let name = files.certificate.display().to_string();
+            let validity = timeout(READ_TIMEOUT, spawn_blocking(move || files.validity()))
+                .await
+                .ok()?
+                .ok()??;
+            Some(vec![EndDate::of_certificate(String::new(), name, validity)])
         }
+    }
+}
+
+fn of_credentials(app: &AppState, view: &View, now: Timestamp) -> Vec<EndDate> {
+    let credentials = view.cluster_state.credential_table();
+    let mut ends = Vec::new();
+    for known in credentials.iter() {
+        // An alert must not stay for a credential that was meant to end.
+        let lifetime = known
+            .terms
+            .lifetime
+            .filter(|period| period.length() > SHORT_LIFETIME || !known.has_expired(now));
+        let Some(period) = lifetime else { continue };
+        let last_use = app
+            .credential_uses
+            .of_credential(known)
+            .map(|last| last.time);
+        ends.push(EndDate {
+            id: known.id.to_string(),
+            name: known.credential.label.to_string(),
+            period,
+            last_use,
+        });
+    }
+    ends
+}
+
+fn of_former_secrets(app: &AppState, view: &View, now: Timestamp) -> Vec<EndDate> {
+    let credentials = view.cluster_state.credential_table();
+    let mut ends = Vec::new();
+    for known in credentials.iter().filter(|known| !known.has_expired(now)) {
+        for (number, former) in known
+            .terms
+            .former_secrets
+            .iter()
+            .enumerate()
+            .filter(|(_, former)| former.is_valid(now))
+        {
+            let last_use = app
+                .credential_uses
+                .of_secret(former.hash)
+                .map(|last| last.time);
+            let id = format!("{}-{number}", known.id);
+            ends.push(EndDate {
+                id,
+                name: known.credential.label.to_string(),
+                period: former.overlap,
+                last_use,
+            });
+        }
+    }
+    ends
+}
+
+async fn of_join_tokens(app: &AppState, now: Timestamp) -> Option<Vec<EndDate>> {
+    let tokens = timeout(READ_TIMEOUT, app.handle.tokens()).await.ok()??;
+    // An ephemeral token gets its uses back.
+    let ephemeral = timeout(
+        READ_TIMEOUT,
+        app.handle
+            .query(|machine| machine.queries().ephemeral_tokens()),
+    )
+    .await
+    .ok()?
+    .ok()??;
+    let mut ends = Vec::new();
+    for info in tokens.iter().filter(|info| {
+        (info.token.uses > 0 || ephemeral.contains_key(&info.id)) && info.token.expires > now
+    }) {
+        let token = &info.token;
+        let period = Period::new(
+            token.created,
+            Duration::from_millis(token.expires.0.saturating_sub(token.created.0)),
+        );
+        ends.push(EndDate {
+            id: format!("{:.12}", info.id.to_string()),
+            name: token.label.to_string(),
+            period,
+            last_use: None,
+        });
     }
     Some(ends)
 }

@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use axum::body::Body;
 use axum::http::request::Parts;
-use axum::http::{HeaderName, HeaderValue, Method, Request, Version, header};
+use axum::http::{HeaderMap, HeaderName, HeaderValue, Method, Request, Version, header};
 use axum::response::{IntoResponse as _, Response};
 use hivemind_api::Anonymous;
 use hivemind_api::model::ApiErrorKind;
@@ -131,18 +131,7 @@ impl RequestPipeline {
         };
         let credential = self.identify(head);
         let log = RequestLog::begin(id, client, credential.as_ref(), &exchange.change, head);
-        let says_close = |value: &HeaderValue| {
-            value
-                .as_bytes()
-                .windows(5)
-                .any(|word| word.eq_ignore_ascii_case(b"close"))
-        };
-        let may_continue = head.version == Version::HTTP_11
-            && !head
-                .headers
-                .get_all(header::CONNECTION)
-                .iter()
-                .any(says_close);
+        let may_continue = allows_keep_alive(head);
         let reconnection = event_stream::reconnection(&method, &head.headers);
         let mut response = match refusal {
             None => self.route(&exchange, credential.as_ref(), head, body).await,
@@ -184,6 +173,18 @@ impl RequestPipeline {
                 HeaderValue::from_static(KEEP_ALIVE),
             );
         }
+        self.count(&method, &response, &log);
+        log.finish(response.status());
+        add_common_headers(response.headers_mut(), id_header);
+        if body::size(&response).is_some() {
+            self.slot.connection.set_phase(Phase::Answered);
+            self.slot.end_stream();
+        }
+        response
+    }
+
+    /// Adds a response to the metrics.
+    fn count(&self, method: &Method, response: &Response, log: &RequestLog<'_>) {
         self.app.counters.count_response(response.status().as_u16());
         // The duration of a wait says nothing about the speed of the node.
         if !log.asks_to_wait() {
@@ -195,27 +196,6 @@ impl RequestPipeline {
             };
             latencies.record(log.elapsed());
         }
-        log.finish(response.status());
-        let headers = response.headers_mut();
-        // A response that another member has sent keeps its id, which is in its body and in the log
-        // of that member.
-        headers.entry(REQUEST_ID).or_insert(id_header);
-        headers.insert(
-            header::X_CONTENT_TYPE_OPTIONS,
-            HeaderValue::from_static("nosniff"),
-        );
-        headers.insert(
-            const { HeaderName::from_static("referrer-policy") },
-            HeaderValue::from_static("no-referrer"),
-        );
-        headers
-            .entry(header::CACHE_CONTROL)
-            .or_insert(HeaderValue::from_static("no-store"));
-        if body::size(&response).is_some() {
-            self.slot.connection.set_phase(Phase::Answered);
-            self.slot.end_stream();
-        }
-        response
     }
 
     /// Finds the credential of a request, and notes its use.
@@ -306,6 +286,39 @@ impl RequestPipeline {
         }
         router.respond(exchange, head, body).await
     }
+}
+
+/// Whether the client may send another request on this connection.
+fn allows_keep_alive(head: &Parts) -> bool {
+    let says_close = |value: &HeaderValue| {
+        value
+            .as_bytes()
+            .windows(5)
+            .any(|word| word.eq_ignore_ascii_case(b"close"))
+    };
+    head.version == Version::HTTP_11
+        && !head
+            .headers
+            .get_all(header::CONNECTION)
+            .iter()
+            .any(says_close)
+}
+
+fn add_common_headers(headers: &mut HeaderMap, id_header: HeaderValue) {
+    // A response that another member has sent keeps its id, which is in its body and in the log
+    // of that member.
+    headers.entry(REQUEST_ID).or_insert(id_header);
+    headers.insert(
+        header::X_CONTENT_TYPE_OPTIONS,
+        HeaderValue::from_static("nosniff"),
+    );
+    headers.insert(
+        const { HeaderName::from_static("referrer-policy") },
+        HeaderValue::from_static("no-referrer"),
+    );
+    headers
+        .entry(header::CACHE_CONTROL)
+        .or_insert(HeaderValue::from_static("no-store"));
 }
 
 /// Whether a request only reads, and asks for an event stream or to wait.

@@ -16,13 +16,13 @@ use tokio::time::Instant;
 
 use super::api_error::ApiError;
 use super::app_state::AppState;
-use super::authorization::{self, NeededRight, PresentedCredential};
+use super::authorization::{self, AuthorizedCredential, NeededRight, PresentedCredential};
 use super::body::{self, check_length};
 use super::client_addr::ClientAddr;
 use super::exchange::Exchange;
 use super::forwarding::Forwardable;
 use super::legacy::Translation;
-use super::operation::{BoundRoute, Expert, Method, RequestBody, Route};
+use super::operation::{BoundRoute, Expert, Method, Operation, RequestBody, Route};
 use super::request_context::{RequestContext, bad_body, no_room};
 use super::response_budget::Reservation;
 use super::route_table::{Found, RouteTable};
@@ -123,11 +123,7 @@ async fn handle(
         Arc::clone(&slot.connection),
     ));
     let operation = &route.operation;
-    let max_body = app.settings.limits.body_bytes.max(match operation.body {
-        None | Some(RequestBody::Json { .. }) => 0,
-        Some(RequestBody::Batch(_)) => MAX_BATCH_BYTES,
-        Some(RequestBody::Content | RequestBody::Entry(_)) => MAX_BODY_BYTES,
-    });
+    let max_body = max_body_bytes(app, operation);
     check_length(&parts.headers, max_body)?;
     let (route, options) = route.bind(parts.uri.query().unwrap_or_default())?;
     if matches!(client, ClientAddr::Member(_)) && operation.expert.is_none() {
@@ -137,45 +133,7 @@ async fn handle(
         ));
     }
     let forwardable = Forwardable::new(operation, client, &parts.method, &parts.uri);
-    let mut credential = None;
-    if let Some(right) = operation.right {
-        // A dry run changes nothing, so `write` is enough.
-        let needed = match operation.is_about_records {
-            true => NeededRight::Records(right),
-            false if operation.is_for_monitoring => NeededRight::Monitoring,
-            false => NeededRight::Cluster(if options.dry_run {
-                right.min(Right::Write)
-            } else {
-                right
-            }),
-        };
-        match client {
-            // Clients of the Unix socket have all rights of the node, unless they use those of a
-            // credential for records.
-            ClientAddr::Unix(_)
-                if !operation.is_about_records
-                    || !parts.headers.contains_key(header::AUTHORIZATION) => {}
-            ClientAddr::Unix(_)
-            | ClientAddr::Tcp(_)
-            | ClientAddr::Plaintext(_)
-            | ClientAddr::Member(_) => {
-                // Without a view, the node knows no credentials. Report this instead of rejecting a
-                // valid one.
-                let find = |secret: &str| {
-                    app.handle
-                        .view()
-                        .map_or_else(|| app.view(), Ok)
-                        .map(|_| PresentedCredential::find(&app.handle, secret))
-                };
-                credential = authorization::check(
-                    find,
-                    app.anonymous(client, &parts.headers),
-                    &parts.headers,
-                    needed,
-                )?;
-            }
-        }
-    }
+    let credential = authorize(exchange, operation, &parts.headers, options.dry_run)?;
     exchange.change.set_for(operation, options.dry_run);
     // The rare steps are boxed, because their state would make every request larger.
     if options.wait.is_zero() && slot.is_stream() {
@@ -225,14 +183,8 @@ async fn handle(
     if matches!(operation.expert, Some(Expert::KnowsConfigs)) && operation.right.is_some() {
         Box::pin(request.wait_for_services()).await?;
     }
-    if !request.slot.is_stream() && (request.wants_stream() || !request.options.wait.is_zero()) {
-        Box::pin(
-            request
-                .app
-                .streams
-                .make_room(client, &request.app.connections),
-        )
-        .await;
+    if !slot.is_stream() && (request.wants_stream() || !request.options.wait.is_zero()) {
+        Box::pin(app.streams.make_room(client, &app.connections)).await;
     }
     let mut response = match forwardable {
         None => call_within_budget(&route, &mut request).await?,
@@ -253,6 +205,53 @@ async fn handle(
         request.stale_since.get().copied(),
         body::count_until_sent(response, request.reservation),
     ))
+}
+
+fn max_body_bytes(app: &AppState, operation: &Operation) -> usize {
+    app.settings.limits.body_bytes.max(match operation.body {
+        None | Some(RequestBody::Json { .. }) => 0,
+        Some(RequestBody::Batch(_)) => MAX_BATCH_BYTES,
+        Some(RequestBody::Content | RequestBody::Entry(_)) => MAX_BODY_BYTES,
+    })
+}
+
+/// Checks that the client may run `operation`. Returns its credential, if one was checked.
+fn authorize(
+    exchange: &Exchange<'_>,
+    operation: &Operation,
+    headers: &HeaderMap,
+    is_dry_run: bool,
+) -> Result<Option<AuthorizedCredential>, ApiError> {
+    let Exchange { app, client, .. } = *exchange;
+    let Some(right) = operation.right else {
+        return Ok(None);
+    };
+    // Clients of the Unix socket have all rights of the node, unless they use those of a
+    // credential for records.
+    let uses_credential =
+        || operation.is_about_records && headers.contains_key(header::AUTHORIZATION);
+    if matches!(client, ClientAddr::Unix(_)) && !uses_credential() {
+        return Ok(None);
+    }
+    let needed = if operation.is_about_records {
+        NeededRight::Records(right)
+    } else if operation.is_for_monitoring {
+        NeededRight::Monitoring
+    } else if is_dry_run {
+        // A dry run changes nothing, so `write` is enough.
+        NeededRight::Cluster(right.min(Right::Write))
+    } else {
+        NeededRight::Cluster(right)
+    };
+    let find = |secret: &str| {
+        // Without a view, the node knows no credentials. Report this instead of rejecting a valid
+        // one.
+        if app.handle.view().is_none() {
+            app.view()?;
+        }
+        Ok(PresentedCredential::find(&app.handle, secret))
+    };
+    authorization::check(find, app.anonymous(client, headers), headers, needed)
 }
 
 async fn call_here_or_elsewhere(

@@ -245,10 +245,39 @@ pub(super) fn read_settings(document: &mut SettingsDocument) -> Option<NodeSetti
             "required because `listen` is a wildcard address; write the address of this node: [\"192.0.2.1:6550\"]",
         );
     }
-    let http_listen = document.get("http.listen", |value| value.address(DEFAULT_HTTP_PORT));
+    let http = read_http(document, &data_dir)?;
+    let syslog = read_syslog(document)?;
+    let commands = CommandsTable::read(document)?;
+    let log = LogTable {
+        level: document.one_of("log.level", LEVELS)?,
+        format: document.one_of("log.format", FORMATS)?,
+    };
+    let roles = document.roles();
+    Some(NodeSettings {
+        name: name?,
+        data_dir,
+        listen: listen?,
+        addresses: addresses?,
+        behind_nat: behind_nat?,
+        voter: voter?,
+        regions: regions?,
+        seeds: seeds?,
+        restart_grace: restart_grace?,
+        min_free_bytes: min_free_space?,
+        http,
+        roles,
+        syslog,
+        commands,
+        log,
+    })
+}
+
+/// Reads the table `[http]`.
+fn read_http(document: &mut SettingsDocument, data_dir: &Path) -> Option<HttpTable> {
+    let listen = document.get("http.listen", |value| value.address(DEFAULT_HTTP_PORT));
     let anonymous = document.one_of("http.anonymous", ANONYMOUS);
     let plaintext = document.get("http.plaintext", |value| value.addresses(DEFAULT_HTTP_PORT));
-    let is_taken = |address: &SocketAddr| address.port() != 0 && http_listen == Some(*address);
+    let is_taken = |address: &SocketAddr| address.port() != 0 && listen == Some(*address);
     if let Some(invalid) = plaintext
         .iter()
         .flatten()
@@ -274,8 +303,8 @@ pub(super) fn read_settings(document: &mut SettingsDocument) -> Option<NodeSetti
         );
         document.reject("http.allowed_hosts", &problem);
     }
-    let http = HttpTable {
-        listen: http_listen?,
+    Some(HttpTable {
+        listen: listen?,
         anonymous: anonymous?,
         plaintext: plaintext?,
         plaintext_anonymous: plaintext_anonymous?,
@@ -287,8 +316,12 @@ pub(super) fn read_settings(document: &mut SettingsDocument) -> Option<NodeSetti
         socket: document
             .get("http.socket", SettingValue::path)
             .unwrap_or_else(|| data_dir.join(SOCKET_FILE)),
-    };
-    let syslog = SyslogTable {
+    })
+}
+
+/// Reads the table `[syslog]`.
+fn read_syslog(document: &mut SettingsDocument) -> Option<SyslogTable> {
+    Some(SyslogTable {
         listen: document.get("syslog.listen", |value| {
             parse_list(&value.texts()?, SyslogSource::keys)
         })?,
@@ -298,29 +331,6 @@ pub(super) fn read_settings(document: &mut SettingsDocument) -> Option<NodeSetti
                 vec![server.as_str().to_owned()]
             })
         })?,
-    };
-    let commands = CommandsTable::read(document)?;
-    let log = LogTable {
-        level: document.one_of("log.level", LEVELS)?,
-        format: document.one_of("log.format", FORMATS)?,
-    };
-    let roles = document.roles();
-    Some(NodeSettings {
-        name: name?,
-        data_dir,
-        listen: listen?,
-        addresses: addresses?,
-        behind_nat: behind_nat?,
-        voter: voter?,
-        regions: regions?,
-        seeds: seeds?,
-        restart_grace: restart_grace?,
-        min_free_bytes: min_free_space?,
-        http,
-        roles,
-        syslog,
-        commands,
-        log,
     })
 }
 

@@ -72,10 +72,9 @@ impl Translation {
 
     /// Translates the headers, and the body unless it is a stream.
     pub(crate) async fn apply(self, mut response: Response) -> Response {
-        if let (Translation::FormerNames, Some(age)) = (
-            self,
-            response.headers().get("hivemind-last-contact").cloned(),
-        ) {
+        if matches!(self, Translation::FormerNames)
+            && let Some(age) = response.headers().get("hivemind-last-contact").cloned()
+        {
             response.headers_mut().insert("hivemind-age", age);
         }
         let media_type = response

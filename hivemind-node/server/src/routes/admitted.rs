@@ -24,7 +24,7 @@ use super::changes::{
 use super::lists::{ListQuery, page_of, query_as_voter};
 use super::members::{MEMBER_NAME, unknown_member};
 use super::refusal_error::refusal_error;
-use super::tokens::role_permissions;
+use super::tokens::{reject_duplicate_roles, role_permissions};
 use crate::api_error::ApiError;
 use crate::conversions::state;
 use crate::handler::WithQuery;
@@ -395,42 +395,7 @@ async fn set_permissions(request: &RequestContext) -> Result<Response, ApiError>
     let EnrolledKey { key, info } = find_host(request, &view, &name).await?;
     let mut permissions = info.permissions;
     if let Some(roles) = roles {
-        if let Some(duplicate) = roles
-            .iter()
-            .enumerate()
-            .find_map(|(at, role)| roles[..at].contains(role).then_some(role))
-        {
-            return Err(bad_body(format!(
-                "the role `{duplicate}` is listed more than once"
-            )));
-        }
-        let names = roles
-            .iter()
-            .map(|name| hivemind_core::ids::SectionKind::new(name))
-            .collect::<Result<Vec<_>, _>>()
-            .map_err(bad_body)?;
-        let before = std::mem::take(&mut permissions.roles);
-        let (old, new): (BTreeSet<_>, BTreeSet<_>) = (
-            before.iter().map(|role| &role.name).collect(),
-            names.iter().collect(),
-        );
-        // A change of only the regions must not lift the limits that a join token has set for the
-        // roles.
-        let keeps_limits = old != new
-            && old
-                .symmetric_difference(&new)
-                .all(|name| RegionName::of_role(name).is_some());
-        let kept = |name: &_| {
-            before
-                .iter()
-                .find(|role| keeps_limits && role.name == *name)
-                .cloned()
-        };
-        let allow = |name| {
-            kept(&name)
-                .unwrap_or_else(|| role_permissions(&request.app.settings.roles, name, None, None))
-        };
-        permissions.roles = names.into_iter().map(allow).collect();
+        permissions.roles = replace_roles(request, &permissions.roles, &roles)?;
     }
     permissions.voter = voter.unwrap_or(permissions.voter);
     if let Some(grants) = grants {
@@ -490,4 +455,37 @@ async fn set_permissions(request: &RequestContext) -> Result<Response, ApiError>
             "the outcome is unknown; the same request again does no harm",
         )),
     }
+}
+
+/// The permissions of a host whose roles change from `before` to `roles`.
+fn replace_roles(
+    request: &RequestContext,
+    before: &[RolePermissions],
+    roles: &[String],
+) -> Result<Vec<RolePermissions>, ApiError> {
+    reject_duplicate_roles(roles)?;
+    let names = roles
+        .iter()
+        .map(|name| hivemind_core::ids::SectionKind::new(name))
+        .collect::<Result<Vec<_>, _>>()
+        .map_err(bad_body)?;
+    let old: BTreeSet<_> = before.iter().map(|role| &role.name).collect();
+    let new: BTreeSet<_> = names.iter().collect();
+    // A change of only the regions must not lift the limits that a join token has set for the
+    // roles.
+    let keeps_limits = old != new
+        && old
+            .symmetric_difference(&new)
+            .all(|name| RegionName::of_role(name).is_some());
+    let kept = |name: &_| {
+        before
+            .iter()
+            .find(|role| keeps_limits && role.name == *name)
+            .cloned()
+    };
+    let allow = |name| {
+        kept(&name)
+            .unwrap_or_else(|| role_permissions(&request.app.settings.roles, name, None, None))
+    };
+    Ok(names.into_iter().map(allow).collect())
 }

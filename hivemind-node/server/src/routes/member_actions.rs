@@ -99,32 +99,7 @@ async fn member_action(request: &RequestContext, action: Action) -> Result<Respo
         };
         return admitted.ok_or_else(|| unknown_member(&view, &name));
     };
-    if let Some(expected) = body
-        .id
-        .as_ref()
-        .filter(|expected| **expected != member.node.to_string())
-    {
-        let expected: String = expected.chars().take(32).collect();
-        return Err(ApiError::new(
-            ApiErrorKind::Conflict,
-            format!(
-                "`{name}` has the id {}, not {expected}; nothing was changed",
-                member.node
-            ),
-        ));
-    }
-    if action == Action::AddVoter && member.is_behind_nat() {
-        let detail = format!(
-            "`{name}` is behind NAT, so the other voters cannot connect to it, and it cannot vote; choose another host"
-        );
-        return Err(ApiError::new(ApiErrorKind::Conflict, detail));
-    }
-    if action == Action::Leave {
-        require_empty_queue(request, &view, member).await?;
-    }
-    if matches!(action, Action::Leave | Action::Evict) {
-        keep_last_working_copy(request, &view, member.node).await?;
-    }
+    check_preconditions(request, &view, action, member, &body).await?;
     let result = |outcome, position: String| ActionResult {
         action,
         member: member_ref_of(member),
@@ -179,22 +154,63 @@ async fn member_action(request: &RequestContext, action: Action) -> Result<Respo
             Err(error)
         }
         Ok(Outcome::Refused(refusal)) => Err(refusal_error(request, &refusal)),
-        Ok(Outcome::OutcomeUnknown) | Err(_) => {
-            let mut detail = format!(
-                "the outcome is unknown; check the state of `{name}` with `hivemind members` before you try again"
-            );
-            if matches!(action, Action::Leave | Action::Evict)
-                && view
-                    .cluster_state
-                    .regions()
-                    .values()
-                    .any(|region| region.voters.contains(&member.node))
-            {
-                detail += ". A voter of a region or state machine stays until it is replaced, or until `hivemind problems` lists it as failed";
-            }
-            Err(ApiError::new(ApiErrorKind::OutcomeUnknown, detail))
-        }
+        Ok(Outcome::OutcomeUnknown) | Err(_) => Err(unknown_outcome(&view, action, member)),
     }
+}
+
+/// The checks that this node makes before it proposes an action, also in a dry run.
+async fn check_preconditions(
+    request: &RequestContext,
+    view: &View,
+    action: Action,
+    member: &MemberInfo,
+    body: &ActionBody,
+) -> Result<(), ApiError> {
+    let name = &member.name;
+    if let Some(expected) = body
+        .id
+        .as_ref()
+        .filter(|expected| **expected != member.node.to_string())
+    {
+        let expected: String = expected.chars().take(32).collect();
+        return Err(ApiError::new(
+            ApiErrorKind::Conflict,
+            format!(
+                "`{name}` has the id {}, not {expected}; nothing was changed",
+                member.node
+            ),
+        ));
+    }
+    if action == Action::AddVoter && member.is_behind_nat() {
+        let detail = format!(
+            "`{name}` is behind NAT, so the other voters cannot connect to it, and it cannot vote; choose another host"
+        );
+        return Err(ApiError::new(ApiErrorKind::Conflict, detail));
+    }
+    if action == Action::Leave {
+        require_empty_queue(request, view, member).await?;
+    }
+    if matches!(action, Action::Leave | Action::Evict) {
+        keep_last_working_copy(request, view, member.node).await?;
+    }
+    Ok(())
+}
+
+fn unknown_outcome(view: &View, action: Action, member: &MemberInfo) -> ApiError {
+    let name = &member.name;
+    let mut detail = format!(
+        "the outcome is unknown; check the state of `{name}` with `hivemind members` before you try again"
+    );
+    if matches!(action, Action::Leave | Action::Evict)
+        && view
+            .cluster_state
+            .regions()
+            .values()
+            .any(|region| region.voters.contains(&member.node))
+    {
+        detail += ". A voter of a region or state machine stays until it is replaced, or until `hivemind problems` lists it as failed";
+    }
+    ApiError::new(ApiErrorKind::OutcomeUnknown, detail)
 }
 
 /// The reason for which an operator drains a host or service.

@@ -75,42 +75,7 @@ pub(super) const ROUTES: &[Route] = &[
 
 async fn recovery_plan(request: &RequestContext) -> Result<Response, ApiError> {
     let view = request.view()?;
-    refuse_entry_panic(request, GLOBAL).await?;
-    let planned = request
-        .app
-        .handle
-        .plan_recovery(0)
-        .await
-        .ok_or_else(stopped)?;
-    if let (Err(error @ RecoveryError::HasMajority), Some(last)) =
-        (&planned, view.cluster_state.recovery())
-    {
-        let last = RecoveryStatement(last.clone());
-        let help = format!(
-            "if a member does not follow the last recovery, run on it: hivemind recover --follow {last}"
-        );
-        return Err(ApiError::new(
-            ApiErrorKind::Conflict,
-            format!("{error}; {help}"),
-        ));
-    }
-    if let Err(
-        error @ (RecoveryError::HasMajority | RecoveryError::Outdated | RecoveryError::WrongKey),
-    ) = planned
-    {
-        return Err(refused(error));
-    }
-    if let Some(name) = request
-        .app
-        .handle
-        .query(stopped_state_machine)
-        .await
-        .map_err(|_| stopped())?
-    {
-        return Err(conflict(format!(
-            "the state machine {name} cannot continue on this host; correct its program and restart it, or run the command on another voter"
-        )));
-    }
+    check_own_state(request, &view).await?;
     let (running, copies) =
         tokio::join!(running_members(request, &view), all_copies(request, &view));
     let running = running?;
@@ -154,6 +119,82 @@ async fn recovery_plan(request: &RequestContext) -> Result<Response, ApiError> {
             )));
         }
     };
+    check_other_hosts(request, &statement, &running, newest, &copies).await?;
+    let is_running =
+        |voter: &MemberInfo| running_voters().any(|(other, _)| other.node == voter.node);
+    let (running_voters, lost_voters): (Vec<_>, Vec<_>) =
+        other_voters(&view).partition(|voter| is_running(voter));
+    let cluster = RecoveryPlan {
+        position: format!(
+            "{}-{}",
+            view.cluster_state.epoch(),
+            statement.0.recovery.last.0
+        ),
+        lost_voters: lost_voters.into_iter().map(member_ref_of).collect(),
+        running_voters: running_voters.into_iter().map(member_ref_of).collect(),
+        statement: statement.to_string(),
+    };
+    let mut regions = region_plans(&view.cluster_state, &copies);
+    for (group, region) in view.cluster_state.regions() {
+        if statement.0.recovery.kept_until.contains_key(group)
+            && is_recovered_with_cluster(&view.cluster_state, &region.name)
+        {
+            regions.retain(|plan| plan.name.as_deref() != Some(region.name.as_str()));
+        }
+    }
+    request.respond(&view, &WholeRecoveryPlan { cluster, regions })
+}
+
+/// Fails if the state of this node rules out a recovery, whatever the other hosts say.
+async fn check_own_state(request: &RequestContext, view: &View) -> Result<(), ApiError> {
+    refuse_entry_panic(request, GLOBAL).await?;
+    let planned = request
+        .app
+        .handle
+        .plan_recovery(0)
+        .await
+        .ok_or_else(stopped)?;
+    if let (Err(error @ RecoveryError::HasMajority), Some(last)) =
+        (&planned, view.cluster_state.recovery())
+    {
+        let last = RecoveryStatement(last.clone());
+        let help = format!(
+            "if a member does not follow the last recovery, run on it: hivemind recover --follow {last}"
+        );
+        return Err(ApiError::new(
+            ApiErrorKind::Conflict,
+            format!("{error}; {help}"),
+        ));
+    }
+    if let Err(
+        error @ (RecoveryError::HasMajority | RecoveryError::Outdated | RecoveryError::WrongKey),
+    ) = planned
+    {
+        return Err(refused(error));
+    }
+    if let Some(name) = request
+        .app
+        .handle
+        .query(stopped_state_machine)
+        .await
+        .map_err(|_| stopped())?
+    {
+        return Err(conflict(format!(
+            "the state machine {name} cannot continue on this host; correct its program and restart it, or run the command on another voter"
+        )));
+    }
+    Ok(())
+}
+
+/// Fails if another host hears a leader, or has data that a recovery on this host would lose.
+/// `newest` is the running voter with the newest data.
+async fn check_other_hosts(
+    request: &RequestContext,
+    statement: &RecoveryStatement,
+    running: &[(&MemberInfo, ClusterStatus)],
+    newest: Option<&(&MemberInfo, ClusterStatus)>,
+    copies: &[HostCopies],
+) -> Result<(), ApiError> {
     let lacks_only_global = request
         .app
         .handle
@@ -161,7 +202,7 @@ async fn recovery_plan(request: &RequestContext) -> Result<Response, ApiError> {
         .await
         .map_err(|_| stopped())?;
     let has_global = statement.0.recovery.kept_until.contains_key(&GLOBAL);
-    if let Some(host) = host_with_newer_global(&copies).filter(|_| lacks_only_global || !has_global)
+    if let Some(host) = host_with_newer_global(copies).filter(|_| lacks_only_global || !has_global)
     {
         return Err(conflict(format!(
             "{host} has a newer copy of the region global, or hears its leader; run the command there"
@@ -192,29 +233,7 @@ async fn recovery_plan(request: &RequestContext) -> Result<Response, ApiError> {
             voter.name
         )));
     }
-    let is_running =
-        |voter: &MemberInfo| running_voters().any(|(other, _)| other.node == voter.node);
-    let (running_voters, lost_voters): (Vec<_>, Vec<_>) =
-        other_voters(&view).partition(|voter| is_running(voter));
-    let cluster = RecoveryPlan {
-        position: format!(
-            "{}-{}",
-            view.cluster_state.epoch(),
-            statement.0.recovery.last.0
-        ),
-        lost_voters: lost_voters.into_iter().map(member_ref_of).collect(),
-        running_voters: running_voters.into_iter().map(member_ref_of).collect(),
-        statement: statement.to_string(),
-    };
-    let mut regions = region_plans(&view.cluster_state, &copies);
-    for (group, region) in view.cluster_state.regions() {
-        if statement.0.recovery.kept_until.contains_key(group)
-            && is_recovered_with_cluster(&view.cluster_state, &region.name)
-        {
-            regions.retain(|plan| plan.name.as_deref() != Some(region.name.as_str()));
-        }
-    }
-    request.respond(&view, &WholeRecoveryPlan { cluster, regions })
+    Ok(())
 }
 
 /// A host that has a newer copy of `global` than this host. This host is the first in `hosts`.

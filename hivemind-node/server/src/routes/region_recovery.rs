@@ -126,7 +126,9 @@ async fn recover_region(request: &RequestContext) -> Result<Response, ApiError> 
     let view = request.view()?;
     let handle = &request.app.handle;
     let RegionRecoveryBody { copy } = request.body()?;
-    if let (Some((group, _)), None) = (view.cluster_state.region(&name), &copy) {
+    if copy.is_none()
+        && let Some((group, _)) = view.cluster_state.region(&name)
+    {
         refuse_entry_panic(request, group).await?;
     }
     let (answers, released) = tokio::join!(

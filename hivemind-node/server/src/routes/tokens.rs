@@ -145,15 +145,7 @@ async fn create_token(request: &RequestContext) -> Result<Response, ApiError> {
     }
     let forget_after =
         ephemeral.then(|| forget_after_s.map_or(DEFAULT_FORGET_AFTER, Duration::from_secs));
-    if let Some(duplicate) = roles
-        .iter()
-        .enumerate()
-        .find_map(|(at, role)| roles[..at].contains(role).then_some(role))
-    {
-        return Err(bad_body(format!(
-            "the role `{duplicate}` is listed more than once"
-        )));
-    }
+    reject_duplicate_roles(&roles)?;
     let kinds = |names: &[String]| {
         names
             .iter()
@@ -195,44 +187,18 @@ async fn create_token(request: &RequestContext) -> Result<Response, ApiError> {
         uses,
     };
     if request.options.dry_run {
-        check_token(&spec.permissions, spec.ttl, spec.uses)
-            .map_err(|refusal| refusal_error(request, &refusal))?;
-        if let Some(forget_after) = forget_after {
-            request
-                .view()?
-                .cluster_state
-                .require_feature(Some(HOSTS_2))
-                .map_err(|refusal| refusal_error(request, &refusal))?;
-            check_ephemeral_token(&spec.permissions, forget_after)
-                .map_err(|refusal| refusal_error(request, &refusal))?;
-        }
-        if site.is_some() {
-            request
-                .view()?
-                .cluster_state
-                .require_feature(Some(SITES))
-                .map_err(|refusal| refusal_error(request, &refusal))?;
-        }
+        check_dry_run(request, &spec, forget_after, site.is_some())?;
         return dry_run_result(request).await;
     }
     let handle = &request.app.handle;
-    let result = match (site, forget_after) {
-        (Some(site), _) => {
-            timeout_at(
-                request.deadline,
-                handle.create_token_for_site(spec, site, forget_after),
-            )
-            .await
+    let creation = async {
+        match (site, forget_after) {
+            (Some(site), _) => handle.create_token_for_site(spec, site, forget_after).await,
+            (None, Some(forget_after)) => handle.create_ephemeral_token(spec, forget_after).await,
+            (None, None) => handle.create_token(spec).await,
         }
-        (None, Some(forget_after)) => {
-            timeout_at(
-                request.deadline,
-                handle.create_ephemeral_token(spec, forget_after),
-            )
-            .await
-        }
-        (None, None) => timeout_at(request.deadline, handle.create_token(spec)).await,
     };
+    let result = timeout_at(request.deadline, creation).await;
     let token: JoinToken = created(request, result.ok())?;
     let view = request.view_after_change()?;
     let id = token.id().to_string();
@@ -250,6 +216,44 @@ async fn create_token(request: &RequestContext) -> Result<Response, ApiError> {
             token: token.line(),
         },
     )
+}
+
+/// Fails if the cluster would refuse to create this token.
+fn check_dry_run(
+    request: &RequestContext,
+    spec: &JoinTokenRequest,
+    forget_after: Option<Duration>,
+    has_site: bool,
+) -> Result<(), ApiError> {
+    let refused = |refusal| refusal_error(request, &refusal);
+    let require = |feature| {
+        let view = request.view()?;
+        view.cluster_state
+            .require_feature(Some(feature))
+            .map_err(refused)
+    };
+    check_token(&spec.permissions, spec.ttl, spec.uses).map_err(refused)?;
+    if let Some(forget_after) = forget_after {
+        require(HOSTS_2)?;
+        check_ephemeral_token(&spec.permissions, forget_after).map_err(refused)?;
+    }
+    if has_site {
+        require(SITES)?;
+    }
+    Ok(())
+}
+
+pub(super) fn reject_duplicate_roles(roles: &[String]) -> Result<(), ApiError> {
+    if let Some(duplicate) = roles
+        .iter()
+        .enumerate()
+        .find_map(|(at, role)| roles[..at].contains(role).then_some(role))
+    {
+        return Err(bad_body(format!(
+            "the role `{duplicate}` is listed more than once"
+        )));
+    }
+    Ok(())
 }
 
 /// The permissions of a role in a join token. `publishes` and `subscribes` limit roles that are not

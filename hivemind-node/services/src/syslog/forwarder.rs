@@ -222,7 +222,8 @@ impl Forwarder {
         // Otherwise, the next request tells the region.
         let _ = reader.flush().await;
         if sent.is_ok() {
-            (self.has_gap, self.batch_size) = (false, (self.batch_size * 2).min(MAX_BATCH));
+            self.has_gap = false;
+            self.batch_size = (self.batch_size * 2).min(MAX_BATCH);
             Counters::add(&self.counters.forwarded, batch.len());
         } else {
             self.batch_size = self.batch_size.div_ceil(8);

@@ -176,14 +176,11 @@ impl SyslogMessage {
 
     /// A message of hivemind itself.
     pub(super) fn own(message: String, now: Timestamp) -> Self {
-        let facility = "daemon".to_owned();
-        let severity = "warning".to_owned();
-        let program = Some("hivemind".to_owned());
         SyslogMessage {
             time: utc(now),
-            facility,
-            severity,
-            program,
+            facility: "daemon".to_owned(),
+            severity: "warning".to_owned(),
+            program: Some("hivemind".to_owned()),
             message,
             ..SyslogMessage::default()
         }

@@ -117,18 +117,15 @@ impl WebHookDeliveries {
     pub async fn run(self, node: NodeHandle, tasks: TaskTracker) {
         // Reading hooks must not create a copy of the table on each host.
         let region = node.region(RegionName::GLOBAL).without_copies();
-        let hooks = BTreeMap::new();
-        let workers = BTreeMap::new();
-        let former_orphans = BTreeSet::new();
         let mut deliverer = Deliverer {
             node,
             region,
             shared: self.0,
             tasks,
-            hooks,
-            workers,
+            hooks: BTreeMap::new(),
+            workers: BTreeMap::new(),
             view: None,
-            former_orphans,
+            former_orphans: BTreeSet::new(),
             due: BTreeSet::new(),
         };
         loop {

@@ -52,7 +52,9 @@ pub(super) async fn rewrite(
         let authors: Vec<_> = credentials
             .filter(|(_, credential)| credential.label.as_str() == &*record.author)
             .collect();
-        if let ([(id, _)], None) = (&authors[..], hook.credential()) {
+        if hook.credential().is_none()
+            && let [(id, _)] = &authors[..]
+        {
             hook.set_credential(Some(**id));
         }
     }

@@ -234,50 +234,8 @@ fn node(text: &mut MetricsText, handle: &NodeHandle, status: &NodeStatus) {
         "Time since the node last heard from the leader, or since its start.",
         format!("{last_contact:.3}"),
     );
-    text.head(
-        "hivemind_problems",
-        "gauge",
-        "Lasting problems of the node by kind.",
-    );
-    for kind in ProblemKind::ALL {
-        let count = machine
-            .problems
-            .iter()
-            .filter(|problem| problem.finding.kind == kind)
-            .count();
-        text.sample(
-            "hivemind_problems",
-            &format!("{{kind=\"{}\"}}", kind.name()),
-            count,
-        );
-    }
-    text.gauge(
-        "hivemind_raft_term",
-        "The latest Raft term that the node knows.",
-        machine.term,
-    );
-    text.gauge(
-        "hivemind_raft_leader",
-        "1 if the node is the leader.",
-        u8::from(machine.leader == Some(machine.node) && !machine.node.is_none()),
-    );
-    if let Some(position) = machine.position {
-        text.gauge(
-            "hivemind_position_index",
-            "The index of the last event that the node has applied.",
-            position.index,
-        );
-        text.gauge(
-            "hivemind_epoch_generation",
-            "The generation of the current epoch.",
-            position.epoch.generation,
-        );
-        text.gauge(
-            "hivemind_epoch_number",
-            "The number of the current epoch.",
-            position.epoch.number,
-        );
-    }
+    problem_counts(text, status);
+    control_plane(text, status);
     text.gauge(
         "hivemind_configs",
         "Hosts whose config the node stores.",
@@ -305,6 +263,58 @@ fn node(text: &mut MetricsText, handle: &NodeHandle, status: &NodeStatus) {
         "Frames from the network that the machine dropped.",
         machine.dropped_frames,
     );
+}
+
+fn problem_counts(text: &mut MetricsText, status: &NodeStatus) {
+    let machine = &status.machine;
+    text.head(
+        "hivemind_problems",
+        "gauge",
+        "Lasting problems of the node by kind.",
+    );
+    for kind in ProblemKind::ALL {
+        let count = machine
+            .problems
+            .iter()
+            .filter(|problem| problem.finding.kind == kind)
+            .count();
+        text.sample(
+            "hivemind_problems",
+            &format!("{{kind=\"{}\"}}", kind.name()),
+            count,
+        );
+    }
+}
+
+fn control_plane(text: &mut MetricsText, status: &NodeStatus) {
+    let machine = &status.machine;
+    text.gauge(
+        "hivemind_raft_term",
+        "The latest Raft term that the node knows.",
+        machine.term,
+    );
+    text.gauge(
+        "hivemind_raft_leader",
+        "1 if the node is the leader.",
+        u8::from(machine.leader == Some(machine.node) && !machine.node.is_none()),
+    );
+    if let Some(position) = machine.position {
+        text.gauge(
+            "hivemind_position_index",
+            "The index of the last event that the node has applied.",
+            position.index,
+        );
+        text.gauge(
+            "hivemind_epoch_generation",
+            "The generation of the current epoch.",
+            position.epoch.generation,
+        );
+        text.gauge(
+            "hivemind_epoch_number",
+            "The number of the current epoch.",
+            position.epoch.number,
+        );
+    }
 }
 
 async fn expiries(text: &mut MetricsText, app: &AppState) {

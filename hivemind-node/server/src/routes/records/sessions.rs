@@ -165,7 +165,8 @@ async fn list(request: &RequestContext, query: &SessionsQuery) -> Result<Respons
 }
 
 async fn create(request: &RequestContext, query: &LifetimeQuery) -> Result<Response, ApiError> {
-    let ((keys, region), settings): (_, SessionBody) = (clients(request)?, request.body()?);
+    let (keys, region) = clients(request)?;
+    let settings: SessionBody = request.body()?;
     let ttl_ms = query.lifetime_ms;
     let SessionBody {
         name,
