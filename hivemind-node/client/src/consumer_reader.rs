@@ -9,10 +9,10 @@ use hivemind_records::query_queue::QUERY_WAIT;
 use hivemind_records::{ConsumerScan, Delivery, Record, Revision, Settlement, StreamName, Subject};
 use tokio::time::{Instant, timeout};
 
-use super::http_records::WAIT;
-use super::sending::Requests as _;
-use super::waiter::{Waiter, has_lines};
-use super::{Access, ApiErrorKind, ClientError, Consistency, HttpClient, RegionClient, routes};
+use crate::sending::Requests as _;
+use crate::transport::http_records::WAIT;
+use crate::waiter::{Waiter, has_lines};
+use crate::{Access, ApiErrorKind, ClientError, Consistency, HttpClient, RegionClient, routes};
 
 /// A reader of a consumer.
 #[derive(Clone, Debug)]

@@ -7,17 +7,17 @@ pub use hivemind_records::internal::{
     answer_from_copy, released, requests, wire,
 };
 
+pub use crate::chunks::{count_within, cross};
 pub use crate::consumer_reader::{ReaderTurns, is_fetch_useful};
 pub use crate::error::Refused;
-pub use crate::fenced_transaction::FencedTransaction;
+pub use crate::keys::fenced_transaction::FencedTransaction;
 pub use crate::lock::{resume_lock_request, with_one_place};
-pub use crate::node_client::{ApiResponse, NodeClient, SendError};
 pub use crate::own_instances::{
     check_instance_owner, delete_own_instance, mark_if_private, put_own_instance,
 };
-pub use crate::pieces::{count_within, cross};
 pub use crate::retry_policy::{AttemptError, RetryPolicy, Verdict};
 pub use crate::sending::{DatedReply, Link, Pending, Requests, require_features};
+pub use crate::transport::node_client::{ApiResponse, NodeClient, SendError};
 pub use crate::waiter::{Waiter, has_lines};
 
 /// The label of the credential that the import makes of Consul's anonymous token. It has no rights,

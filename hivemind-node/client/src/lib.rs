@@ -4,25 +4,15 @@
 //! process ([`NodeAccess`]). An [`Endpoint`] has the connections to one node, and [`routes`] the
 //! paths.
 
+mod chunks;
 mod consumer_reader;
-mod endpoint;
 mod error;
-mod failover;
-mod fenced_transaction;
-mod http_client;
-mod http_records;
 #[doc(hidden)]
 pub mod internal;
-mod key_client;
-mod key_pages;
 mod keys;
 mod lock;
-mod lock_line;
-mod lock_table;
 mod node_access;
-mod node_client;
 mod own_instances;
-mod pieces;
 mod queue;
 mod released;
 mod renewals;
@@ -32,15 +22,12 @@ mod retry_policy;
 mod role_api;
 pub mod routes;
 mod sending;
-mod server_address;
 mod services;
 mod session;
 mod shared_reads;
-mod socket_owner;
 mod stop;
-mod transaction;
+mod transport;
 mod waiter;
-mod watch_cursor;
 mod watcher;
 mod worker;
 
@@ -65,15 +52,12 @@ use hivemind_types::time::Timestamp;
 use hivemind_types::wire::access::PresentedSecret;
 
 pub use self::consumer_reader::ConsumerReader;
-pub use self::endpoint::{
-    Endpoint, EventSource, ExchangeError, Limits, MAX_RESPONSE_BYTES, Response, ServerSentEvent,
-};
 pub use self::error::ClientError;
 use self::error::Refused as _;
-pub use self::http_client::{HttpClient, HttpSettings, HttpSettingsError};
-pub use self::key_client::KeyClient;
-pub use self::key_pages::{KeyPages, RecordSelection};
 pub use self::keys::KeyValue;
+pub use self::keys::key_client::KeyClient;
+pub use self::keys::key_pages::{KeyPages, RecordSelection};
+pub use self::keys::transaction::Transaction;
 pub use self::lock::{Leadership, Lock, LockRequest};
 pub use self::node_access::{BoxFuture, NodeSide};
 pub use self::released::{Answered, Changed, NodeAccess};
@@ -83,15 +67,18 @@ pub use self::retry::{IdempotencyKeyError, MAX_IDEMPOTENCY_KEY, Retry, idempoten
 use self::retry_policy::RetryPolicy;
 pub use self::role_api::{ApiCall, ApiNode, RoleApi};
 use self::sending::Requests as _;
-pub use self::server_address::{
-    AddressError, ConnectError, NodeUrl, ServerAddress, read_ca_certificates,
-};
 pub use self::services::{Instance, Registration};
 pub use self::session::{Session, SessionRequest};
 pub use self::shared_reads::{ReadKey, SharedAnswer, SharedReads};
-pub use self::socket_owner::daemon_user_and_group;
-pub use self::transaction::Transaction;
-pub use self::watch_cursor::WatchCursor;
+pub use self::transport::endpoint::{
+    Endpoint, EventSource, ExchangeError, Limits, MAX_RESPONSE_BYTES, Response, ServerSentEvent,
+};
+pub use self::transport::http_client::{HttpClient, HttpSettings, HttpSettingsError};
+pub use self::transport::server_address::{
+    AddressError, ConnectError, NodeUrl, ServerAddress, read_ca_certificates,
+};
+pub use self::transport::socket_owner::daemon_user_and_group;
+pub use self::watcher::cursor::WatchCursor;
 pub use self::watcher::{RecordWatcher, TableWatcher};
 pub use self::worker::{Job, retry_delay};
 

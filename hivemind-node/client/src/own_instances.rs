@@ -9,7 +9,7 @@ use hivemind_sections::{HostSection, Section as _};
 use hivemind_types::view::View;
 use hivemind_types::wire::feature::V0_1_3;
 
-use crate::lock_table::registry;
+use crate::lock::table::registry;
 use crate::sending::Requests as _;
 use crate::{ClientError, NewRecord, RegionClient, Revision};
 

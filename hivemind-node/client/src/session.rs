@@ -4,9 +4,9 @@ use std::time::Duration;
 
 use hivemind_api::model::{ApiErrorKind, SessionBody, SessionInfo};
 
-use crate::http_client::parse;
 use crate::later::{self, SessionId};
 use crate::renewals::{DEFAULT_TTL, Lease, Lost, Renewals, check_ttl, now};
+use crate::transport::http_client::parse;
 use crate::{BoxFuture, ClientError, RegionClient, milliseconds, routes};
 
 impl RegionClient {

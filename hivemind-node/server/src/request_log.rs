@@ -12,10 +12,10 @@ use hivemind_runtime::audit;
 use tokio::time::Instant;
 use tracing::Level;
 
-use crate::authorization::PresentedCredential;
+use crate::auth::authorization::PresentedCredential;
 use crate::client_addr::ClientAddr;
-use crate::member_figures;
 use crate::operation::Operation;
+use crate::state::member_metrics;
 
 /// Longer paths are truncated in the log.
 const MAX_LOGGED_PATH: usize = 128;
@@ -115,7 +115,7 @@ impl<'a> RequestLog<'a> {
             Method::GET => {
                 self.asks_to_wait()
                     || in_messages.is_some()
-                    || matches!(path, "/metrics" | member_figures::PATH)
+                    || matches!(path, "/metrics" | member_metrics::PATH)
             }
             // The readers of a consumer fetch and settle records with this method.
             Method::POST => in_messages.is_some_and(|rest| rest.starts_with("consumers/")),

@@ -21,17 +21,19 @@ use tokio::net::TcpListener;
 use tokio::sync::{mpsc, watch};
 use tokio::time::timeout;
 
-use super::accept_loop::{Listener, accept_connections};
-use super::app_state::{AppState, ShutdownSignal};
-use super::credential_uses::CredentialUses;
-use super::last_backup::LastBackup;
-use super::own_certificate::CertificateFiles;
-use super::router::Router;
-use super::settings::{HttpSettings, LateAddress, LiteNodes, SettingsRequest};
-use super::tls::TlsHandshaker;
-use super::unix_socket::{UnixSocket, UnixSocketError};
-use super::{end_dates, role_ports, use_reports};
-use crate::request_pipeline::Api;
+use crate::expiry;
+use crate::listener::accept_loop::{Listener, accept_connections};
+use crate::listener::role_ports;
+use crate::listener::unix_socket::{UnixSocket, UnixSocketError};
+use crate::peers::use_reports;
+use crate::pipeline::Api;
+use crate::pipeline::router::Router;
+use crate::settings::{HttpSettings, LateAddress, LiteNodes, SettingsRequest};
+use crate::state::credential_uses::CredentialUses;
+use crate::state::last_backup::LastBackup;
+use crate::state::{AppState, ShutdownSignal};
+use crate::tls::TlsHandshaker;
+use crate::tls::browser_certificate::CertificateFiles;
 
 /// Why the HTTP server could not bind its address. Nothing listens.
 #[derive(Debug, Error)]
@@ -425,7 +427,7 @@ async fn watch_uses_and_ends(app: Arc<AppState>) {
     let mut of_ends = app.handle.supervisor("watches end dates");
     tokio::select! {
         () = async { while of_uses.must_restart(use_reports::run(&app), app.handle.stopping()).await {} } => {}
-        () = async { while of_ends.must_restart(end_dates::watch(&app), app.handle.stopping()).await {} } => {}
+        () = async { while of_ends.must_restart(expiry::watch(&app), app.handle.stopping()).await {} } => {}
         () = shutdown.stopped() => {}
     }
     use_reports::save(&app).await;

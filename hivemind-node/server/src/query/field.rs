@@ -10,11 +10,11 @@ use hivemind_core::duration_text;
 use hivemind_core::regions::{DEFAULT_TABLE, Revision, StreamName, Subject, SubjectFilter};
 use hivemind_services::history::Cursor;
 
+use super::parameter::Rule::{Choices, DefaultText, Flag, MaxLength, Number, Pattern};
+use super::parameter::{Parameter, REVISION_PATTERN, STREAM_PATTERN};
+use super::read_start::{START_FORMS, Start, longest_number, parse_revision};
 use super::text::{QueryText, because};
 use crate::api_error::ApiError;
-use crate::parameter::Rule::{Choices, DefaultText, Flag, MaxLength, Number, Pattern};
-use crate::parameter::{Parameter, REVISION_PATTERN, STREAM_PATTERN};
-use crate::read_start::{START_FORMS, Start, longest_number, parse_revision};
 
 /// The largest and default number of items in a page.
 const MAX_PAGE: u16 = 1000;

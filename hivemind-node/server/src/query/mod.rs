@@ -7,12 +7,14 @@
 
 pub(crate) mod field;
 mod options;
+pub(crate) mod parameter;
+pub(crate) mod read_start;
 mod text;
 
 pub(crate) use self::options::RequestOptions;
+use self::parameter::Parameter;
 pub(crate) use self::text::QueryText;
 use crate::api_error::ApiError;
-use crate::parameter::Parameter;
 
 /// The query that a handler reads.
 pub(crate) trait RouteQuery: Sized + Send + Sync + 'static {
@@ -32,7 +34,7 @@ macro_rules! route_query {
         }
 
         impl $crate::query::RouteQuery for $name {
-            const PARAMETERS: &[$crate::parameter::Parameter] = &[$($crate::query::field::$parameter.parameter),+];
+            const PARAMETERS: &[$crate::query::parameter::Parameter] = &[$($crate::query::field::$parameter.parameter),+];
 
             fn parse(text: &$crate::query::QueryText<'_>) -> Result<Self, $crate::api_error::ApiError> {
                 Ok($name { $($field: $crate::query::field::$parameter.read(text)?,)+ })

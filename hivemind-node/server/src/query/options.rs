@@ -7,10 +7,10 @@ use hivemind_core::regions::Revision;
 use hivemind_core::wire::region::RegionName;
 
 use super::field::{choice, duration};
+use super::parameter::{AFTER_REVISION, CONSISTENCY, DRY_RUN, RECORD_CONSISTENCY, REGION, WAIT};
+use super::read_start::parse_revision;
 use super::text::{QueryText, because};
 use crate::api_error::ApiError;
-use crate::parameter::{AFTER_REVISION, CONSISTENCY, DRY_RUN, RECORD_CONSISTENCY, REGION, WAIT};
-use crate::read_start::parse_revision;
 
 /// The maximum time that a request waits for records. Longer times count as this one.
 const MAX_WAIT: Duration = Duration::from_mins(1);

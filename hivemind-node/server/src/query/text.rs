@@ -4,8 +4,8 @@ use std::borrow::Cow;
 
 use hivemind_api::model::ApiErrorKind;
 
+use super::parameter::Parameter;
 use crate::api_error::ApiError;
-use crate::parameter::Parameter;
 
 /// The decoded values of a query. The route supports each of its parameters, and none is repeated.
 pub(crate) struct QueryText<'a> {

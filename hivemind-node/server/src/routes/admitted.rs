@@ -24,13 +24,13 @@ use super::changes::{
 use super::lists::{ListQuery, page_of, query_as_voter};
 use super::members::{MEMBER_NAME, unknown_member};
 use super::refusal_error::refusal_error;
-use super::tokens::{reject_duplicate_roles, role_permissions};
+use super::security::tokens::{reject_duplicate_roles, role_permissions};
 use crate::api_error::ApiError;
 use crate::conversions::state;
-use crate::handler::WithQuery;
+use crate::operation::handler::WithQuery;
 use crate::operation::{Expert, Operation, PARTIAL_LIST_PROBLEMS, Route};
-use crate::request_context::{RequestContext, bad_body};
-use crate::response;
+use crate::request::context::{RequestContext, bad_body};
+use crate::request::response;
 
 /// The number of other hosts that an eviction names.
 const MAX_OTHER_HOSTS: usize = 100;

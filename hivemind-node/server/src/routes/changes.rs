@@ -17,7 +17,7 @@ use tokio::time::timeout_at;
 
 use super::refusal_error::refusal_error;
 use crate::api_error::ApiError;
-use crate::request_context::{RequestContext, bad_body};
+use crate::request::context::{RequestContext, bad_body};
 
 /// What to do if the outcome of creating or revoking something is unknown.
 const OUTCOME_UNKNOWN: &str = "the outcome is unknown; list the existing ones, and revoke the unused one, before you try again";

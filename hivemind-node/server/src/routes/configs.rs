@@ -22,12 +22,12 @@ use super::list_stream;
 use super::lists::{ListQuery, has_all_configs, page_of};
 use super::members::MEMBER_NAME;
 use crate::api_error::ApiError;
-use crate::event_stream::{self, Closed, EventStreamWriter};
-use crate::handler::WithQuery;
+use crate::operation::handler::WithQuery;
 use crate::operation::{Expert, LOOKUP_PROBLEMS, Operation, Route};
 use crate::query::route_query;
-use crate::request_context::RequestContext;
-use crate::response;
+use crate::request::context::RequestContext;
+use crate::request::event_stream::{self, Closed, EventStreamWriter};
+use crate::request::response;
 
 pub(super) const ROUTES: &[Route] = &[
     Operation::read::<Configs>(

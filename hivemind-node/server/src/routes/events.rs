@@ -11,12 +11,12 @@ use hivemind_services::history::{Cursor, History};
 use tokio::time::timeout_at;
 
 use crate::api_error::ApiError;
-use crate::event_stream::{self, Closed, EventStreamWriter};
-use crate::handler::WithQuery;
+use crate::operation::handler::WithQuery;
 use crate::operation::{Operation, Route};
 use crate::query::{field, route_query};
-use crate::request_context::RequestContext;
-use crate::response;
+use crate::request::context::RequestContext;
+use crate::request::event_stream::{self, Closed, EventStreamWriter};
+use crate::request::response;
 
 /// The header with the last event that a client has received (HTML standard, section 9.2.4).
 pub(super) const LAST_EVENT_ID: HeaderName = HeaderName::from_static("last-event-id");

@@ -23,10 +23,10 @@ use tokio::time::{Instant, sleep};
 use super::members::{MEMBER_NAME, unknown_member};
 use super::refusal_error::refusal_error;
 use crate::api_error::ApiError;
-use crate::app_state::AppState;
 use crate::conversions::member_ref;
 use crate::operation::{LOOKUP_PROBLEMS, Operation, Route};
-use crate::request_context::RequestContext;
+use crate::request::context::RequestContext;
+use crate::state::AppState;
 
 /// A voter that has not answered within this time does not count.
 const ANSWER_TIMEOUT: Duration = Duration::from_secs(2);

@@ -17,8 +17,8 @@ use super::changes::view_for_dry_run;
 use super::refusal_error::refusal_error;
 use crate::api_error::ApiError;
 use crate::operation::{Operation, Route};
-use crate::parameter::{Parameter, Rule};
-use crate::request_context::RequestContext;
+use crate::query::parameter::{Parameter, Rule};
+use crate::request::context::RequestContext;
 
 const FEATURE: Parameter = Parameter::in_path(
     "feature",

@@ -16,9 +16,9 @@ use tokio::time::{Instant, sleep};
 use super::events::last_event_id;
 use super::lists::ListQuery;
 use crate::api_error::ApiError;
-use crate::event_stream::{self, Closed, EventStreamWriter};
-use crate::request_context::RequestContext;
-use crate::response;
+use crate::request::context::RequestContext;
+use crate::request::event_stream::{self, Closed, EventStreamWriter};
+use crate::request::response;
 
 /// After each comparison of two lists, the stream rests for this multiple of the time that it took.
 /// So a stream uses at most a tenth of a processor, also in a large cluster with constant changes.

@@ -8,7 +8,7 @@ use tokio::time::timeout_at;
 
 use crate::api_error::ApiError;
 use crate::query::route_query;
-use crate::request_context::RequestContext;
+use crate::request::context::RequestContext;
 
 route_query! {
     /// A page of a list that is sorted by name.

@@ -9,8 +9,8 @@ use serde_json::Value;
 
 use crate::api_error::ApiError;
 use crate::operation::{Method, Operation, Route};
-use crate::request_context::RequestContext;
-use crate::response;
+use crate::request::context::RequestContext;
+use crate::request::response;
 
 pub(crate) const ROUTES: &[Route] = &[
     Operation::read::<Value>("/lite/nodes", "listNodes", "The nodes of this process")

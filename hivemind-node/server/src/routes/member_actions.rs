@@ -22,7 +22,7 @@ use super::refusal_error::refusal_error;
 use crate::api_error::ApiError;
 use crate::conversions::member_ref_of;
 use crate::operation::{Operation, Route};
-use crate::request_context::{RequestContext, bad_body};
+use crate::request::context::{RequestContext, bad_body};
 
 const fn action(path: &'static str, id: &'static str, summary: &'static str) -> Operation {
     Operation::voter_change::<ActionResult>(path, id, summary)

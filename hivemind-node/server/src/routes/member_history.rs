@@ -5,11 +5,11 @@ use hivemind_api::model::{ApiErrorKind, LocatedHistory, MemberProblem};
 use hivemind_core::ids::NodeName;
 
 use super::members::{MEMBER_NAME, located_member};
-use super::problems::cluster_problems;
+use super::status::problems::cluster_problems;
 use crate::api_error::ApiError;
 use crate::conversions::member_ref;
 use crate::operation::{Expert, LOOKUP_PROBLEMS, Operation, Route};
-use crate::request_context::RequestContext;
+use crate::request::context::RequestContext;
 
 pub(super) const ROUTES: &[Route] = &[Operation::read::<LocatedHistory>(
     "/api/v1/members/{name}/history",

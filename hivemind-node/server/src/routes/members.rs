@@ -17,10 +17,10 @@ use super::list_stream::{self, ItemKind};
 use super::lists::{ListQuery, page_of};
 use crate::api_error::ApiError;
 use crate::conversions::member_ref;
-use crate::handler::WithQuery;
+use crate::operation::handler::WithQuery;
 use crate::operation::{Expert, LOOKUP_PROBLEMS, Operation, PARTIAL_LIST_PROBLEMS, Route};
-use crate::parameter::{Parameter, Rule};
-use crate::request_context::RequestContext;
+use crate::query::parameter::{Parameter, Rule};
+use crate::request::context::RequestContext;
 
 pub(super) const MEMBER_NAME: Parameter = Parameter::in_path(
     "name",

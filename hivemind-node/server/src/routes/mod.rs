@@ -1,85 +1,66 @@
 //! The resources of the API. Each file declares its routes in `ROUTES`, above their handlers.
 
-mod access;
 mod admitted;
-mod backup;
-mod ca;
 mod changes;
-mod comparisons;
 mod configs;
-mod consul_hosts;
-mod credentials;
 mod events;
 mod fault_tolerance;
 mod features;
-mod grants;
-pub(super) mod health;
-mod host_services;
-mod http_routes;
 mod list_stream;
-mod listeners;
 mod lists;
-pub(super) mod lite;
+pub(crate) mod lite;
 mod member_actions;
 mod member_history;
 mod members;
-pub(super) mod metrics;
+pub(crate) mod metrics;
+mod offline_limits;
 mod own_settings;
-mod problems;
-mod prometheus_targets;
 mod records;
 mod recovery;
 mod refusal_error;
-mod region_backups;
-mod region_leaders;
-mod region_recovery;
 mod regions;
 mod registry;
 mod runs;
+pub(crate) mod security;
 mod services;
-mod status;
-mod status_page;
-mod templates;
+pub(crate) mod status;
 mod timeline;
-mod times_away;
 mod timing;
-mod tokens;
-pub(super) mod use_reports;
 mod voters;
 
 use serde_json::Value;
 
-use crate::operation::{Operation, Route};
-use crate::{openapi, response};
-pub(super) use access::record_request;
-pub(super) use records::retries;
-pub(super) use registry::announcing;
+use crate::operation::{Operation, Route, openapi};
+use crate::request::response;
+pub(crate) use records::retries;
+pub(crate) use registry::announcing;
+pub(crate) use security::access::record_request;
 
 static RESOURCES: &[&[Route]] = &[
-    access::ROUTES,
+    security::access::ROUTES,
     admitted::ROUTES,
-    backup::ROUTES,
-    ca::ROUTES,
+    recovery::backup::ROUTES,
+    security::ca::ROUTES,
     configs::ROUTES,
-    consul_hosts::ROUTES,
-    credentials::ROUTES,
+    services::consul_hosts::ROUTES,
+    security::credentials::ROUTES,
     events::ROUTES,
     fault_tolerance::ROUTES,
     features::ROUTES,
-    grants::ROUTES,
-    times_away::ROUTES,
+    security::grants::ROUTES,
+    offline_limits::ROUTES,
     timing::ROUTES,
-    health::ROUTES,
-    host_services::ROUTES,
-    http_routes::ROUTES,
-    listeners::ROUTES,
+    status::health::ROUTES,
+    services::host_services::ROUTES,
+    services::http_routes::ROUTES,
+    services::listeners::ROUTES,
     member_actions::ROUTES,
     member_history::ROUTES,
     members::ROUTES,
     metrics::ROUTES,
     own_settings::ROUTES,
-    problems::ROUTES,
-    prometheus_targets::ROUTES,
+    status::problems::ROUTES,
+    services::prometheus_targets::ROUTES,
     records::consumers::ROUTES,
     records::keys::ROUTES,
     records::protection::ROUTES,
@@ -90,10 +71,10 @@ static RESOURCES: &[&[Route]] = &[
     records::sessions::ROUTES,
     records::streams::ROUTES,
     recovery::ROUTES,
-    region_leaders::ROUTES,
-    comparisons::ROUTES,
-    region_recovery::ROUTES,
-    region_backups::ROUTES,
+    regions::leaders::ROUTES,
+    regions::comparisons::ROUTES,
+    recovery::region_recovery::ROUTES,
+    recovery::region_backups::ROUTES,
     regions::ROUTES,
     registry::applications::ROUTES,
     registry::leader::ROUTES,
@@ -102,10 +83,10 @@ static RESOURCES: &[&[Route]] = &[
     runs::ROUTES,
     services::ROUTES,
     status::ROUTES,
-    status_page::ROUTES,
-    templates::ROUTES,
+    status::page::ROUTES,
+    status::templates::ROUTES,
     timeline::ROUTES,
-    tokens::ROUTES,
+    security::tokens::ROUTES,
     voters::ROUTES,
     &[Operation::text(
         "/openapi.json",
@@ -117,7 +98,7 @@ static RESOURCES: &[&[Route]] = &[
 ];
 
 /// All routes of the API.
-pub(super) fn all() -> impl Iterator<Item = &'static Route> {
+pub(crate) fn all() -> impl Iterator<Item = &'static Route> {
     RESOURCES.iter().copied().flatten()
 }
 

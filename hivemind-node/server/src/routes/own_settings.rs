@@ -9,8 +9,8 @@ use tokio::time::timeout_at;
 
 use crate::api_error::ApiError;
 use crate::operation::{Operation, Route};
-use crate::request_context::RequestContext;
-use crate::response;
+use crate::request::context::RequestContext;
+use crate::request::response;
 use crate::settings::{SettingsReply, SettingsRequest};
 
 const PROBLEMS: &[ApiErrorKind] = &[NotFound, Conflict, Unavailable];

@@ -5,7 +5,7 @@ use hivemind_core::ids::NodeId;
 use hivemind_core::wire::command::Refusal;
 
 use crate::api_error::ApiError;
-use crate::request_context::RequestContext;
+use crate::request::context::RequestContext;
 
 /// The error for a command that was refused, or would be in a dry run. It shows member names
 /// instead of ids if they are known.

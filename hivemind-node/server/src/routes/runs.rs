@@ -29,12 +29,12 @@ use tokio::time::timeout;
 use super::members::MEMBER_NAME;
 use super::records::{RegionAccess, Waiting, api_error};
 use crate::api_error::ApiError;
-use crate::handler::WithQuery;
+use crate::operation::handler::WithQuery;
 use crate::operation::{Method, Operation, Route};
-use crate::parameter::{Parameter, Rule, WAIT};
-use crate::patience;
+use crate::query::parameter::{Parameter, Rule, WAIT};
 use crate::query::route_query;
-use crate::request_context::{RequestContext, bad_body};
+use crate::request::context::{RequestContext, bad_body};
+use crate::request::timeouts;
 
 /// A response waits this long for the list of unreachable targets.
 const REACHABILITY_TIMEOUT: Duration = Duration::from_secs(1);
@@ -464,7 +464,7 @@ async fn in_time<T>(
     request: &RequestContext,
     call: impl Future<Output = Result<T, RunClientError>>,
 ) -> Result<T, ApiError> {
-    patience::wait_for(&request.app, call)
+    timeouts::wait_for(&request.app, call)
         .await
         .unwrap_or(Err(QuestionError::NoAnswer.into()))
         .map_err(run_error)
@@ -474,7 +474,7 @@ async fn change<T>(
     request: &RequestContext,
     call: impl Future<Output = Result<T, RunClientError>>,
 ) -> Result<T, ApiError> {
-    patience::wait_for(&request.app, call)
+    timeouts::wait_for(&request.app, call)
         .await
         .unwrap_or(Err(ClientError::OutcomeUnknown.into()))
         .map_err(run_error)

@@ -15,13 +15,14 @@ use tokio::time::{sleep, timeout_at};
 
 use crate::api_error::ApiError;
 use crate::client_addr::ClientAddr;
-use crate::event_stream::{self, Closed, EventStreamWriter};
-use crate::handler::WithQuery;
+use crate::operation::handler::WithQuery;
 use crate::operation::{Expert, Operation, Route};
+use crate::peers::forwarding;
+use crate::query::read_start::Start;
 use crate::query::route_query;
-use crate::read_start::Start;
-use crate::request_context::RequestContext;
-use crate::{forwarding, response};
+use crate::request::context::RequestContext;
+use crate::request::event_stream::{self, Closed, EventStreamWriter};
+use crate::request::response;
 
 /// The default of `since`, in milliseconds before the end.
 const DEFAULT_SPAN_MS: u64 = 86_400_000;

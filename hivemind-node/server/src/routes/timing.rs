@@ -9,7 +9,7 @@ use hivemind_core::wire::timing::Timing;
 use super::changes::{commit, view_for_dry_run};
 use crate::api_error::ApiError;
 use crate::operation::{Operation, Route};
-use crate::request_context::RequestContext;
+use crate::request::context::RequestContext;
 
 pub(super) const ROUTES: &[Route] = &[
     Operation::read::<ClusterTiming>(

@@ -22,7 +22,7 @@ use super::refusal_error::refusal_error;
 use crate::api_error::ApiError;
 use crate::conversions::{member_ref, state, voting_status};
 use crate::operation::{Expert, Operation, Route};
-use crate::request_context::RequestContext;
+use crate::request::context::RequestContext;
 
 /// How long to wait until this node learns of the new leader.
 const NEW_LEADER_TIMEOUT: Duration = Duration::from_secs(1);

@@ -24,14 +24,14 @@ use hivemind_supervisor::TaskTracker;
 use tokio::sync::{Notify, Semaphore, watch};
 use tokio::time::{Instant, MissedTickBehavior, interval, interval_at, sleep};
 
-use super::courier::Courier;
+use super::assignment::{candidates, has_grant, is_delivered_here};
 use super::hook::WebHook;
 use super::problems::{Reporter, test_notification};
 use super::request::NotificationSender;
-use super::senders::{candidates, has_grant, is_delivered_here};
+use super::sender::Courier;
 use super::shared::{DelivererSettings, DeliveryCounters, Shared};
 use super::worker::Worker;
-use super::{table, upkeep};
+use super::{maintenance, table};
 
 /// The maximum number of open connections to receivers that answer at once, and to all others.
 const CONNECTIONS: usize = 128;
@@ -323,7 +323,7 @@ impl Deliverer {
         if self
             .hooks
             .get(key)
-            .is_some_and(|hook| upkeep::is_due(hook, view))
+            .is_some_and(|hook| maintenance::is_due(hook, view))
         {
             self.due.insert(key.clone());
         } else {
@@ -384,7 +384,7 @@ impl Deliverer {
         }
         let until = Instant::now() + ASSIGN_INTERVAL / 2;
         for key in &self.due {
-            if let Err(error) = upkeep::rewrite(&self.node, &self.region, key).await {
+            if let Err(error) = maintenance::rewrite(&self.node, &self.region, key).await {
                 tracing::debug!(hook = %key, %error, "cannot rewrite a web-hook");
             }
             if Instant::now() >= until {

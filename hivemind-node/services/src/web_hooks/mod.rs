@@ -8,18 +8,18 @@
 //! A hook for problems has the same record, secrets and requests. The module `problems` decides
 //! what it sends.
 
-mod courier;
+mod assignment;
 mod deliverer;
 mod hook;
+mod maintenance;
 mod problem_filter;
 mod problems;
 mod receiver_url;
 mod request;
 mod secrets;
-mod senders;
+mod sender;
 mod shared;
 mod task;
-mod upkeep;
 mod worker;
 
 use hivemind_core::regions::StreamName;

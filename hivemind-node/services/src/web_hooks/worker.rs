@@ -18,9 +18,9 @@ use hivemind_supervisor::{Backoff, TaskOwner as _};
 use tokio::sync::watch;
 use tokio::time::{Instant, sleep, timeout};
 
-use super::courier::{Courier, MIN_ATTEMPTS};
 use super::hook::WebHook;
 use super::request::{AttemptError, Notification};
+use super::sender::{Courier, MIN_ATTEMPTS};
 use super::shared::Shared;
 use super::table;
 

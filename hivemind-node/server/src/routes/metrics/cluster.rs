@@ -17,8 +17,8 @@ use super::sources::{ClusterFigures, region_voters, seems_to_run};
 use super::text::{MetricsText, labels};
 use super::{sites, system};
 use crate::conversions::state;
-use crate::inquiry::GroupFigures;
-use crate::member_figures::{Limited, Ranked, ServiceFigures};
+use crate::state::member_metrics::{Limited, Ranked, ServiceFigures};
+use crate::state::scrape_cache::GroupFigures;
 
 #[derive(Clone)]
 struct DownHost {

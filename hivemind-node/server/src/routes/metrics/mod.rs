@@ -24,14 +24,14 @@ use hivemind_transport::{ConnectionRefusal, DiscardReason, FrameTraffic, Transpo
 use tokio::time::timeout;
 
 use crate::api_error::ApiError;
-use crate::app_state::AppState;
 use crate::client_addr::ClientAddr;
 use crate::conversions::state;
-use crate::end_dates::{self, Kind};
-use crate::openapi::VERSION;
+use crate::expiry::{self, Kind};
+use crate::operation::openapi::VERSION;
 use crate::operation::{Expert, Operation, Route};
-use crate::request_context::RequestContext;
-use crate::{member_figures, response};
+use crate::request::context::RequestContext;
+use crate::request::response;
+use crate::state::{AppState, member_metrics};
 use regions::RegionList;
 use sources::{ClusterFigures, MACHINE_TIMEOUT};
 use text::{MetricsText, labels};
@@ -57,7 +57,7 @@ pub(crate) const OPEN_ROUTES: &[Route] =
 
 /// These routes are not a part of the API for clients.
 pub(crate) const MEMBER_ROUTES: &[Route] = &[Operation::text(
-    member_figures::PATH,
+    member_metrics::PATH,
     "getFigures",
     "Figures for a voter",
     "application/json",
@@ -328,7 +328,7 @@ async fn expiries(text: &mut MetricsText, app: &AppState) {
         "When a credential, token or certificate expires. Only voters have those of the whole cluster.",
     );
     for kind in Kind::ALL {
-        for end in end_dates::list(app, &view, kind).await.unwrap_or_default() {
+        for end in expiry::list(app, &view, kind).await.unwrap_or_default() {
             let labels = labels(&[("kind", kind.name()), ("id", &end.id), ("name", &end.name)]);
             text.sample(metric, &labels, end.period.end.0 / 1000);
         }

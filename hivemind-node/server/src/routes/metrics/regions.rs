@@ -6,7 +6,7 @@ use hivemind_core::machine::Machine;
 use hivemind_runtime::CopyStatus;
 
 use super::text::{MetricsText, labels};
-use crate::member_figures::{ConsumerFigures, Limited, RegionFigures, StreamFigures};
+use crate::state::member_metrics::{ConsumerFigures, Limited, RegionFigures, StreamFigures};
 
 type CopyMetric = fn(&CopyStatus) -> u64;
 

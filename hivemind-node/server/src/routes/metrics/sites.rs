@@ -8,7 +8,7 @@ use hivemind_transport::LinkBytes;
 
 use super::text::{MetricsText, labels};
 use crate::conversions::state;
-use crate::member_figures::{Limited, Ranked};
+use crate::state::member_metrics::{Limited, Ranked};
 
 /// The numbers of a site's hosts.
 #[derive(Clone, Default)]

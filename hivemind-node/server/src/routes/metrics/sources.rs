@@ -15,13 +15,13 @@ use hivemind_services::catalog::has_all_configs;
 use imbl::OrdMap;
 use tokio::time::timeout;
 
-use crate::app_state::AppState;
 use crate::conversions::state;
-use crate::forwarding::{experts, get_from};
-use crate::inquiry::{GroupFigures, Inquiry};
-use crate::member_figures::{Limited, MemberFigures, PATH, RegionFigures, ServiceFigures};
 use crate::operation::Expert;
+use crate::peers::forwarding::{experts, get_from};
 use crate::routes::fault_tolerance::Survey;
+use crate::state::AppState;
+use crate::state::member_metrics::{Limited, MemberFigures, PATH, RegionFigures, ServiceFigures};
+use crate::state::scrape_cache::{GroupFigures, Inquiry};
 
 /// A busy state machine must not delay the other metrics for longer.
 pub(super) const MACHINE_TIMEOUT: Duration = Duration::from_secs(1);

@@ -21,9 +21,9 @@ use super::streams::{STREAM, stream_name};
 use super::{RegionAccess, Waiting, api_error, bad_path, record_json, retries};
 use crate::api_error::ApiError;
 use crate::operation::{Method, Operation, Route};
-use crate::parameter::{IF_NONE_MATCH, Parameter, REGION, Rule, STREAM_PATTERN, WAIT};
-use crate::read_start::Start;
-use crate::request_context::{RequestContext, bad_body};
+use crate::query::parameter::{IF_NONE_MATCH, Parameter, REGION, Rule, STREAM_PATTERN, WAIT};
+use crate::query::read_start::Start;
+use crate::request::context::{RequestContext, bad_body};
 
 /// The maximum number of characters in the id of a reader.
 const MAX_READER_ID: usize = 40;

@@ -9,7 +9,7 @@ use hivemind_core::wire::access::Right;
 use super::RegionAccess;
 use crate::api_error::ApiError;
 use crate::operation::{Method, Operation, Route};
-use crate::request_context::RequestContext;
+use crate::request::context::RequestContext;
 
 pub(crate) const ROUTES: &[Route] = &[Operation::write_records::<ConfirmedDate>(
     Method::Post,

@@ -20,16 +20,16 @@ use super::queries::{KeysQuery, TableQuery};
 use super::{KEY_PATTERN, RegionAccess, Waiting, bad_path, entity_tag, record_json, record_stream};
 use crate::api_error::ApiError;
 use crate::client_addr::ClientAddr;
-use crate::handler::WithQuery;
+use crate::operation::handler::WithQuery;
 use crate::operation::{Method, Operation, RequestBody, ResponseBody, Route};
-use crate::parameter::{
+use crate::query::parameter::{
     ACCEPT_RECORD, AFTER_REVISION, IF_MATCH, IF_NONE_MATCH, KNOWN_REVISION, Parameter,
     RECORD_CONSISTENCY, REGION, Rule, WAIT,
 };
 use crate::query::route_query;
-use crate::record_reads::bytes_of;
-use crate::request_context::{RequestContext, weight};
-use crate::response;
+use crate::request::context::{RequestContext, weight};
+use crate::request::response;
+use crate::state::record_reads::bytes_of;
 
 /// The maximum number of keys that one request deletes.
 const MAX_DELETED: usize = 1_000;

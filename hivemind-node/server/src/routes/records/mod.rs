@@ -41,9 +41,9 @@ pub(super) use self::waiting::Waiting;
 use crate::api_error::ApiError;
 use crate::client_addr::ClientAddr;
 use crate::conversions::short_header;
-use crate::patience;
-use crate::read_start::Start;
-use crate::request_context::RequestContext;
+use crate::query::read_start::Start;
+use crate::request::context::RequestContext;
+use crate::request::timeouts;
 
 /// Parts without spaces and control characters, of which none is a wildcard.
 const KEY_PATTERN: &str = r"^([^/*>\s\x00-\x1f\x7f-\x9f][^/\s\x00-\x1f\x7f-\x9f]*)(/[^/*>\s\x00-\x1f\x7f-\x9f][^/\s\x00-\x1f\x7f-\x9f]*)*$";
@@ -175,7 +175,7 @@ impl<'a> RegionAccess<'a> {
                 })
             })?);
         }
-        patience::wait_for(app, call)
+        timeouts::wait_for(app, call)
             .await
             .unwrap_or(Err(late))
             .map_err(api_error)
@@ -189,7 +189,7 @@ impl<'a> RegionAccess<'a> {
                 .record_reads
                 .read(&self.client, query, consistency),
         );
-        let read = patience::wait_for(&self.request.app, self.unless_offline(consistency, read));
+        let read = timeouts::wait_for(&self.request.app, self.unless_offline(consistency, read));
         // The number of connections limits the memory of request bodies.
         let page = if self.request.body.is_empty() {
             self.request.wait_aside(read).await

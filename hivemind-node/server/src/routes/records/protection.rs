@@ -9,7 +9,7 @@ use super::RegionAccess;
 use super::streams::{STREAM, stream_name};
 use crate::api_error::ApiError;
 use crate::operation::{Method, Operation, Route};
-use crate::request_context::RequestContext;
+use crate::request::context::RequestContext;
 
 const PATH: &str = "/api/v1/streams/{stream}/protection";
 

@@ -17,10 +17,10 @@ use super::keys::KEY;
 use super::queries::TableQuery;
 use super::{RegionAccess, bad_path};
 use crate::api_error::ApiError;
-use crate::handler::WithQuery;
+use crate::operation::handler::WithQuery;
 use crate::operation::{Method, Operation, Route};
-use crate::request_context::RequestContext;
-use crate::routes::region_recovery::all_copies;
+use crate::request::context::RequestContext;
+use crate::routes::recovery::region_recovery::all_copies;
 
 /// After this time, a request begins no further step.
 const WORK_TIME: Duration = Duration::from_secs(3);

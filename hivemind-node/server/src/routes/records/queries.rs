@@ -2,8 +2,8 @@
 
 use hivemind_core::regions::{Revision, StreamName, Subject, SubjectFilter};
 
+use crate::query::read_start::Start;
 use crate::query::route_query;
-use crate::read_start::Start;
 
 route_query! {
     /// The table of the keys that the path or the body names.

@@ -24,11 +24,11 @@ use super::streams::{STREAM, SUBJECT, new_record, stream_name};
 use super::{RegionAccess, api_error, bad_path};
 use crate::api_error::ApiError;
 use crate::conversions::credential_json;
-use crate::handler::WithQuery;
+use crate::operation::handler::WithQuery;
 use crate::operation::{Method, Operation, PARTIAL_LIST_PROBLEMS, RequestBody, Route};
-use crate::parameter::{QUEUE_IDEMPOTENCY_KEY, REGION};
+use crate::query::parameter::{QUEUE_IDEMPOTENCY_KEY, REGION};
 use crate::query::route_query;
-use crate::request_context::{RequestContext, bad_body};
+use crate::request::context::{RequestContext, bad_body};
 
 /// A host can also leave while the region with the reports does not answer.
 const REPORTS_TIMEOUT: Duration = Duration::from_secs(1);

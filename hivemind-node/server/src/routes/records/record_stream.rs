@@ -19,12 +19,12 @@ use tokio::time::sleep;
 use super::queries::{KeysQuery, RecordsQuery};
 use super::{RegionAccess, Selection, gap, record_json};
 use crate::api_error::ApiError;
-use crate::event_stream::{self, Closed, EventStreamWriter};
-use crate::read_start::{Start, parse_revision};
-use crate::record_reads::{RecordReads, bytes_of_record};
-use crate::request_context::RequestContext;
-use crate::response;
+use crate::query::read_start::{Start, parse_revision};
+use crate::request::context::RequestContext;
+use crate::request::event_stream::{self, Closed, EventStreamWriter};
+use crate::request::response;
 use crate::routes::events::LAST_EVENT_ID;
+use crate::state::record_reads::{RecordReads, bytes_of_record};
 
 /// The maximum number of records that are read at once.
 const BATCH_SIZE: usize = 1_000;

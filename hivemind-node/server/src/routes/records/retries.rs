@@ -19,13 +19,12 @@ use serde::{Deserialize, Serialize};
 
 use super::RegionAccess;
 use crate::api_error::ApiError;
-use crate::app_state::AppState;
-use crate::authorization::AuthorizedCredential;
+use crate::auth::authorization::AuthorizedCredential;
 use crate::client_addr::ClientAddr;
-use crate::conditions;
-use crate::operation::BoundRoute;
-use crate::region_clients::user_of;
-use crate::request_context::RequestContext;
+use crate::operation::{BoundRoute, conditions};
+use crate::request::context::RequestContext;
+use crate::request::region_clients::user_of;
+use crate::state::AppState;
 
 /// The maximum size of a saved answer, which must fit in one command.
 const MAX_ANSWER_BYTES: usize = 1 << 20;

@@ -12,7 +12,7 @@ use super::RegionAccess;
 use super::streams::{STREAM, stream_name};
 use crate::api_error::ApiError;
 use crate::operation::{Method, Operation, Route};
-use crate::request_context::{RequestContext, bad_body};
+use crate::request::context::{RequestContext, bad_body};
 
 /// The maximum size of the records in one request. The decoder counts each integer with its full
 /// width.

@@ -19,12 +19,12 @@ use hivemind_core::wire::feature::{SESSIONS, V0_1_3};
 use super::queries::{LifetimeQuery, TableQuery};
 use super::{RegionAccess, acquiring, api_error, record_json, retries};
 use crate::api_error::ApiError;
-use crate::handler::WithQuery;
+use crate::operation::handler::WithQuery;
 use crate::operation::{Method, Operation, Route};
-use crate::parameter::{Parameter, REGION, WAIT};
+use crate::query::parameter::{Parameter, REGION, WAIT};
 use crate::query::route_query;
-use crate::request_context::{RequestContext, bad_body};
-use crate::response;
+use crate::request::context::{RequestContext, bad_body};
+use crate::request::response;
 
 const ID: &[Parameter] = &[Parameter::in_path("session", "The id of a session.", &[])];
 

@@ -20,13 +20,13 @@ use super::{
     record_json, record_stream, retries,
 };
 use crate::api_error::ApiError;
-use crate::handler::WithQuery;
+use crate::operation::handler::WithQuery;
 use crate::operation::{Method, Operation, RequestBody, Route};
-use crate::parameter::{
+use crate::query::parameter::{
     IF_MATCH, IF_NONE_MATCH, Parameter, RECORD_CONSISTENCY, REGION, Rule, STREAM_PATTERN, WAIT,
 };
-use crate::read_start::Start;
-use crate::request_context::{RequestContext, bad_body};
+use crate::query::read_start::Start;
+use crate::request::context::{RequestContext, bad_body};
 
 pub(super) const STREAM: Parameter = Parameter::in_path(
     "stream",

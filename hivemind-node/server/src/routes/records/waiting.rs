@@ -12,7 +12,7 @@ use tokio::time::Instant;
 
 use super::{RegionAccess, Selection, api_error, bad_path};
 use crate::api_error::ApiError;
-use crate::request_context::RequestContext;
+use crate::request::context::RequestContext;
 
 /// How long a request may wait.
 pub(crate) struct Waiting {

@@ -14,10 +14,10 @@ use super::{
     List, RegistryAccess, api_error, bad_path, name, respond, sent_entry, updated_at, written,
 };
 use crate::api_error::ApiError;
-use crate::entity_tags::{Tags, revision_of};
 use crate::operation::{BoundRoute, Method};
-use crate::request_context::RequestContext;
-use crate::response;
+use crate::request::context::RequestContext;
+use crate::request::entity_tags::{Tags, revision_of};
+use crate::request::response;
 use crate::routes::records::queries::LifetimeQuery;
 use crate::routes::records::{RegionAccess, Waiting, retries};
 

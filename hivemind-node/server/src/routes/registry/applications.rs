@@ -12,9 +12,9 @@ use super::{
     read_entry, respond, sent_entry, with_subscriptions, write_entry,
 };
 use crate::api_error::ApiError;
-use crate::handler::WithQuery;
+use crate::operation::handler::WithQuery;
 use crate::operation::{Method, Route};
-use crate::request_context::{RequestContext, bad_body};
+use crate::request::context::{RequestContext, bad_body};
 use crate::routes::records::queries::LifetimeQuery;
 
 pub(crate) const ROUTES: &[Route] = &[

@@ -12,8 +12,8 @@ use hivemind_core::regions::{NewRecord, Record, Revision, SubjectFilter};
 
 use super::{RegistryAccess, holder, none_without_table, not_written};
 use crate::api_error::ApiError;
-use crate::kept_places::KeptPlace;
 use crate::routes::records::{RegionAccess, Waiting, bad_path};
+use crate::state::parked_waiters::KeptPlace;
 
 fn lease_filter(service: &LockName) -> Result<SubjectFilter, ApiError> {
     SubjectFilter::new(service.lease_key().as_str()).map_err(bad_path)

@@ -15,15 +15,15 @@ use hivemind_core::wire::access::Right;
 use super::contender::Contender;
 use super::{RegistryAccess, delete_entry, holder, read_entry, respond, updated_at};
 use crate::api_error::ApiError;
-use crate::handler::WithQuery;
+use crate::operation::handler::WithQuery;
 use crate::operation::{Method, Operation, Route};
-use crate::parameter::{
+use crate::query::parameter::{
     AFTER_REVISION, IDEMPOTENCY_KEY, IF_MATCH, KNOWN_REVISION, Parameter, RECORD_CONSISTENCY,
     REGION, Rule, WAIT,
 };
 use crate::query::route_query;
-use crate::request_context::{RequestContext, bad_body};
-use crate::response;
+use crate::request::context::{RequestContext, bad_body};
+use crate::request::response;
 use crate::routes::records::{Waiting, api_error, bad_path};
 
 /// The shortest lifetime of a lease. Shorter ones count as this one, which is safe for the holder.

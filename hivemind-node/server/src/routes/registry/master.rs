@@ -14,7 +14,7 @@ use hivemind_runtime::internal::Announcements;
 
 use super::{RegistryAccess, api_error, bad_path, holder, none_without_table};
 use crate::api_error::ApiError;
-use crate::patience;
+use crate::request::timeouts;
 
 /// What decides the field `master` of entries.
 pub(super) enum Master {
@@ -195,7 +195,7 @@ impl RegistryAccess<'_> {
         // The `Idempotency-Key` of the client belongs to its own write.
         let client = self.region.client.clone().with_retry(None);
         let write = client.write(&self.table, vec![NewRecord::new(key, "{}".into())]);
-        let written = patience::wait_for(&self.request.app, write)
+        let written = timeouts::wait_for(&self.request.app, write)
             .await
             .unwrap_or(Err(ClientError::Unavailable));
         or_unseen(written.map(drop).map_err(api_error))

@@ -31,15 +31,15 @@ use time::OffsetDateTime;
 use self::master::Master;
 use super::records::{RegionAccess, Waiting, api_error, bad_path, entity_tag};
 use crate::api_error::ApiError;
+use crate::auth::origin_check::is_forwarded;
 use crate::client_addr::ClientAddr;
 use crate::operation::{Method, Operation};
-use crate::origin_check::is_forwarded;
-use crate::parameter::{
+use crate::query::parameter::{
     AFTER_REVISION, IF_MATCH, IF_NONE_MATCH, KNOWN_REVISION, Parameter, RECORD_CONSISTENCY, Rule,
     WAIT,
 };
-use crate::request_context::{RequestContext, bad_body};
-use crate::{entity_tags, response};
+use crate::request::context::{RequestContext, bad_body};
+use crate::request::{entity_tags, response};
 
 /// The maximum size of the records in a list: 16 MiB.
 const MAX_LIST_BYTES: usize = 16 << 20;

@@ -15,12 +15,12 @@ use super::{
     name, not_found, read_entry, respond, sent_entry, with_subscriptions, write_entry,
 };
 use crate::api_error::ApiError;
-use crate::handler::WithQuery;
+use crate::operation::handler::WithQuery;
 use crate::operation::{Method, Route};
-use crate::parameter::{Parameter, Rule};
+use crate::query::parameter::{Parameter, Rule};
 use crate::query::route_query;
-use crate::request_context::{RequestContext, bad_body};
-use crate::response;
+use crate::request::context::{RequestContext, bad_body};
+use crate::request::response;
 use crate::routes::records::queries::LifetimeQuery;
 
 /// The maximum number of records that a region writes at once.

@@ -23,9 +23,9 @@ use super::{
 use crate::api_error::ApiError;
 use crate::client_addr::ClientAddr;
 use crate::operation::{Method, Operation, Route};
-use crate::parameter::{DRY_RUN, IF_MATCH, IF_NONE_MATCH, Parameter, Rule};
-use crate::request_context::{RequestContext, bad_body};
-use crate::response;
+use crate::query::parameter::{DRY_RUN, IF_MATCH, IF_NONE_MATCH, Parameter, Rule};
+use crate::request::context::{RequestContext, bad_body};
+use crate::request::response;
 use crate::routes::records::api_error;
 
 /// The maximum time to look up the host of a new web-hook. If it takes longer, only the deliveries check the addresses.

@@ -17,10 +17,10 @@ use super::ledger::{Ledger, confirmation, news};
 use super::message::notification;
 use super::store::{LedgerStore, PATIENCE};
 use super::timers::{Knowledge, Timers};
-use crate::web_hooks::courier::Courier;
+use crate::web_hooks::assignment::{candidates, is_delivered_here};
 use crate::web_hooks::hook::WebHook;
 use crate::web_hooks::problem_filter::ProblemFilter;
-use crate::web_hooks::senders::{candidates, is_delivered_here};
+use crate::web_hooks::sender::Courier;
 
 /// The pause between two looks at the problems.
 const INTERVAL: Duration = Duration::from_secs(2);

@@ -1,0 +1,92 @@
+//! The place of a contender in the line for a lock. The line only says when an attempt is useful:
+//! the log decides which one gets the lock.
+
+use std::time::Duration;
+
+use hivemind_api::internal::LockTurn;
+use hivemind_records::internal::Wanted;
+use tokio::time::timeout;
+
+use super::table::{Contender, registry};
+use crate::waiter::Waiter;
+use crate::{ClientError, HttpClient, routes};
+
+/// What a contender learns from the line.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Standing {
+    /// It should try to take the lock.
+    Called,
+    /// Another program has the lock, or has come earlier.
+    Behind,
+    /// It has no place, for example at an older node. It must try whenever the lock changes.
+    Outside,
+}
+
+pub(crate) enum Place {
+    AtNode(Box<Waiter>),
+    OverHttp {
+        http: HttpClient,
+        route: routes::Route,
+        ticket: Option<u64>,
+    },
+}
+
+impl Place {
+    pub(crate) fn new(contender: &Contender, id: u128) -> Self {
+        let Contender { client, name, .. } = contender;
+        match client.http() {
+            Some(http) => {
+                let route = routes::lock_turn(name)
+                    .in_region(&client.region)
+                    .with("waiter", format!("{id:032x}"));
+                Place::OverHttp {
+                    http: http.clone(),
+                    route,
+                    ticket: None,
+                }
+            }
+            None => {
+                let wanted = Wanted::Key {
+                    table: registry(),
+                    key: name.lease_key(),
+                };
+                Place::AtNode(Box::new(Waiter::resume(client, wanted, id, None)))
+            }
+        }
+    }
+
+    /// Waits for the turn, at most for `limit`. The first call only gets a ticket, with which the
+    /// place outlasts a node. Cancel safe.
+    pub(crate) async fn wait(&mut self, limit: Duration) -> Result<Standing, ClientError> {
+        match self.ask(limit).await {
+            Ok(true) => Ok(Standing::Called),
+            Ok(false) => Ok(Standing::Behind),
+            Err(error) if error.is_temporary() => Err(error),
+            // If the refusal also concerns the lock, the attempt to take it reports that.
+            Err(_) => Ok(Standing::Outside),
+        }
+    }
+
+    async fn ask(&mut self, limit: Duration) -> Result<bool, ClientError> {
+        match self {
+            Place::AtNode(waiter) if waiter.ticket().is_none() => waiter.ask(false).await,
+            Place::AtNode(waiter) => timeout(limit, waiter.ask(true)).await.unwrap_or(Ok(false)),
+            Place::OverHttp {
+                http,
+                route,
+                ticket,
+            } => {
+                let route = match *ticket {
+                    Some(ticket) => route
+                        .clone()
+                        .with("ticket", ticket)
+                        .waiting(limit.max(Duration::from_millis(1))),
+                    None => route.clone(),
+                };
+                let turn: LockTurn = http.call(&route.get()).await?;
+                *ticket = Some(turn.ticket);
+                Ok(turn.has_come)
+            }
+        }
+    }
+}

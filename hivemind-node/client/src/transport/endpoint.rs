@@ -1,0 +1,366 @@
+//! Exchanges requests and responses with one node, and receives its event streams.
+
+use std::sync::{Mutex, PoisonError};
+use std::time::Duration;
+
+use bytes::Bytes;
+use http::{HeaderMap, HeaderValue, Method, Request, StatusCode, header};
+use http_body_util::{BodyExt as _, Full};
+use hyper::body::Incoming;
+use hyper::client::conn::http1::{self, SendRequest};
+use hyper_util::rt::TokioIo;
+use thiserror::Error;
+use tokio::time::{Instant, sleep, timeout};
+
+use super::server_address::{ConnectError, ServerAddress};
+use crate::request::ApiRequest;
+
+/// The maximum size of a usual response, and of an event: enough for a page of 1,000 configs.
+pub const MAX_RESPONSE_BYTES: usize = 64 << 20;
+/// The timeout between two messages of an event stream. Nodes send a keep-alive every 10 s.
+const EVENT_STREAM_TIMEOUT: Duration = Duration::from_secs(30);
+/// [`Endpoint::send_patiently`] waits at most this much longer than its limits say.
+const MAX_EXTRA_TIME: Duration = Duration::from_mins(5);
+
+type Connection = SendRequest<Full<Bytes>>;
+
+/// The limits of one request.
+#[derive(Clone, Copy, Debug)]
+pub struct Limits {
+    /// The timeout for a connection.
+    pub connect: Duration,
+    /// The timeout for the head of the response, and again for each part of its body.
+    pub response: Duration,
+    /// The maximum size of the body in bytes.
+    pub bytes: usize,
+    /// The connection stays open afterwards if fewer than this many are idle.
+    pub idle_connections: usize,
+}
+
+/// Why a request got no response.
+#[derive(Debug, Error)]
+pub enum ExchangeError {
+    /// The path is not valid in a URL. Nothing was sent.
+    #[error(transparent)]
+    Invalid(http::Error),
+    /// The connection failed. Nothing was sent.
+    #[error(transparent)]
+    Connect(ConnectError),
+    /// Connecting took longer than this time. Nothing was sent.
+    #[error("no connection within {0:?}")]
+    ConnectTimeout(Duration),
+    /// The new connection ended before the request was sent.
+    #[error(transparent)]
+    Closed(hyper::Error),
+    /// The node may have got the request.
+    #[error("{0}")]
+    NoResponse(String),
+}
+
+/// One node, and open connections to it.
+pub struct Endpoint {
+    /// Where the node listens.
+    pub address: ServerAddress,
+    idle: Mutex<Vec<Connection>>,
+}
+
+impl Endpoint {
+    /// The first request connects.
+    pub fn new(address: ServerAddress) -> Self {
+        Endpoint {
+            address,
+            idle: Mutex::default(),
+        }
+    }
+
+    /// Sends the request on an open connection, or on a new one. A change reaches the node at most
+    /// once.
+    ///
+    /// # Errors
+    /// [`ExchangeError`].
+    pub async fn send(
+        &self,
+        request: &ApiRequest,
+        authorization: Option<&HeaderValue>,
+        limits: Limits,
+    ) -> Result<Response<'_>, ExchangeError> {
+        self.exchange(request, authorization, limits, Duration::ZERO)
+            .await
+    }
+
+    async fn exchange(
+        &self,
+        request: &ApiRequest,
+        authorization: Option<&HeaderValue>,
+        limits: Limits,
+        extra_time: Duration,
+    ) -> Result<Response<'_>, ExchangeError> {
+        loop {
+            let message = self
+                .message(request, authorization)
+                .map_err(ExchangeError::Invalid)?;
+            let idle = self
+                .idle
+                .lock()
+                .unwrap_or_else(PoisonError::into_inner)
+                .pop();
+            let is_new = idle.is_none();
+            let mut connection = match idle {
+                Some(connection) => connection,
+                // Boxed, because the state of a TLS handshake would make each request several times
+                // larger.
+                None => Box::pin(self.connect(authorization.is_some(), limits.connect)).await?,
+            };
+            let sent = tokio::select! {
+                biased;
+                sent = connection.try_send_request(message) => sent,
+                limit = self.give_up(request, limits, extra_time) => {
+                    return Err(ExchangeError::NoResponse(format!("no response within {limit:?}")));
+                }
+            };
+            match sent {
+                Ok(response) => {
+                    let (head, body) = response.into_parts();
+                    return Ok(Response {
+                        status: head.status,
+                        headers: head.headers,
+                        body,
+                        connection,
+                        endpoint: self,
+                        limits,
+                    });
+                }
+                Err(mut error) => match error.take_message() {
+                    // The node may have closed the open connection, even in this moment. Reads can
+                    // be repeated.
+                    unsent if !is_new && (unsent.is_some() || request.method == Method::GET) => {}
+                    Some(_) => return Err(ExchangeError::Closed(error.into_error())),
+                    None => return Err(ExchangeError::NoResponse(error.into_error().to_string())),
+                },
+            }
+        }
+    }
+
+    /// Like [`Endpoint::send`], but waits up to five minutes longer while the node answers other
+    /// requests. Behind a slow link, a node needs that time for large records. It ends a request
+    /// itself if that makes no progress.
+    ///
+    /// # Errors
+    /// [`ExchangeError`].
+    pub async fn send_patiently(
+        &self,
+        request: &ApiRequest,
+        authorization: Option<&HeaderValue>,
+        limits: Limits,
+    ) -> Result<Response<'_>, ExchangeError> {
+        self.exchange(request, authorization, limits, MAX_EXTRA_TIME)
+            .await
+    }
+
+    /// Ends when a request that is sent now must be given up. Returns the time for which it had to
+    /// wait.
+    async fn give_up(
+        &self,
+        request: &ApiRequest,
+        limits: Limits,
+        extra_time: Duration,
+    ) -> Duration {
+        let start = Instant::now();
+        let step = limits.response / 2;
+        let mut limit = limits.response + request.wait;
+        let max_limit = limit + extra_time;
+        while limit < max_limit {
+            sleep((limit - step).saturating_sub(start.elapsed())).await;
+            if timeout(step, Box::pin(self.probe(step))).await != Ok(Some(())) {
+                break;
+            }
+            limit += step;
+        }
+        sleep(limit.saturating_sub(start.elapsed())).await;
+        limit
+    }
+
+    /// `None` unless the node answers on a new connection. A refusal is an answer, but the error of
+    /// a proxy is not.
+    async fn probe(&self, limit: Duration) -> Option<()> {
+        let message = self
+            .message(&ApiRequest::new(Method::GET, "/healthz".to_owned()), None)
+            .ok()?;
+        let response = self
+            .connect(false, limit)
+            .await
+            .ok()?
+            .send_request(message)
+            .await
+            .ok()?;
+        (!response.status().is_server_error()).then_some(())
+    }
+
+    fn message(
+        &self,
+        request: &ApiRequest,
+        authorization: Option<&HeaderValue>,
+    ) -> http::Result<Request<Full<Bytes>>> {
+        let head = Request::builder()
+            .method(request.method.clone())
+            .uri(&request.path)
+            .header(header::HOST, self.address.host());
+        let mut message = head.body(Full::from(request.body.clone()))?;
+        message.headers_mut().extend(request.headers.clone());
+        message
+            .headers_mut()
+            .extend(authorization.map(|value| (header::AUTHORIZATION, value.clone())));
+        Ok(message)
+    }
+
+    async fn connect(
+        &self,
+        sends_credential: bool,
+        limit: Duration,
+    ) -> Result<Connection, ExchangeError> {
+        let connected = timeout(limit, self.address.connect(sends_credential)).await;
+        let stream = connected
+            .map_err(|_| ExchangeError::ConnectTimeout(limit))?
+            .map_err(ExchangeError::Connect)?;
+        let (sender, connection) = http1::handshake(TokioIo::new(stream))
+            .await
+            .map_err(ExchangeError::Closed)?;
+        // Not supervised: it ends with the connection, and the request reports its error.
+        tokio::spawn(connection);
+        Ok(sender)
+    }
+}
+
+/// A response with any status, whose body is not read yet.
+pub struct Response<'a> {
+    /// The HTTP status.
+    pub status: StatusCode,
+    /// The HTTP headers.
+    pub headers: HeaderMap,
+    body: Incoming,
+    connection: Connection,
+    endpoint: &'a Endpoint,
+    limits: Limits,
+}
+
+impl Response<'_> {
+    /// Reads the whole body.
+    ///
+    /// # Errors
+    /// The reason why it is not complete.
+    pub async fn read(mut self) -> Result<Bytes, String> {
+        let Limits {
+            bytes,
+            idle_connections,
+            ..
+        } = self.limits;
+        let mut body = Vec::new();
+        while let Some(chunk) = self.next_chunk().await? {
+            if body.len() + chunk.len() > bytes {
+                return Err(format!("the response has more than {bytes} bytes"));
+            }
+            body.extend_from_slice(&chunk);
+        }
+        if idle_connections > 0 && self.connection.ready().await.is_ok() {
+            let mut idle = self
+                .endpoint
+                .idle
+                .lock()
+                .unwrap_or_else(PoisonError::into_inner);
+            if idle.len() < idle_connections {
+                idle.push(self.connection);
+            }
+        }
+        Ok(body.into())
+    }
+
+    /// Reads the next bytes of the body. `None` at its end. The timeout applies to each call, and
+    /// the size has no limit.
+    ///
+    /// # Errors
+    /// The reason why the body is not complete.
+    pub async fn next_chunk(&mut self) -> Result<Option<Bytes>, String> {
+        let frame = timeout(self.limits.response, self.body.frame())
+            .await
+            .map_err(|_| format!("no data for {:?}", self.limits.response))?;
+        frame
+            .map(|frame| {
+                Ok(frame
+                    .map_err(|error| error.to_string())?
+                    .into_data()
+                    .unwrap_or_default())
+            })
+            .transpose()
+    }
+
+    /// The response for a proxy that passes it on. Its body has no limits.
+    pub fn into_http(self) -> http::Response<Incoming> {
+        let mut response = http::Response::new(self.body);
+        *response.status_mut() = self.status;
+        *response.headers_mut() = self.headers;
+        response
+    }
+
+    /// Reads the body as server-sent events.
+    pub fn events(self) -> EventSource {
+        EventSource::new(self.body)
+    }
+}
+
+/// Receives server-sent events.
+pub struct EventSource {
+    body: Incoming,
+    buffer: Vec<u8>,
+}
+
+/// A server-sent event. An event that only updates the position has neither name nor data.
+pub struct ServerSentEvent {
+    /// The kind of the event.
+    pub name: String,
+    /// The position after it.
+    pub id: String,
+    /// Its content, as JSON.
+    pub data: String,
+}
+
+impl EventSource {
+    /// Reads the body of a response.
+    pub fn new(body: Incoming) -> Self {
+        EventSource {
+            body,
+            buffer: Vec::new(),
+        }
+    }
+
+    /// The next event. `None` if the stream ended, or the connection was lost.
+    pub async fn next(&mut self) -> Option<ServerSentEvent> {
+        loop {
+            if let Some(end) = self.buffer.windows(2).position(|pair| pair == b"\n\n") {
+                let block: Vec<u8> = self.buffer.drain(..end + 2).collect();
+                let block = String::from_utf8_lossy(&block).into_owned();
+                let field = |name: &str| {
+                    block
+                        .lines()
+                        .find_map(|line| line.strip_prefix(name))
+                        .map(str::to_owned)
+                };
+                if let Some(id) = field("id: ") {
+                    let [name, data] =
+                        ["event: ", "data: "].map(|name| field(name).unwrap_or_default());
+                    return Some(ServerSentEvent { name, id, data });
+                }
+                continue;
+            }
+            if self.buffer.len() > MAX_RESPONSE_BYTES {
+                return None;
+            }
+            let frame = timeout(EVENT_STREAM_TIMEOUT, self.body.frame())
+                .await
+                .ok()??
+                .ok()?;
+            if let Ok(data) = frame.into_data() {
+                self.buffer.extend_from_slice(&data);
+            }
+        }
+    }
+}

@@ -1,0 +1,276 @@
+//! Chooses the node for each request of an [`HttpClient`], and repeats changes whose answer is
+//! lost.
+
+use std::sync::atomic::Ordering;
+use std::time::Duration;
+
+use hivemind_api::model::ApiErrorKind;
+use hivemind_api::{REPEATS_WRITES, registry};
+use http::{HeaderMap, Method, StatusCode};
+use serde::de::DeserializeOwned;
+use tokio::time::{sleep, timeout};
+
+use super::endpoint::{ExchangeError, Limits, MAX_RESPONSE_BYTES};
+use super::http_client::{HttpClient, parse};
+use super::node_client::{ApiResponse, SendError, attempt};
+use crate::request::ApiRequest;
+use crate::retry_policy::Attempts;
+use crate::{ClientError, WRITE_REPETITION, routes};
+
+const LIMITS: Limits = Limits {
+    connect: Duration::from_secs(5),
+    response: Duration::from_secs(15),
+    bytes: MAX_RESPONSE_BYTES,
+    idle_connections: 64,
+};
+/// The time between two checks of a node whose response is missing, and the time that it has for
+/// each.
+const PROBE_TIME: Duration = Duration::from_secs(3);
+
+impl HttpClient {
+    /// Sends any request of the API, and parses the JSON of its response. A change is sent only
+    /// once, unless it certainly did not arrive.
+    ///
+    /// # Errors
+    /// [`ClientError`].
+    pub async fn call<T: DeserializeOwned>(&self, request: &ApiRequest) -> Result<T, ClientError> {
+        parse(&self.send(request).await?)
+    }
+
+    pub(crate) async fn send(&self, request: &ApiRequest) -> Result<ApiResponse, ClientError> {
+        self.send_to_any(request).await.1
+    }
+
+    /// Sends a change to the first node, and to no other.
+    pub(crate) async fn send_to_first(
+        &self,
+        request: &ApiRequest,
+    ) -> Result<ApiResponse, ClientError> {
+        self.exchange(0, request).await
+    }
+
+    /// Sends a change that all versions recognize by its `Idempotency-Key`, or whose repetition
+    /// does no harm.
+    pub(crate) async fn send_until_decided(
+        &self,
+        request: &ApiRequest,
+    ) -> Result<ApiResponse, ClientError> {
+        self.repeat(request, false).await
+    }
+
+    /// The same for a change that only an upgraded cluster recognizes. Another one gets it only
+    /// once.
+    pub(crate) async fn send_until_decided_if_safe(
+        &self,
+        request: &ApiRequest,
+    ) -> Result<ApiResponse, ClientError> {
+        self.repeat(request, true).await
+    }
+
+    async fn repeat(
+        &self,
+        request: &ApiRequest,
+        needs_upgrade: bool,
+    ) -> Result<ApiResponse, ClientError> {
+        let mut attempts = Attempts::new(WRITE_REPETITION);
+        let (mut number, mut result) = self.send_to_any(request).await;
+        while let Err(error) = result {
+            attempts.retry_after(error).await?;
+            if self.is_one_sender() {
+                number = self.after(number);
+            }
+            let is_safe = !needs_upgrade
+                || self
+                    .probe(number)
+                    .await
+                    .is_some_and(|headers| headers.contains_key(REPEATS_WRITES));
+            result = if is_safe {
+                self.send_to(number, request).await
+            } else {
+                Err(ClientError::Unsupported)
+            };
+        }
+        result
+    }
+
+    /// Whether all nodes take this client for the same one. Without a credential, a local client is
+    /// a user of that node's host.
+    fn is_one_sender(&self) -> bool {
+        let is_remote = |host: &str| {
+            registry::Endpoint::parse(host).is_some_and(|endpoint| !endpoint.is_local())
+        };
+        self.authorization.is_some()
+            || self
+                .servers
+                .iter()
+                .all(|server| is_remote(server.address.host()))
+    }
+
+    /// Sends a request to the first node that answers. Also returns the number of that node.
+    async fn send_to_any(&self, request: &ApiRequest) -> (usize, Result<ApiResponse, ClientError>) {
+        let mut number = self.preferred.load(Ordering::Relaxed);
+        let mut failure = None;
+        for _ in 0..self.servers.len() {
+            match self.send_to(number, request).await {
+                // Another node may have a connection to the voters. Nothing was changed.
+                Err(ClientError::Unavailable) => failure = Some(ClientError::Unavailable),
+                // A node that has answered knows more about the cause.
+                Err(error @ ClientError::Unreachable { .. }) => {
+                    failure = failure
+                        .filter(|failure| *failure == ClientError::Unavailable)
+                        .or(Some(error));
+                }
+                result => return (number, result),
+            }
+            number = self.after(number);
+        }
+        (number, Err(failure.expect("a client has an endpoint")))
+    }
+
+    async fn send_to(
+        &self,
+        number: usize,
+        request: &ApiRequest,
+    ) -> Result<ApiResponse, ClientError> {
+        let can_move =
+            self.servers.len() > 1 && (request.method == Method::GET || self.is_one_sender());
+        let result = tokio::select! {
+            biased;
+            result = self.exchange(number, request) => result,
+            // Boxed, because its state would double that of each request.
+            () = async { Box::pin(self.until_silent(number)).await }, if can_move => Err(self.lost(number, request, "it does not answer".to_owned())),
+        };
+        let is_useful = match &result {
+            Ok(response) => !waits_in_vain(request, &response.headers),
+            Err(error) => !matches!(
+                error,
+                ClientError::Unavailable
+                    | ClientError::OutcomeUnknown
+                    | ClientError::Unreachable { .. }
+            ),
+        };
+        if !is_useful {
+            self.leave(number);
+        }
+        result
+    }
+
+    async fn exchange(
+        &self,
+        number: usize,
+        request: &ApiRequest,
+    ) -> Result<ApiResponse, ClientError> {
+        let server = &self.servers[number];
+        let lost = |reason| self.lost(number, request, reason);
+        attempt(server, request, self.authorization.as_ref(), LIMITS)
+            .await
+            .map_err(|error| match error {
+                SendError::Exchange(ExchangeError::NoResponse(reason))
+                | SendError::Unreadable { reason, .. } => lost(reason),
+                SendError::Exchange(unsent) => ClientError::Unreachable {
+                    node: server.address.to_string(),
+                    reason: unsent.to_string(),
+                },
+                SendError::Foreign(status) if status.is_server_error() => {
+                    lost(format!("status {status}"))
+                }
+                SendError::Foreign(_) => ClientError::Unsupported,
+                SendError::Problem(problem) => match problem.error_kind() {
+                    Some(ApiErrorKind::Unavailable | ApiErrorKind::NoQuorum) => {
+                        ClientError::Unavailable
+                    }
+                    Some(ApiErrorKind::OutcomeUnknown) => {
+                        lost(format!("status {}", StatusCode::GATEWAY_TIMEOUT))
+                    }
+                    Some(ApiErrorKind::TooMany) => ClientError::Busy,
+                    _ => ClientError::Rejected(problem),
+                },
+            })
+    }
+
+    /// The error if a request may have arrived, but has no answer.
+    fn lost(&self, number: usize, request: &ApiRequest, reason: String) -> ClientError {
+        match request.method {
+            Method::GET => ClientError::Unreachable {
+                node: self.servers[number].address.to_string(),
+                reason,
+            },
+            _ => ClientError::OutcomeUnknown,
+        }
+    }
+
+    /// Ends when a node is silent while another one answers. If all are silent, the own link may
+    /// only be slow.
+    async fn until_silent(&self, number: usize) {
+        loop {
+            sleep(PROBE_TIME).await;
+            if self.probe(number).await.is_some() {
+                continue;
+            }
+            for other in (0..self.servers.len()).filter(|other| *other != number) {
+                if self.probe(other).await.is_some() {
+                    return;
+                }
+            }
+        }
+    }
+
+    /// The headers with which a node answers. A refusal is an answer, but the error of a proxy is
+    /// not.
+    async fn probe(&self, number: usize) -> Option<HeaderMap> {
+        let exchange = async {
+            // Later requests use the connection, and it is checked only when it is opened for a
+            // credential.
+            let mut response = self.servers[number]
+                .send(&routes::health().get(), self.authorization.as_ref(), LIMITS)
+                .await
+                .ok()?;
+            let headers =
+                (!response.status.is_server_error()).then(|| std::mem::take(&mut response.headers));
+            response.read().await.ok().and(headers)
+        };
+        timeout(PROBE_TIME, exchange).await.ok()?
+    }
+
+    /// Runs a call of this client. If it takes longer than `limit`, and there are other nodes, ends
+    /// it and turns to the next node.
+    pub(crate) async fn or_next_node<T>(
+        &self,
+        limit: Duration,
+        call: impl Future<Output = Result<T, ClientError>>,
+    ) -> Result<T, ClientError> {
+        if self.servers.len() == 1 {
+            return call.await;
+        }
+        let number = self.preferred.load(Ordering::Relaxed);
+        timeout(limit, call).await.unwrap_or_else(|_| {
+            self.leave(number);
+            Err(ClientError::OutcomeUnknown)
+        })
+    }
+
+    /// Many requests can fail at one node. Only the first of them changes the choice.
+    fn leave(&self, number: usize) {
+        let _ = self.preferred.compare_exchange(
+            number,
+            self.after(number),
+            Ordering::Relaxed,
+            Ordering::Relaxed,
+        );
+    }
+
+    fn after(&self, number: usize) -> usize {
+        (number + 1) % self.servers.len()
+    }
+}
+
+/// Whether a reader has waited at a node that is cut off from the voters, so that no change can
+/// reach it there.
+fn waits_in_vain(request: &ApiRequest, headers: &HeaderMap) -> bool {
+    let is_global = !request.path.contains("region=");
+    let is_degraded = headers
+        .get("hivemind-degraded")
+        .is_some_and(|value| value == "true");
+    !request.wait.is_zero()
+        && (headers.contains_key(hivemind_api::STALE_SINCE) || (is_global && is_degraded))
+}

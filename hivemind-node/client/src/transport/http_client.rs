@@ -1,0 +1,209 @@
+//! Sends requests to the HTTP API of a cluster, for programs without a node.
+
+use std::fmt;
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+use std::sync::atomic::AtomicUsize;
+
+use hivemind_api::DEFAULT_HTTP_PORT;
+use http::HeaderValue;
+use serde::de::DeserializeOwned;
+use thiserror::Error;
+
+use super::endpoint::Endpoint;
+use super::node_client::{self, ApiResponse};
+use super::server_address::{AddressError, NodeUrl, ServerAddress, read_ca_certificates};
+use crate::{Access, ClientError, RegionClient};
+
+/// How an [`HttpClient`] reaches the cluster.
+#[derive(Clone)]
+pub struct HttpSettings {
+    /// The HTTP addresses of some nodes, such as `https://eu1.example.org:6553`, or the path of the
+    /// daemon's Unix socket. If one does not answer, the client uses the next. Default: the daemon
+    /// on this machine.
+    pub endpoints: Vec<String>,
+    /// The file with the cluster's CA certificate, which `hivemind ca` prints. Needed for `https`.
+    pub ca_file: Option<PathBuf>,
+    /// The secret of a credential, which `hivemind credential create` prints.
+    pub credential: Option<String>,
+}
+
+impl Default for HttpSettings {
+    fn default() -> Self {
+        HttpSettings {
+            endpoints: vec![format!("http://127.0.0.1:{DEFAULT_HTTP_PORT}")],
+            ca_file: None,
+            credential: None,
+        }
+    }
+}
+
+impl fmt::Debug for HttpSettings {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("HttpSettings")
+            .field("endpoints", &self.endpoints)
+            .field("ca_file", &self.ca_file)
+            .finish_non_exhaustive()
+    }
+}
+
+/// Why the settings of an [`HttpClient`] are invalid.
+#[derive(Clone, Debug, PartialEq, Eq, Error)]
+#[non_exhaustive]
+pub enum HttpSettingsError {
+    /// There is no endpoint.
+    #[error("`endpoints` is empty; name at least one node")]
+    NoEndpoint,
+    /// An endpoint or the CA certificate is unusable.
+    #[error(transparent)]
+    Address(#[from] AddressError),
+    /// The endpoint uses TLS, but there is no CA certificate.
+    #[error(
+        "{url}: https needs the cluster's CA certificate: export it with `hivemind ca` on a member, and set `ca_file`"
+    )]
+    NoCaFile {
+        /// The endpoint.
+        url: String,
+    },
+    /// The credential has characters that no credential has.
+    #[error("the credential is not valid; use the line that `hivemind credential create` prints")]
+    Credential,
+}
+
+/// Access to the records of a cluster for programs without a node. Cheap to clone.
+///
+/// It keeps connections open. If a node does not answer, it uses the next one.
+///
+/// ```no_run
+/// # mod hivemind_node { pub use hivemind_client as client; }
+/// use hivemind_node::client::{HttpClient, HttpSettings};
+///
+/// # async fn example() -> Result<(), Box<dyn std::error::Error>> {
+/// let cluster = HttpClient::new(&HttpSettings {
+///     endpoints: vec!["https://eu1.example.org:6553".into(), "https://eu2.example.org:6553".into()],
+///     ca_file: Some("/etc/shop/ca.pem".into()),
+///     credential: Some(std::fs::read_to_string("/etc/shop/credential")?),
+/// })?;
+/// cluster.region("global").put("settings/colour", "blue").await?;
+/// # Ok(())
+/// # }
+/// ```
+#[derive(Clone)]
+pub struct HttpClient {
+    pub(crate) servers: Arc<[Arc<Endpoint>]>,
+    /// The number of the server that answered last.
+    pub(crate) preferred: Arc<AtomicUsize>,
+    pub(crate) authorization: Option<HeaderValue>,
+}
+
+impl fmt::Debug for HttpClient {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let servers = self.servers.iter().map(|server| server.address.to_string());
+        f.debug_struct("HttpClient")
+            .field("servers", &servers.collect::<Vec<_>>())
+            .finish_non_exhaustive()
+    }
+}
+
+impl HttpClient {
+    /// Checks the settings. The first request connects.
+    ///
+    /// # Errors
+    /// [`HttpSettingsError`].
+    pub fn new(settings: &HttpSettings) -> Result<Self, HttpSettingsError> {
+        let HttpSettings {
+            endpoints,
+            ca_file,
+            credential,
+        } = settings;
+        let authorization = credential.as_deref().map(authorization).transpose()?;
+        let ca_certificates = ca_file.as_deref().map(read_ca_certificates).transpose()?;
+        let address = |endpoint: &String| {
+            if endpoint.starts_with('/') {
+                return Ok(ServerAddress::Socket(Path::new(endpoint).to_owned()));
+            }
+            let url = NodeUrl::parse(endpoint)?;
+            Ok(match (url.is_tls, &ca_certificates) {
+                (true, Some(certificates)) => url.tls(certificates, None)?,
+                (true, None) => {
+                    return Err(HttpSettingsError::NoCaFile {
+                        url: endpoint.clone(),
+                    });
+                }
+                // Nodes can serve plain HTTP to containers and trusted networks, but a credential
+                // must not be sent there.
+                (false, _) => url.plain(authorization.is_none())?,
+            })
+        };
+        let addresses: Vec<ServerAddress> =
+            endpoints.iter().map(address).collect::<Result<_, _>>()?;
+        if addresses.is_empty() {
+            return Err(HttpSettingsError::NoEndpoint);
+        }
+        let servers = addresses
+            .into_iter()
+            .map(Endpoint::new)
+            .map(Arc::new)
+            .collect();
+        Ok(HttpClient {
+            servers,
+            preferred: Arc::default(),
+            authorization,
+        })
+    }
+
+    /// A client of one node, for a program that has found it in its own way.
+    ///
+    /// # Errors
+    /// [`HttpSettingsError::Credential`].
+    pub fn of_endpoint(
+        endpoint: Arc<Endpoint>,
+        credential: Option<&str>,
+    ) -> Result<Self, HttpSettingsError> {
+        Ok(HttpClient {
+            servers: [endpoint].into(),
+            preferred: Arc::default(),
+            authorization: credential.map(authorization).transpose()?,
+        })
+    }
+
+    /// Access to the records of a region. The region `global` always exists.
+    ///
+    /// It works like the client of a node, but most refusals are a [`ClientError::Rejected`].
+    /// [`ClientError::kind`] is the same for both.
+    pub fn region(&self, region: &str) -> RegionClient {
+        RegionClient::new(Access::Http(self.clone()), region, "".into())
+    }
+
+    /// The header with its credential.
+    pub(crate) fn authorization(&self) -> Option<&[u8]> {
+        self.authorization.as_ref().map(HeaderValue::as_bytes)
+    }
+
+    /// The same client with another credential.
+    #[must_use]
+    pub fn with_credential(self, secret: &str) -> Self {
+        // A secret with invalid characters is refused like any other wrong one.
+        let authorization =
+            authorization(secret).unwrap_or(HeaderValue::from_static("Bearer invalid"));
+        HttpClient {
+            authorization: Some(authorization),
+            ..self
+        }
+    }
+}
+
+fn authorization(secret: &str) -> Result<HeaderValue, HttpSettingsError> {
+    node_client::authorization(hivemind_types::text_file::trimmed(secret))
+        .map_err(|_| HttpSettingsError::Credential)
+}
+
+pub(crate) fn parse<T: DeserializeOwned>(response: &ApiResponse) -> Result<T, ClientError> {
+    // The status says that a change was made, so the error must not deny that.
+    let error = if response.is_of_change {
+        ClientError::OutcomeUnknown
+    } else {
+        ClientError::Unsupported
+    };
+    serde_json::from_slice(&response.body).map_err(|_| error)
+}

@@ -1,0 +1,10 @@
+//! Reaches a node over HTTP: addresses, connections, failover between nodes, and the translation of
+//! region requests.
+
+pub(crate) mod endpoint;
+mod failover;
+pub(crate) mod http_client;
+pub(crate) mod http_records;
+pub(crate) mod node_client;
+pub(crate) mod server_address;
+pub(crate) mod socket_owner;

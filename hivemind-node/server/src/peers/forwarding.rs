@@ -1,0 +1,403 @@
+//! Passes a request on to a member that can answer it, so that every command works on every host.
+//!
+//! The other member trusts this one no more than any other client. It checks the credential itself,
+//! and without one it only shows the lists that each member may read anyway. It passes nothing on
+//! again.
+
+use std::hash::{DefaultHasher, Hash as _, Hasher as _};
+use std::time::Duration;
+
+use axum::body::{Body, to_bytes};
+use axum::http::{HeaderMap, HeaderName, HeaderValue, Method, Request, StatusCode, Uri, header};
+use axum::response::{IntoResponse as _, Response};
+use hivemind_api::PREFER_COMPLETE;
+use hivemind_api::model::ApiErrorKind;
+use hivemind_client::EventSource;
+use hivemind_core::view::View;
+use hivemind_core::wire::access::Right;
+use hivemind_core::wire::feature::HOSTS_2;
+use hivemind_core::wire::member_info::MemberInfo;
+use hivemind_runtime::{NodeHandle, Tunnel};
+use hivemind_services::timeline::is_observer;
+use hyper::body::Incoming;
+use hyper::client::conn::http1;
+use hyper_util::rt::TokioIo;
+use serde::de::DeserializeOwned;
+use serde_json::value::RawValue;
+use tokio::time::timeout;
+
+use crate::api_error::ApiError;
+use crate::client_addr::ClientAddr;
+use crate::operation::{Expert, Operation, ResponseBody};
+use crate::request::context::{RequestContext, SITE};
+use crate::request::event_stream::{self, Closed, EventStreamWriter};
+
+/// The number of members that a request tries to reach.
+const ATTEMPTS: usize = 3;
+/// The other member gets this much more time than a request has, so that its own error arrives.
+const GRACE: Duration = Duration::from_secs(2);
+/// The time for the first bytes of a backup.
+const FILE_TIMEOUT: Duration = Duration::from_mins(10);
+/// Headers that concern only one connection, or the node that the client has chosen.
+const OWN_HEADERS: [HeaderName; 9] = [
+    SITE,
+    header::AUTHORIZATION,
+    header::CONNECTION,
+    header::COOKIE,
+    header::DATE,
+    header::EXPECT,
+    header::TRANSFER_ENCODING,
+    header::UPGRADE,
+    HeaderName::from_static("keep-alive"),
+];
+
+/// A request that may be passed on.
+pub(crate) struct Forwardable {
+    operation: &'static Operation,
+    expert: Expert,
+    method: Method,
+    uri: Uri,
+}
+
+impl Forwardable {
+    pub(crate) fn new(
+        operation: &'static Operation,
+        client: ClientAddr,
+        method: &Method,
+        uri: &Uri,
+    ) -> Option<Self> {
+        let expert = operation.expert.filter(|expert| {
+            !matches!(client, ClientAddr::Member(_))
+                && !matches!(expert, Expert::KeepsJournal | Expert::Listener)
+        })?;
+        Some(Forwardable {
+            operation,
+            expert,
+            method: method.clone(),
+            uri: uri.clone(),
+        })
+    }
+
+    fn is_open_to_members(&self) -> bool {
+        self.operation.right == Some(Right::Read)
+    }
+
+    /// Reads a list at a member that knows more of it, if the client wants all. `None`: this node
+    /// answers with what it knows.
+    pub(crate) async fn read(&self, request: &RequestContext) -> Option<Response> {
+        let prefers_complete = request
+            .headers
+            .get_all(PREFER_COMPLETE.0)
+            .iter()
+            .any(|value| value == PREFER_COMPLETE.1);
+        if !self.is_open_to_members()
+            || self.method != Method::GET
+            || !(prefers_complete || request.wants_stream())
+        {
+            return None;
+        }
+        let response = self
+            .send(request, open_tunnel(request, self.expert).await?, None)
+            .await?;
+        match response.status() {
+            StatusCode::OK if request.wants_stream() && self.operation.stream.is_some() => {
+                let (head, body) = response.into_parts();
+                let stream = event_stream::start(request, |writer| {
+                    Box::pin(relay_events(writer, EventSource::new(body)))
+                });
+                Some(stream.map_or_else(ApiError::into_response, |mut stream| {
+                    stream.headers_mut().extend(passed_on(head.headers));
+                    stream
+                }))
+            }
+            StatusCode::OK | StatusCode::NOT_FOUND => Some(relay(response)),
+            _ => None,
+        }
+    }
+
+    /// Sends a change to a voter, if this node is a spare voter and the change is not about itself.
+    /// `None`: this node tries it first.
+    ///
+    /// A spare voter can become a learner at any time. If one of its own proposals got no answer, a
+    /// later refusal proves nothing, and the outcome would stay unknown.
+    pub(crate) async fn before(&self, request: &RequestContext) -> Option<Response> {
+        if self.is_open_to_members() || self.method.is_safe() {
+            return None;
+        }
+        let credential = request.headers.get(header::AUTHORIZATION)?;
+        let view = request.app.handle.view()?;
+        let own = view.member(view.node)?;
+        let is_spare =
+            own.voter_eligible && !view.cluster_state.raft_members().contains_key(&own.node);
+        // A member needs no voter's rights for itself. Without a quorum, it refuses a change at
+        // once.
+        if !is_spare || request.path_parameter(0) == own.name.as_str() || view.condition.degraded {
+            return None;
+        }
+        Some(self.at_voter(request, credential).await)
+    }
+
+    /// Sends the request to a voter, with the credential of the client, if this node has refused it
+    /// and is not a voter.
+    pub(crate) async fn after(&self, request: &RequestContext, own: Response) -> Response {
+        let is_refused = own.extensions().get::<ApiError>().is_some_and(|error| {
+            matches!(error.kind, ApiErrorKind::Conflict | ApiErrorKind::NotFound)
+        });
+        let is_expert = request
+            .app
+            .handle
+            .view()
+            .is_none_or(|view| is_sufficient(self.expert, &view));
+        let Some(credential) = request
+            .headers
+            .get(header::AUTHORIZATION)
+            .filter(|_| is_refused && !self.is_open_to_members() && !is_expert)
+        else {
+            return own;
+        };
+        self.at_voter(request, credential).await
+    }
+
+    async fn at_voter(&self, request: &RequestContext, credential: &HeaderValue) -> Response {
+        let Some(tunnel) = open_tunnel(request, self.expert).await else {
+            let detail = "this needs a voter, and none has accepted the request from this node; check `hivemind voters`, or run the command on a voter";
+            return ApiError::new(ApiErrorKind::NoQuorum, detail)
+                .retry_after(1)
+                .into_response();
+        };
+        match self.send(request, tunnel, Some(credential)).await {
+            Some(response) => relay(response),
+            None if self.method.is_safe() => ApiError::new(
+                ApiErrorKind::NoQuorum,
+                "the voter did not answer; try again",
+            )
+            .into_response(),
+            None => {
+                let detail = "the outcome is unknown, because the voter did not answer; check the state before you try again";
+                ApiError::new(ApiErrorKind::OutcomeUnknown, detail).into_response()
+            }
+        }
+    }
+
+    async fn send(
+        &self,
+        request: &RequestContext,
+        tunnel: Tunnel,
+        credential: Option<&HeaderValue>,
+    ) -> Option<Response<Incoming>> {
+        let mut message = Request::new(Body::from(request.body.clone()));
+        *message.method_mut() = self.method.clone();
+        let view = request.app.handle.view()?;
+        *message.uri_mut() = compatible_uri(&self.uri, &view);
+        *message.headers_mut() = passed_on(request.headers.clone());
+        message.headers_mut().extend(
+            view.site()
+                .and_then(|site| HeaderValue::from_str(site).ok())
+                .map(|site| (SITE, site)),
+        );
+        // The body may have been converted to UTF-8.
+        message.headers_mut().remove(header::CONTENT_LENGTH);
+        message
+            .headers_mut()
+            .insert(header::CONNECTION, HeaderValue::from_static("close"));
+        message
+            .headers_mut()
+            .extend(credential.map(|credential| (header::AUTHORIZATION, credential.clone())));
+        let is_file = matches!(self.operation.response, ResponseBody::Text(_));
+        let limit = if is_file {
+            FILE_TIMEOUT
+        } else {
+            request.app.settings.limits.request_timeout + GRACE
+        };
+        timeout(limit, exchange(tunnel, message)).await.ok()?
+    }
+}
+
+/// Without the feature `hosts-2`, the parameter `down` has no effect, and an older member would
+/// refuse it.
+fn compatible_uri(uri: &Uri, view: &View) -> Uri {
+    let Some(query) = uri
+        .query()
+        .filter(|_| !view.cluster_state.has_feature(HOSTS_2))
+    else {
+        return uri.clone();
+    };
+    let kept: Vec<&str> = query
+        .split('&')
+        .filter(|parameter| !parameter.starts_with("down="))
+        .collect();
+    format!("{}?{}", uri.path(), kept.join("&"))
+        .parse()
+        .unwrap_or_else(|_| uri.clone())
+}
+
+/// `None` if this node knows enough itself, or if no other member accepts a tunnel.
+async fn open_tunnel(request: &RequestContext, expert: Expert) -> Option<Tunnel> {
+    let view = request.app.handle.view().filter(|view| {
+        !is_sufficient(expert, view) && !matches!(request.client, ClientAddr::Member(_))
+    })?;
+    let mut members = experts(expert, &view);
+    // A tunnel reuses any connection that it has, but only a member of the own site still answers
+    // when the site is cut off.
+    let is_near = |member: &&&MemberInfo| {
+        view.site().is_some() && member.site() == view.site() && view.is_reachable(member.node)
+    };
+    let others = members.split_off(members.iter().take_while(is_near).count());
+    if !members.is_empty()
+        && let Some(tunnel) = request.app.handle.open_tunnel(&members, ATTEMPTS).await
+    {
+        return Some(tunnel);
+    }
+    request.app.handle.open_tunnel(&others, ATTEMPTS).await
+}
+
+pub(crate) async fn exchange(tunnel: Tunnel, message: Request<Body>) -> Option<Response<Incoming>> {
+    let (mut sender, connection) = http1::handshake(TokioIo::new(tunnel.stream)).await.ok()?;
+    // Not supervised: it ends with the response, which reports its errors.
+    tokio::spawn(connection);
+    sender.send_request(message).await.ok()
+}
+
+/// Reads JSON of at most `max_bytes` from another member, without a credential.
+pub(crate) async fn get_from<T: DeserializeOwned>(
+    node: &NodeHandle,
+    member: &MemberInfo,
+    path: &str,
+    max_bytes: usize,
+) -> Option<T> {
+    let tunnel = node.open_tunnel(&[member], member.addresses.len()).await?;
+    let request = Request::get(path)
+        .header(header::CONNECTION, "close")
+        .body(Body::empty())
+        .ok()?;
+    let response = exchange(tunnel, request)
+        .await
+        .filter(|response| response.status().is_success())?;
+    let body = to_bytes(Body::new(response.into_body()), max_bytes)
+        .await
+        .ok()?;
+    serde_json::from_slice(&body).ok()
+}
+
+/// Opens an event stream at another member, without a credential. `None` as for [`open_tunnel`],
+/// and if the member refuses it.
+pub(crate) async fn stream_of_expert(
+    request: &RequestContext,
+    expert: Expert,
+    path: &str,
+) -> Option<EventSource> {
+    let message = Request::get(path)
+        .header(header::ACCEPT, crate::request::response::EVENT_STREAM_TYPE)
+        .body(Body::empty())
+        .ok()?;
+    let response = exchange(open_tunnel(request, expert).await?, message).await?;
+    response
+        .status()
+        .is_success()
+        .then(|| EventSource::new(response.into_body()))
+}
+
+pub(crate) fn is_dns_server(member: &MemberInfo) -> bool {
+    member.performs("dns_processor")
+}
+
+pub(crate) fn is_proxy(member: &MemberInfo) -> bool {
+    member.performs("nginx")
+}
+
+/// Whether the node of this view needs no other member.
+fn is_sufficient(expert: Expert, view: &View) -> bool {
+    let own = view.member(view.node);
+    match expert {
+        Expert::Voter => view.cluster_state.is_voter(view.node),
+        Expert::KnowsMembers => {
+            view.cluster_state.is_full() || own.is_some_and(MemberInfo::needs_all_members)
+        }
+        Expert::KnowsConfigs => own.is_some_and(MemberInfo::is_subscriber),
+        Expert::Listener => false,
+        Expert::Proxy => own.is_some_and(is_proxy),
+        Expert::KeepsJournal => experts(expert, view)
+            .iter()
+            .any(|member| member.node == view.node),
+    }
+}
+
+/// The members that can answer. Reachable ones come first, and among them the own site, and then
+/// the home voter. The others have another order on each host, which spreads the load.
+pub(crate) fn experts(expert: Expert, view: &View) -> Vec<&MemberInfo> {
+    let state = &view.cluster_state;
+    let site = view.site();
+    let home_voter = view.home_voter_of(view.node);
+    let is_aboard = state.is_aboard(view.node);
+    let is_offline = is_aboard && home_voter.is_none() && view.condition.degraded;
+    let is_near = |member: &MemberInfo| site.is_some() && member.site() == site;
+    let in_reach = || {
+        view.members()
+            .filter(|member| is_near(member) || !(is_offline || member.is_aboard()))
+    };
+    let has_observer = in_reach().any(is_observer);
+    let is_expert = |member: &&MemberInfo| match expert {
+        Expert::KeepsJournal if has_observer => is_observer(member),
+        // A ship notices a failed link only after half a minute.
+        Expert::KnowsMembers
+            if (is_aboard || view.condition.degraded)
+                && is_near(member)
+                && member.needs_all_members() =>
+        {
+            true
+        }
+        Expert::Voter | Expert::KnowsMembers | Expert::KeepsJournal => state.is_voter(member.node),
+        Expert::KnowsConfigs => member.is_subscriber(),
+        Expert::Listener => is_proxy(member) || is_dns_server(member),
+        // The answer is only an addition, and not worth the wait for a dead proxy.
+        Expert::Proxy => {
+            is_proxy(member) && view.is_reachable(member.node) && !view.has_failed(member.node)
+        }
+    };
+    let mut members: Vec<&MemberInfo> = in_reach().filter(is_expert).collect();
+    members.sort_by_cached_key(|member| {
+        let mut hasher = DefaultHasher::new();
+        (view.node, member.node).hash(&mut hasher);
+        let is_down = !view.is_reachable(member.node)
+            || view.has_failed(member.node)
+            || state.restarting_until(member.node).is_some();
+        (
+            is_down,
+            member.site() != site,
+            Some(member.node) != home_voter,
+            hasher.finish(),
+        )
+    });
+    members
+}
+
+fn passed_on(mut headers: HeaderMap) -> HeaderMap {
+    OWN_HEADERS
+        .iter()
+        .for_each(|name| drop(headers.remove(name)));
+    headers
+}
+
+/// The response of the other member. Its body passes through in small parts.
+fn relay(response: Response<Incoming>) -> Response {
+    let (head, body) = response.into_parts();
+    let mut response = Response::new(Body::new(body));
+    *response.status_mut() = head.status;
+    *response.headers_mut() = passed_on(head.headers);
+    response
+}
+
+/// Sends each event again, so that the limits of this node, its credentials and its stop apply to
+/// the stream.
+async fn relay_events(
+    mut writer: EventStreamWriter,
+    mut events: EventSource,
+) -> Result<(), Closed> {
+    while let Some(event) = writer.wait_for(events.next()).await? {
+        match RawValue::from_string(event.data) {
+            Ok(data) => writer.send(&event.name, &event.id, &data).await?,
+            Err(_) => writer.send_position(&event.id).await?,
+        }
+    }
+    Ok(())
+}

@@ -1,0 +1,5 @@
+//! What this server requests from other members.
+
+pub(crate) mod forwarding;
+pub(crate) mod outdated_proxies;
+pub(crate) mod use_reports;

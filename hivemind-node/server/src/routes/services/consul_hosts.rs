@@ -1,0 +1,139 @@
+//! Lists the hosts with the role `consul_api`, and asks one of them which program has the ports of
+//! Consul.
+
+use axum::response::Response;
+use hivemind_api::internal::{ConsulHost, ConsulHosts};
+use hivemind_api::model::ApiErrorKind;
+use hivemind_core::view::View;
+use hivemind_core::wire::feature::V0_1_3;
+use hivemind_core::wire::member_info::MemberInfo;
+use hivemind_sections::internal::CONSUL_ROLE;
+use tokio::sync::oneshot;
+use tokio::time::timeout_at;
+
+use crate::api_error::ApiError;
+use crate::client_addr::ClientAddr;
+use crate::operation::{Expert, LOOKUP_PROBLEMS, Operation, PARTIAL_LIST_PROBLEMS, Route};
+use crate::peers::forwarding;
+use crate::request::context::RequestContext;
+use crate::routes::members::MEMBER_NAME;
+
+const MAX_ANSWER_BYTES: usize = 16 << 10;
+
+pub(crate) const ROUTES: &[Route] = &[
+    Operation::read::<ConsulHosts>(
+        "/api/v1/consul-hosts",
+        "listConsulHosts",
+        "The hosts that serve Consul's API, with their datacenters",
+    )
+    .problems(PARTIAL_LIST_PROBLEMS)
+    .handled_by(|request| Box::pin(list(request))),
+    Operation::read::<ConsulHost>(
+        "/api/v1/consul-hosts/{name}",
+        "getConsulHost",
+        "Which program has the ports of Consul on a host",
+    )
+    .path_parameters(&[MEMBER_NAME])
+    .problems(LOOKUP_PROBLEMS)
+    .expert(Expert::Listener)
+    .handled_by(|request| Box::pin(show(request))),
+];
+
+/// Adds what the cluster knows about a host to its answer.
+fn with_membership(view: &View, member: &MemberInfo, answer: ConsulHost) -> ConsulHost {
+    let answer = answer.or_in(view.cluster_state.declared_datacenter(&member.key));
+    ConsulHost {
+        name: member.name.to_string(),
+        site: member.site().map(str::to_owned),
+        ..answer
+    }
+}
+
+async fn list(request: &RequestContext) -> Result<Response, ApiError> {
+    let view = request.view()?;
+    if !view.cluster_state.is_full() {
+        return Err(ApiError::new(
+            ApiErrorKind::Conflict,
+            "this node does not know all hosts; ask a voter, or a host with the role consul_api",
+        ));
+    }
+    let members = view
+        .cluster_state
+        .hosts()
+        .filter(|member| member.performs(CONSUL_ROLE));
+    let mut hosts: Vec<_> = members
+        .map(|member| with_membership(&view, member, ConsulHost::default()))
+        .collect();
+    hosts.sort_by(|one, other| one.name.cmp(&other.name));
+    request.respond(&view, &ConsulHosts { hosts })
+}
+
+async fn show(request: &RequestContext) -> Result<Response, ApiError> {
+    let view = request.view()?;
+    let name = request.name()?;
+    let Some(member) = view
+        .cluster_state
+        .host_by_name(&name)
+        .filter(|member| member.performs(CONSUL_ROLE))
+    else {
+        let detail = format!(
+            "no host with the role consul_api has the name {name}; `hivemind consul status` lists them"
+        );
+        return Err(ApiError::new(ApiErrorKind::NotFound, detail));
+    };
+    let ask = async {
+        if member.node == view.node {
+            ask_own_ports(request).await
+        } else {
+            ask_member(request, member).await
+        }
+    };
+    let answer = timeout_at(request.deadline, ask)
+        .await
+        .ok()
+        .flatten()
+        .unwrap_or_else(|| {
+            let reason = if member
+                .features
+                .iter()
+                .all(|feature| feature.as_str() != V0_1_3)
+            {
+                "its version has no standby; upgrade it"
+            } else if member.is_behind_nat() {
+                "it does not answer, and is behind NAT; run the command in its site"
+            } else {
+                "it does not answer; start its daemon, or delete the member"
+            };
+            ConsulHost {
+                problem: Some(reason.to_owned()),
+                ..ConsulHost::default()
+            }
+        });
+    request.respond(&view, &with_membership(&view, member, answer))
+}
+
+async fn ask_own_ports(request: &RequestContext) -> Option<ConsulHost> {
+    let (reply, answer) = oneshot::channel();
+    request
+        .app
+        .port_questions
+        .as_ref()?
+        .send(reply)
+        .await
+        .ok()?;
+    answer.await.ok()
+}
+
+async fn ask_member(request: &RequestContext, member: &MemberInfo) -> Option<ConsulHost> {
+    // No request is passed on twice.
+    if matches!(request.client, ClientAddr::Member(_)) {
+        return None;
+    }
+    forwarding::get_from(
+        &request.app.handle,
+        member,
+        &format!("/api/v1/consul-hosts/{}", member.name),
+        MAX_ANSWER_BYTES,
+    )
+    .await
+}

@@ -1,0 +1,136 @@
+//! Lists the services that hosts publish or that programs have registered, and streams their
+//! changes.
+
+pub(crate) mod consul_hosts;
+pub(crate) mod host_services;
+pub(crate) mod http_routes;
+pub(crate) mod listeners;
+pub(crate) mod prometheus_targets;
+
+use std::collections::BTreeMap;
+
+use axum::response::Response;
+use hivemind_api::model::{FormerHost, ListedInstance, ServicePage};
+use hivemind_core::ids::NodeName;
+use hivemind_services::catalog::{Catalog, can_route};
+
+use super::list_stream::{self, ItemKind};
+use super::lists::{ListQuery, has_all_configs, page_of};
+use crate::api_error::ApiError;
+use crate::operation::handler::WithQuery;
+use crate::operation::{Expert, Operation, PARTIAL_LIST_PROBLEMS, Route};
+use crate::query::route_query;
+use crate::request::context::RequestContext;
+
+pub(super) const ROUTES: &[Route] = &[Operation::read::<ServicePage<ListedInstance>>(
+    "/api/v1/services",
+    "listServices",
+    "The services that hosts publish",
+)
+.stream("All services as events `service`, then `synced`, then changes as events `service` and `removed`.")
+.problems(PARTIAL_LIST_PROBLEMS)
+.expert(Expert::KnowsConfigs)
+.handled(&WithQuery(|request, query| {
+    Box::pin(services(request, query))
+}))];
+
+route_query! {
+    struct ServicesQuery {
+        after: Option<String> = AFTER_NAME,
+        limit: usize = LIMIT,
+        down: bool = DOWN,
+    }
+}
+
+async fn services(request: &RequestContext, query: &ServicesQuery) -> Result<Response, ApiError> {
+    let view = request.view()?;
+    let mut kind = ItemKind {
+        name: "service",
+        items: |catalog| &catalog.listed,
+        is_complete: can_route,
+    };
+    if query.down {
+        kind.items = |catalog| &catalog.with_down;
+    }
+    if request.wants_stream() {
+        return list_stream::start(
+            request,
+            &ListQuery {
+                after: query.after.clone(),
+                limit: query.limit,
+            },
+            view,
+            kind,
+        );
+    }
+    let catalog = request.catalog()?;
+    let listed = (kind.items)(&catalog).clone();
+    let total = listed.len() as u64;
+    let (services, next) = page_of(
+        listed.into_iter().collect(),
+        query.after.as_deref(),
+        query.limit,
+    );
+    let former = if query.after.is_none() {
+        former_hosts(request, &catalog)
+    } else {
+        Vec::new()
+    };
+    let body = ServicePage {
+        services,
+        former,
+        total,
+        complete: has_all_configs(&catalog.view),
+        next,
+    };
+    request.respond(&catalog.view, &body)
+}
+
+/// The hosts that are down, or that this node has seen leave. None of them is a member.
+fn former_hosts(request: &RequestContext, catalog: &Catalog) -> Vec<FormerHost> {
+    let mut hosts = BTreeMap::new();
+    for listed in catalog.with_down.values() {
+        let Some(left_ms) = listed.down_since_ms else {
+            continue;
+        };
+        let instance = &listed.detail.instance;
+        let new = || FormerHost {
+            host: instance.host.clone(),
+            services: Vec::new(),
+            left_ms,
+        };
+        let services = &mut hosts
+            .entry(instance.host.clone())
+            .or_insert_with(new)
+            .services;
+        if services.last() != Some(&instance.name) {
+            services.push(instance.name.clone());
+        }
+    }
+    hosts.extend(
+        request
+            .app
+            .history
+            .former_hosts()
+            .into_iter()
+            .map(|former| (former.host.clone(), former)),
+    );
+    let is_member = |name: &str| {
+        NodeName::new(name).is_ok_and(|name| catalog.view.member_by_name(&name).is_some())
+    };
+    for listed in catalog
+        .listed
+        .values()
+        .filter(|listed| listed.down_since_ms.is_some())
+    {
+        // Clients still get this service there.
+        let instance = &listed.detail.instance;
+        if let Some(host) = hosts.get_mut(&instance.host) {
+            host.services.retain(|service| *service != instance.name);
+        }
+    }
+    hosts
+        .into_values()
+        .filter(|former| !is_member(&former.host) && !former.services.is_empty())
+        .collect()
+}

@@ -1,0 +1,147 @@
+//! The questions that a voter asks other members for its metrics.
+//!
+//! A member may be slow or dead, but a scrape must answer. So each question runs in a task that
+//! outlives the scrape, and an answer that comes too late serves the next one. Concurrent scrapes
+//! share the task. Without scrapes, nothing is sent.
+
+use std::collections::BTreeMap;
+use std::sync::{Arc, Mutex};
+use std::time::Duration;
+
+use hivemind_api::model::{StateMachineReport, VoterGroup};
+use hivemind_core::ids::NodeId;
+use hivemind_core::internal::ProblemList;
+use tokio::sync::watch;
+use tokio::time::{Instant, timeout, timeout_at};
+
+use super::member_metrics::MemberFigures;
+
+/// Scrapes wait for a question until it has run for this long.
+const PATIENCE: Duration = Duration::from_secs(1);
+/// A question has failed after this time.
+const TIMEOUT: Duration = Duration::from_secs(10);
+/// The pause after a failure. Each attempt needs a new connection, and members limit those.
+const RETRY_DELAY: Duration = Duration::from_secs(3);
+/// An older answer counts as unknown. This is twice the default interval of Prometheus.
+const MAX_AGE: Duration = Duration::from_mins(2);
+
+#[derive(Default)]
+pub(crate) struct Inquiries {
+    pub(crate) groups: Inquiry<GroupFigures>,
+    /// The problems of the cluster, and whether these are all.
+    pub(crate) problems: Inquiry<ProblemList>,
+    pub(crate) members: Mutex<BTreeMap<NodeId, Arc<Inquiry<MemberFigures>>>>,
+}
+
+/// What the voters of all groups have answered.
+#[derive(Default)]
+pub(crate) struct GroupFigures {
+    pub(crate) groups: Vec<VoterGroup>,
+    pub(crate) state_machines: Vec<StateMachineReport>,
+}
+
+/// A question that is asked again and again.
+#[derive(Default)]
+pub(crate) struct Inquiry<T>(watch::Sender<State<T>>);
+
+#[derive(Default)]
+struct State<T> {
+    running_since: Option<Instant>,
+    ended: Option<Instant>,
+    /// `None` if the last attempt has failed.
+    answer: Option<Arc<T>>,
+}
+
+impl<T> Inquiry<T> {
+    /// Begins an attempt, and returns the future that a task must run. `None` if one is running, or
+    /// has just failed.
+    pub(crate) fn begin<F: Future<Output = Option<T>>>(
+        &self,
+        ask: F,
+    ) -> Option<impl Future<Output = ()> + use<T, F>> {
+        let has_begun = self.0.send_if_modified(|state| {
+            // A task that has panicked must not block all later ones.
+            let is_running = state
+                .running_since
+                .is_some_and(|start| start.elapsed() <= TIMEOUT);
+            let has_just_failed = state.answer.is_none()
+                && state.ended.is_some_and(|end| end.elapsed() < RETRY_DELAY);
+            if is_running || has_just_failed {
+                return false;
+            }
+            state.running_since = Some(Instant::now());
+            true
+        });
+        let state = self.0.clone();
+        has_begun.then_some(async move {
+            let answer = timeout(TIMEOUT, ask).await.ok().flatten().map(Arc::new);
+            state.send_replace(State {
+                running_since: None,
+                ended: Some(Instant::now()),
+                answer,
+            });
+        })
+    }
+
+    /// The answer of the running attempt if it comes soon, or else the one before.
+    pub(crate) async fn answer(&self) -> Option<Arc<T>> {
+        let running_since = self.0.borrow().running_since;
+        if let Some(start) = running_since {
+            let _ = timeout_at(
+                start + PATIENCE,
+                self.0
+                    .subscribe()
+                    .wait_for(|state| state.running_since != running_since),
+            )
+            .await;
+        }
+        let state = self.0.borrow();
+        state
+            .answer
+            .clone()
+            .filter(|_| state.ended.is_some_and(|end| end.elapsed() <= MAX_AGE))
+    }
+
+    /// When the last attempt has ended, unless it had a useful answer.
+    pub(crate) fn failed_at(&self, is_useful: impl Fn(&T) -> bool) -> Option<Instant> {
+        let state = self.0.borrow();
+        state
+            .ended
+            .filter(|_| !state.answer.as_deref().is_some_and(is_useful))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::future::{pending, ready};
+
+    use tokio::sync::oneshot;
+
+    use super::*;
+
+    #[tokio::test(start_paused = true)]
+    async fn a_late_answer_serves_the_next_scrape_and_a_failure_ends_it() {
+        let inquiry = Inquiry::default();
+        let (member, answer) = oneshot::channel();
+        let slow = tokio::spawn(inquiry.begin(async { answer.await.ok() }).unwrap());
+        assert_eq!(inquiry.answer().await, None);
+        assert!(
+            inquiry.begin(ready(None)).is_none(),
+            "scrapes share an attempt"
+        );
+        member.send(7).unwrap();
+        slow.await.unwrap();
+
+        let dead = tokio::spawn(inquiry.begin(pending()).unwrap());
+        assert_eq!(inquiry.answer().await.as_deref(), Some(&7));
+        dead.await.unwrap();
+        assert_eq!(inquiry.answer().await, None);
+        assert!(inquiry.begin(ready(None)).is_none(), "it pauses");
+
+        tokio::time::advance(RETRY_DELAY).await;
+        tokio::spawn(inquiry.begin(ready(Some(8))).unwrap());
+        assert_eq!(inquiry.answer().await.as_deref(), Some(&8));
+        tokio::time::advance(2 * MAX_AGE).await;
+        assert_eq!(inquiry.answer().await, None);
+    }
+}
