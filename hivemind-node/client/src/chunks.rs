@@ -1,4 +1,4 @@
-//! Times pieces on their link, and reads the pages of a table in pieces.
+//! Adapts the size of chunks to their link, and reads the pages of a table in chunks.
 
 use std::sync::Arc;
 
@@ -9,7 +9,7 @@ use tokio::time::Instant;
 use crate::sending::Requests as _;
 use crate::{ClientError, Consistency, Records, RegionClient};
 
-/// How many of the first items with these sizes fit in a piece. At least one does, so that a large
+/// How many of the first items with these sizes fit in a chunk. At least one does, so that a large
 /// item blocks no others.
 pub fn count_within(sizes: impl Iterator<Item = usize>, max_bytes: u64) -> usize {
     let mut bytes = 0;
@@ -20,7 +20,7 @@ pub fn count_within(sizes: impl Iterator<Item = usize>, max_bytes: u64) -> usize
     fitting.count().max(1)
 }
 
-/// Awaits the transfer of a piece with this many bytes, and fits the size of the next one to its
+/// Awaits the transfer of a chunk with this many bytes, and fits the size of the next one to its
 /// time.
 ///
 /// # Errors
@@ -48,7 +48,7 @@ async fn measure<T, E>(
     result
 }
 
-/// Reads pages for the copy of a table. On a ship, a page is as large as one piece, and a larger
+/// Reads pages for the copy of a table. On a ship, a page is as large as one chunk, and a larger
 /// record takes several.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct PageReader {

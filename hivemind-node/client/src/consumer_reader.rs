@@ -11,7 +11,7 @@ use tokio::time::{Instant, timeout};
 
 use crate::sending::Requests as _;
 use crate::transport::http_records::WAIT;
-use crate::waiter::{Waiter, has_lines};
+use crate::waiter::{Waiter, has_wait_queues};
 use crate::{Access, ApiErrorKind, ClientError, Consistency, HttpClient, RegionClient, routes};
 
 /// A reader of a consumer.
@@ -333,12 +333,12 @@ impl ConsumerReader {
     }
 }
 
-/// The place of a reader in the line for the records of its consumer, through a node.
+/// The position of a reader in the wait queue for the records of its consumer, through a node.
 #[derive(Debug)]
 pub struct ReaderTurns(Waiter);
 
 impl ReaderTurns {
-    /// It joins the line with its first wait.
+    /// It joins the wait queue with its first wait.
     pub fn of(reader: &ConsumerReader) -> Self {
         // All attempts of a request wake together, so the one whose client still listens gets the
         // records too.
@@ -403,9 +403,9 @@ pub async fn is_fetch_useful(reader: &ConsumerReader, wait: Duration) -> Result<
             answer => Ok(answer.unwrap_or(true)),
         };
     }
-    // The line is at the leader, so a short wait could end before each of its answers. The nearest
-    // copy is quicker.
-    if wait < QUERY_WAIT && has_lines(client) {
+    // The wait queue is at the leader, so a short wait could end before each of its answers. The
+    // nearest copy is quicker.
+    if wait < QUERY_WAIT && has_wait_queues(client) {
         return Ok(matches!(
             timeout(wait, client.read(query, Consistency::Stale)).await,
             Ok(Ok(true))

@@ -103,7 +103,7 @@ pub enum ClientError {
     /// The node refused the request, for a reason that has no variant here. Nothing was changed.
     #[error("{}", .0.detail)]
     Rejected(Box<ApiErrorBody>),
-    /// The queue of the host has no room for the events. None of them was queued.
+    /// The queue of the host has no capacity for the events. None of them was queued.
     #[error(
         "the queue of this host is full: with these events, those for the region would take more than {}; wait for the link, look for \
          refused events with `hivemind queue show`, or raise `max_queue_size`; nothing was changed",

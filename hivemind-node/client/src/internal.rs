@@ -18,7 +18,7 @@ pub use crate::own_instances::{
 pub use crate::retry_policy::{AttemptError, RetryPolicy, Verdict};
 pub use crate::sending::{DatedReply, Link, Pending, Requests, require_features};
 pub use crate::transport::node_client::{ApiResponse, NodeClient, SendError};
-pub use crate::waiter::{Waiter, has_lines};
+pub use crate::waiter::{Waiter, has_wait_queues};
 
 /// The label of the credential that the import makes of Consul's anonymous token. It has no rights,
 /// and its secret is discarded. While it exists, all hosts answer the routes for which Consul never

@@ -13,7 +13,7 @@ use crate::error::Refused as _;
 use crate::sending::Requests as _;
 use crate::{Access, ClientError, Consistency, NodeAccess, RegionClient};
 
-/// The minimum time between two questions whether a stream exists.
+/// The minimum time between two checks whether a stream exists.
 const MISSING_STREAM_DELAY: Duration = Duration::from_secs(1);
 
 /// A future that a trait object can return.

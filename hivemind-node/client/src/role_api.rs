@@ -135,6 +135,7 @@ pub trait ApiNode: std::fmt::Debug + Send + Sync {
 
     /// Like [`ApiNode::propose_encoded`], but repeats the command for some time while its outcome
     /// is unknown. It is applied at most once.
+    #[doc(alias = "propose_with_retries")]
     fn propose_patiently<'a>(
         &'a self,
         client: &'a RegionClient,
@@ -143,7 +144,7 @@ pub trait ApiNode: std::fmt::Debug + Send + Sync {
         self.propose_encoded(client, command)
     }
 
-    /// Asks a region a question.
+    /// Sends a query to a region.
     fn ask_later<'a>(
         &'a self,
         client: &'a RegionClient,

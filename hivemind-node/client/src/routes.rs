@@ -7,7 +7,7 @@ use std::time::Duration;
 use hivemind_types::wire::region::RegionName;
 use http::Method;
 
-use super::request::{ApiRequest, duration_parameter, percent_encoded};
+use crate::request::{ApiRequest, duration_parameter, percent_encoded};
 
 /// A path with its query. As a text, it is encoded for a URL.
 #[derive(Clone, Debug)]
@@ -307,7 +307,7 @@ pub fn lease(name: impl Display) -> Route {
     Route::new(format!("/srv/{}/leader", encoded(name).replace('/', "%2F")))
 }
 
-/// A place in the line for a lease.
+/// A position in the wait queue for a lease.
 pub(crate) fn lock_turn(name: impl Display) -> Route {
     Route::new(format!("{}/turn", lease(name).text))
 }

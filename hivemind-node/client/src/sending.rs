@@ -45,7 +45,7 @@ pub trait Link: Sync {
         is_patient: bool,
     ) -> BoxFuture<'a, Result<Reply, ClientError>>;
 
-    /// Asks a question. The reply can be [`Reply::Continue`].
+    /// Sends a query. The reply can be [`Reply::Continue`].
     fn send_query<'a>(
         &'a self,
         client: &'a RegionClient,
@@ -53,7 +53,7 @@ pub trait Link: Sync {
         consistency: Consistency,
     ) -> BoxFuture<'a, Result<DatedReply, ClientError>>;
 
-    /// Whether copies of the tables of a region cross this link in pieces.
+    /// Whether copies of the tables of a region cross this link in chunks.
     fn reads_in_pieces(&self, _region: &str) -> bool {
         false
     }
@@ -103,7 +103,7 @@ pub trait Requests {
         Pending::of_operation(client, link, request, client.is_patient)
     }
 
-    /// Asks the region a question.
+    /// Sends a query to the region.
     fn read<R: Request + Into<Query>>(
         &self,
         request: R,
@@ -118,7 +118,7 @@ pub trait Requests {
         }
     }
 
-    /// Asks any question whose reply is a page, and also returns the age of that.
+    /// Sends any query whose reply is a page, and also returns the age of that.
     fn page(&self, query: &Query, consistency: Consistency) -> Pending<'_, Records> {
         let (client, link) = self.sender();
         Pending {

@@ -204,7 +204,7 @@ impl<T> SharedReads<T> {
             };
             *lock(&query.open_round) = Weak::new();
             let turn = turn.ok_or(ClientError::Unavailable)?;
-            // Boxed, because thousands of readers would keep the room for its state while they
+            // Boxed, because thousands of readers would keep the memory for its state while they
             // wait.
             let result = Box::pin(read()).await;
             if matches!(result, Err(ClientError::Unavailable)) {

@@ -1,4 +1,4 @@
-//! Waits in a line at a voter, which wakes one waiter for each record or free lock.
+//! Waits in a wait queue at a voter, which wakes one waiter for each record or free lock.
 
 use hivemind_records::internal::{Ticket, Wanted, requests};
 use hivemind_types::wire::feature::V0_1_3;
@@ -9,9 +9,9 @@ use crate::retry::has_records_3;
 use crate::sending::Requests as _;
 use crate::{ClientError, Consistency, RegionClient};
 
-/// Whether this client can stand in a line. Otherwise it must watch for changes, and wakes at each
-/// one.
-pub fn has_lines(client: &RegionClient) -> bool {
+/// Whether this client can join a wait queue. Otherwise it must watch for changes, and wakes at
+/// each one.
+pub fn has_wait_queues(client: &RegionClient) -> bool {
     let Some(view) = client.node().ok().and_then(|node| node.view()) else {
         return false;
     };
@@ -22,13 +22,13 @@ pub fn has_lines(client: &RegionClient) -> bool {
             .and_then(|name| state.region(&name));
         found.is_some_and(|(_, region)| state.ship_of_region(region).is_some())
     };
-    // A place ashore would use the link of an idle ship, and its turn would hold up the others.
+    // A position ashore would use the link of an idle ship, and its turn would hold up the others.
     state.has_feature(V0_1_3)
         && has_records_3(&view)
         && (!state.is_aboard(view.node) || is_region_aboard())
 }
 
-/// A place in a line. If this is dropped before its turn, the place is given up.
+/// A position in a wait queue. If this is dropped before its turn, the position is given up.
 #[derive(Debug)]
 pub struct Waiter {
     client: RegionClient,
@@ -36,16 +36,16 @@ pub struct Waiter {
     id: u128,
     ticket: Option<Ticket>,
     /// Whether a voter may still give it a turn.
-    is_in_line: bool,
+    is_queued: bool,
 }
 
 impl Waiter {
-    /// A waiter that joins the line with its first question.
+    /// A waiter that joins the wait queue with its first query.
     pub fn new(client: &RegionClient, wanted: Wanted) -> Self {
         Waiter::resume(client, wanted, client.batches.next(), None)
     }
 
-    /// Continues the wait of an earlier request. Waiters with the same `id` share one place, and
+    /// Continues the wait of an earlier request. Waiters with the same `id` share one position, and
     /// get their turn together.
     pub fn resume(client: &RegionClient, wanted: Wanted, id: u128, ticket: Option<Ticket>) -> Self {
         Waiter {
@@ -53,21 +53,21 @@ impl Waiter {
             wanted,
             id,
             ticket,
-            is_in_line: false,
+            is_queued: false,
         }
     }
 
     /// Whether its turn has come. It can `wait` for that, but not for long.
-    /// If its attempt fails, it asks again from the same place. Cancel safe.
+    /// If its attempt fails, it asks again from the same position. Cancel safe.
     ///
     /// # Errors
-    /// [`ClientError::Unsupported`] unless the client [has lines](has_lines), or the error of the
-    /// query.
+    /// [`ClientError::Unsupported`] unless the client [has wait queues](has_wait_queues), or the
+    /// error of the query.
     pub async fn ask(&mut self, wait: bool) -> Result<bool, ClientError> {
-        if !has_lines(&self.client) {
+        if !has_wait_queues(&self.client) {
             return Err(ClientError::Unsupported);
         }
-        self.is_in_line = true;
+        self.is_queued = true;
         let query = requests::AwaitTurn {
             wanted: self.wanted.clone(),
             waiter: self.id,
@@ -76,7 +76,7 @@ impl Waiter {
         };
         let turn = self.client.read(query, Consistency::Stale).await?;
         self.ticket = Some(turn.ticket);
-        self.is_in_line = !turn.has_come;
+        self.is_queued = !turn.has_come;
         Ok(turn.has_come)
     }
 
@@ -85,7 +85,7 @@ impl Waiter {
         self.id
     }
 
-    /// Its place according to the last answer.
+    /// Its position according to the last answer.
     pub fn ticket(&self) -> Option<Ticket> {
         self.ticket
     }
@@ -95,15 +95,15 @@ impl Waiter {
         self.ticket = None;
     }
 
-    /// Leaves the place to a request that will [resume](Waiter::resume) the wait.
-    pub fn keep_place(mut self) {
-        self.is_in_line = false;
+    /// Leaves the position to a request that will [resume](Waiter::resume) the wait.
+    pub fn detach(mut self) {
+        self.is_queued = false;
     }
 }
 
 impl Drop for Waiter {
     fn drop(&mut self) {
-        if self.is_in_line
+        if self.is_queued
             && let Ok(runtime) = Handle::try_current()
         {
             let client = self.client.clone();
@@ -111,7 +111,7 @@ impl Drop for Waiter {
                 wanted: self.wanted.clone(),
                 waiter: self.id,
             };
-            // Not supervised: it ends with its query. If that fails, the place ends by itself.
+            // Not supervised: it ends with its query. If that fails, the position ends by itself.
             runtime.spawn(async move { client.read(leave, Consistency::Stale).await });
         }
     }

@@ -217,8 +217,8 @@ impl Attempt<'_> {
                 }
             }
         };
-        // There is room, because the task waits for this result. If it has ended, the call reports
-        // that.
+        // The channel has capacity, because the task waits for this result. If it has ended, the
+        // call reports that.
         let _ = self.results.try_send(settlement);
     }
 }

@@ -273,7 +273,7 @@ async fn hand_over(daemon: &Daemon<'_>, node: &Node, signal: &StopSignal) {
             node.leave_for_shutdown().await;
             return;
         }
-        if machine_shutdown::is_under_way().await {
+        if machine_shutdown::is_in_progress().await {
             node.handle().announce_shutdown().await;
         }
     }

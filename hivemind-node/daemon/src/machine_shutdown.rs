@@ -14,7 +14,7 @@ const NO_LOGIN_FILE: &str = "/run/nologin";
 const ANSWER_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// False if that is unknown, as on a machine without systemd.
-pub(super) async fn is_under_way() -> bool {
+pub(super) async fn is_in_progress() -> bool {
     if !Path::new(SYSTEMD_FOLDER).exists() {
         return false;
     }
@@ -22,7 +22,7 @@ pub(super) async fn is_under_way() -> bool {
         Some(state) if !matches!(state.trim_ascii(), b"" | b"unknown") => {
             state.trim_ascii() == b"stopping"
         }
-        // The question needs D-Bus, which may have stopped already.
+        // `systemctl` needs D-Bus, which may have stopped already.
         _ => Path::new(NO_LOGIN_FILE).exists(),
     }
 }

@@ -1,4 +1,4 @@
-//! The list of everything that has an end date. The problems and the metric of the node both come
+//! The list of everything that expires. The problems and the metric of the node both come
 //! from it.
 //!
 //! Sessions, leases, keys with a lifetime and runs are not in it: their end is what their owner has
@@ -31,7 +31,7 @@ const CHECK_INTERVAL: Duration = Duration::from_secs(2);
 /// A busy node or disk must not delay the metrics for long.
 const READ_TIMEOUT: Duration = Duration::from_secs(1);
 
-/// The kinds of things that have an end date.
+/// The kinds of things that expire.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Kind {
     Credential,
@@ -71,8 +71,8 @@ impl Kind {
     }
 }
 
-/// Something that ends.
-pub(super) struct EndDate {
+/// Something that expires.
+pub(super) struct Expiry {
     /// Unique within its kind.
     pub(super) id: String,
     /// The text of a user.
@@ -82,7 +82,7 @@ pub(super) struct EndDate {
     last_use: Option<Timestamp>,
 }
 
-impl EndDate {
+impl Expiry {
     fn of_certificate(id: String, name: String, validity: Validity) -> Self {
         let start = validity
             .from
@@ -92,7 +92,7 @@ impl EndDate {
             .until
             .duration_since(validity.from)
             .unwrap_or_default();
-        EndDate {
+        Expiry {
             id,
             name,
             period: Period::new(Timestamp(start.as_secs() * 1000), length),
@@ -118,7 +118,7 @@ impl EndDate {
 
     /// What an operator should do now. The node learns of a use after at most `use_delay`.
     fn problem(&self, kind: Kind, now: Timestamp, use_delay: Duration) -> Option<String> {
-        let EndDate {
+        let Expiry {
             id,
             name,
             period,
@@ -163,8 +163,8 @@ impl EndDate {
     }
 }
 
-/// The end dates of one kind that this node reports. `None`: it cannot read them now.
-pub(super) async fn list(app: &AppState, view: &View, kind: Kind) -> Option<Vec<EndDate>> {
+/// The expiries of one kind that this node reports. `None`: it cannot read them now.
+pub(super) async fn list(app: &AppState, view: &View, kind: Kind) -> Option<Vec<Expiry>> {
     if kind.is_of_cluster() && !view.cluster_state.is_voter(view.node) {
         return Some(Vec::new());
     }
@@ -176,7 +176,7 @@ pub(super) async fn list(app: &AppState, view: &View, kind: Kind) -> Option<Vec<
         Kind::CertificateAuthority => {
             let identity = app.handle.identity();
             let root = identity.roots().first()?;
-            Some(vec![EndDate::of_certificate(
+            Some(vec![Expiry::of_certificate(
                 fingerprint(root),
                 String::new(),
                 certificate_validity(root)?,
@@ -186,7 +186,7 @@ pub(super) async fn list(app: &AppState, view: &View, kind: Kind) -> Option<Vec<
             let validity = app.handle.certificate()?;
             // The period begins before the issue, for clocks that are behind.
             let since_issue = Validity::new(validity.until - validity.lifetime(), validity.until);
-            Some(vec![EndDate::of_certificate(
+            Some(vec![Expiry::of_certificate(
                 String::new(),
                 String::new(),
                 since_issue,
@@ -201,14 +201,14 @@ pub(super) async fn list(app: &AppState, view: &View, kind: Kind) -> Option<Vec<
                 .await
                 .ok()?
                 .ok()??;
-            Some(vec![EndDate::of_certificate(String::new(), name, validity)])
+            Some(vec![Expiry::of_certificate(String::new(), name, validity)])
         }
     }
 }
 
-fn of_credentials(app: &AppState, view: &View, now: Timestamp) -> Vec<EndDate> {
+fn of_credentials(app: &AppState, view: &View, now: Timestamp) -> Vec<Expiry> {
     let credentials = view.cluster_state.credential_table();
-    let mut ends = Vec::new();
+    let mut expiries = Vec::new();
     for known in credentials.iter() {
         // An alert must not stay for a credential that was meant to end.
         let lifetime = known
@@ -220,19 +220,19 @@ fn of_credentials(app: &AppState, view: &View, now: Timestamp) -> Vec<EndDate> {
             .credential_uses
             .of_credential(known)
             .map(|last| last.time);
-        ends.push(EndDate {
+        expiries.push(Expiry {
             id: known.id.to_string(),
             name: known.credential.label.to_string(),
             period,
             last_use,
         });
     }
-    ends
+    expiries
 }
 
-fn of_former_secrets(app: &AppState, view: &View, now: Timestamp) -> Vec<EndDate> {
+fn of_former_secrets(app: &AppState, view: &View, now: Timestamp) -> Vec<Expiry> {
     let credentials = view.cluster_state.credential_table();
-    let mut ends = Vec::new();
+    let mut expiries = Vec::new();
     for known in credentials.iter().filter(|known| !known.has_expired(now)) {
         for (number, former) in known
             .terms
@@ -246,7 +246,7 @@ fn of_former_secrets(app: &AppState, view: &View, now: Timestamp) -> Vec<EndDate
                 .of_secret(former.hash)
                 .map(|last| last.time);
             let id = format!("{}-{number}", known.id);
-            ends.push(EndDate {
+            expiries.push(Expiry {
                 id,
                 name: known.credential.label.to_string(),
                 period: former.overlap,
@@ -254,10 +254,10 @@ fn of_former_secrets(app: &AppState, view: &View, now: Timestamp) -> Vec<EndDate
             });
         }
     }
-    ends
+    expiries
 }
 
-async fn of_join_tokens(app: &AppState, now: Timestamp) -> Option<Vec<EndDate>> {
+async fn of_join_tokens(app: &AppState, now: Timestamp) -> Option<Vec<Expiry>> {
     let tokens = timeout(READ_TIMEOUT, app.handle.tokens()).await.ok()??;
     // An ephemeral token gets its uses back.
     let ephemeral = timeout(
@@ -268,7 +268,7 @@ async fn of_join_tokens(app: &AppState, now: Timestamp) -> Option<Vec<EndDate>> 
     .await
     .ok()?
     .ok()??;
-    let mut ends = Vec::new();
+    let mut expiries = Vec::new();
     for info in tokens.iter().filter(|info| {
         (info.token.uses > 0 || ephemeral.contains_key(&info.id)) && info.token.expires > now
     }) {
@@ -277,14 +277,14 @@ async fn of_join_tokens(app: &AppState, now: Timestamp) -> Option<Vec<EndDate>> 
             token.created,
             Duration::from_millis(token.expires.0.saturating_sub(token.created.0)),
         );
-        ends.push(EndDate {
+        expiries.push(Expiry {
             id: format!("{:.12}", info.id.to_string()),
             name: token.label.to_string(),
             period,
             last_use: None,
         });
     }
-    Some(ends)
+    Some(expiries)
 }
 
 /// Keeps the problems of the node up to date. Never returns.
@@ -301,20 +301,20 @@ pub(super) async fn watch(app: &AppState) {
                 Kind::NodeCertificate => app.handle.uptime() > RENEWAL_TIME,
                 _ => is_leader || !kind.is_of_cluster(),
             };
-            let ends = if is_reported {
+            let expiries = if is_reported {
                 list(app, &view, kind).await
             } else {
                 Some(Vec::new())
             };
-            let Some(ends) = ends else { continue };
-            let symptom = |end: &EndDate| {
+            let Some(expiries) = expiries else { continue };
+            let symptom = |end: &Expiry| {
                 Some(end.symptom(
                     kind,
                     end.problem(kind, app.handle.wall_time(), use_reports::max_delay(&view))?,
                 ))
             };
             app.handle
-                .report_symptoms(kind.name(), ends.iter().filter_map(symptom).collect());
+                .report_symptoms(kind.name(), expiries.iter().filter_map(symptom).collect());
         }
     }
 }
@@ -331,7 +331,7 @@ mod tests {
     ) -> bool {
         let time = |hour: u64| Timestamp(hour * 3_600_000);
         let period = Period::new(time(0), Duration::from_hours(lifetime_hours));
-        let end = EndDate {
+        let end = Expiry {
             id: "1".into(),
             name: "shop".into(),
             period,

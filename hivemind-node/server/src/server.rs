@@ -267,8 +267,9 @@ impl HttpListener {
         app.lite = self.lite;
         app.credential_uses = self.credential_uses;
         app.certificate_files = self.certificate_files;
-        let (port_questions, questions) = mpsc::channel(role_ports::MAX_QUESTIONS);
-        app.port_questions = Some(port_questions);
+        let (port_status_requests, status_requests) =
+            mpsc::channel(role_ports::MAX_STATUS_REQUESTS);
+        app.port_status_requests = Some(port_status_requests);
         let app = Arc::new(app);
         // It has supervisors.
         tasks.spawn(watch_uses_and_ends(Arc::clone(&app)));
@@ -288,7 +289,7 @@ impl HttpListener {
                 Arc::clone(&app),
                 api,
                 self.data_dir,
-                questions,
+                status_requests,
             ));
         }
         let found: Vec<SocketAddr> = self
@@ -420,7 +421,7 @@ async fn serve_metrics(app: Arc<AppState>, address: Box<dyn LateAddress>) {
     accept_connections(Listener::Plaintext(socket), app, api).await;
 }
 
-/// Reports the uses of credentials, and warns of end dates, until the server stops.
+/// Reports the uses of credentials, and warns of expiries, until the server stops.
 async fn watch_uses_and_ends(app: Arc<AppState>) {
     let mut shutdown = app.shutdown.clone();
     let mut of_uses = app.handle.supervisor("reports the uses of credentials");

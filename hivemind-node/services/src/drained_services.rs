@@ -11,7 +11,7 @@ use hivemind_core::wire::credential_terms::Period;
 use crate::catalog::ServiceHealth;
 
 /// Planned work is usually done within this time.
-const PATIENCE: Duration = Duration::from_hours(1);
+const GRACE_PERIOD: Duration = Duration::from_hours(1);
 /// The last part of the id of a notice.
 const NAME: &str = "drained";
 
@@ -51,7 +51,7 @@ impl DrainedServices {
         {
             // The clock may have been set back.
             let since = before.get(&name).map_or(now, |since| now.min(*since));
-            if Period::new(since, PATIENCE).end <= now {
+            if Period::new(since, GRACE_PERIOD).end <= now {
                 notices.push(notice(&name));
             }
             self.0.insert(name, since);

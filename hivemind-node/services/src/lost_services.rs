@@ -161,7 +161,7 @@ fn has_open_silent_port(view: &View) -> bool {
     let has_one = |host: &HostTrials| {
         !host.has_just_stopped && host.ports.values().any(|port| *port == PortState::Open)
     };
-    PortTrials::of(view).is_some_and(|trials| trials.hosts.values().any(has_one))
+    PortTrials::of(view).is_some_and(|probes| probes.hosts.values().any(has_one))
 }
 
 fn silence_problems(catalog: &Catalog, view: &View) -> Vec<Symptom> {

@@ -371,6 +371,7 @@ pub struct SentFilePart {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
 #[non_exhaustive]
 #[serde(deny_unknown_fields)]
+#[doc(alias = "UploadChunk")]
 pub struct UploadPiece {
     /// The size of the whole file in bytes, at most 256 MiB.
     pub size: u64,

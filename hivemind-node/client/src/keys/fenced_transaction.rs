@@ -16,8 +16,8 @@ use crate::{ClientError, Consistency, KeyClient, Revision, StreamName};
 /// The step `check_lock`.
 #[derive(Clone, Debug)]
 pub(crate) struct LockStep {
-    /// Its place among all steps, from 0.
-    pub(crate) place: usize,
+    /// Its index among all steps, from 0.
+    pub(crate) index: usize,
     pub(crate) name: LockName,
     pub(crate) token: Revision,
 }
@@ -54,8 +54,8 @@ impl FencedTransaction {
 
     /// Adds a step that requires a lock.
     pub fn check_lock(&mut self, name: LockName, token: Revision) {
-        let place = self.keys.steps.len() + self.locks.len();
-        self.locks.push(LockStep { place, name, token });
+        let index = self.keys.steps.len() + self.locks.len();
+        self.locks.push(LockStep { index, name, token });
     }
 
     /// Whether a step requires a lock.
@@ -147,23 +147,23 @@ impl ClientError {
 
 fn first_failure(keys: &Transaction, locks: &[LockStep], outcome: &Outcome) -> Option<ClientError> {
     let (step, failure) = outcome.failures.first()?;
-    let mut place = usize::from(*step);
+    let mut index = usize::from(*step);
     let key = keys
         .steps
-        .get(place)
+        .get(index)
         .map(|(key, _)| key.clone())
         .unwrap_or_default();
     // The region numbers only the steps on keys.
     for lock in locks {
-        if lock.place <= place {
-            place += 1;
+        if lock.index <= index {
+            index += 1;
         }
     }
     Some(ClientError::StepFailed {
         key,
         reason: format!(
             "step {} fails, so nothing was changed: {failure}",
-            place + 1
+            index + 1
         ),
     })
 }

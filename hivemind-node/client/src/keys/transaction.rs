@@ -177,14 +177,14 @@ async fn commit_over_http(
         .iter()
         .map(|(key, step)| step_json(key, step))
         .collect();
-    for LockStep { place, name, token } in locks {
+    for LockStep { index, name, token } in locks {
         let step = StepBody {
             action: "check_lock".to_owned(),
             key: name.to_string(),
             revision: Some(token.0),
             ..StepBody::default()
         };
-        steps.insert(*place, step);
+        steps.insert(*index, step);
     }
     let request = routes::transactions(&keys.table)
         .in_region(&client.region)

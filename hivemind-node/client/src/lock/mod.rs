@@ -10,7 +10,7 @@ use hivemind_api::registry::EntryName;
 use tokio::time::{Instant, sleep, timeout};
 
 use self::table::{Contender, Holder, entry_name, lock_name};
-use self::wait_queue::{Place, Standing};
+use self::wait_queue::{QueueEntry, QueueStatus};
 use crate::renewals::{DEFAULT_TTL, Lost, Renewals, check_ttl, now};
 use crate::stop::Stop;
 use crate::{BoxFuture, ClientError, RETRY_DELAY, RegionClient, Revision};
@@ -235,11 +235,11 @@ impl LockRequest {
             holder,
             ttl: self.ttl,
         };
-        // A single attempt needs no place.
+        // A single attempt needs no position.
         let waiter = self
             .waiter
             .or_else(|| (!self.wait.is_zero()).then(|| self.client.batches.next()));
-        let mut place = waiter.map(|id| Place::new(&contender, id));
+        let mut queue_entry = waiter.map(|id| QueueEntry::new(&contender, id));
         let start = Instant::now();
         let remaining = || self.wait.saturating_sub(start.elapsed());
         let may_hold = |doubt: Option<Instant>| doubt.is_some_and(|time| time.elapsed() < self.ttl);
@@ -247,9 +247,9 @@ impl LockRequest {
             // The lock is free if the earlier contenders have gone. A short wait must not do worse
             // than none, so it ends with an attempt.
             if !self.wait.is_zero() && remaining().is_zero() {
-                place = None;
+                queue_entry = None;
             }
-            match attempt(&contender, place.as_mut(), stop, remaining).await {
+            match attempt(&contender, queue_entry.as_mut(), stop, remaining).await {
                 Ok(Some(lock)) => return Ok(Some(lock)),
                 Ok(None) => {}
                 Err(error)
@@ -275,8 +275,8 @@ impl LockRequest {
     }
 }
 
-/// Over HTTP, all clones of the result share one place in the line. So a first attempt that does
-/// not wait overtakes no other contender.
+/// Over HTTP, all clones of the result share one position in the wait queue. So a first attempt
+/// that does not wait overtakes no other contender.
 pub fn with_one_place(request: LockRequest) -> LockRequest {
     LockRequest {
         waiter: Some(request.client.batches.next()),
@@ -300,17 +300,20 @@ pub async fn resume_lock_request(
 /// Gets the lock, or waits until another attempt is useful.
 async fn attempt(
     contender: &Contender,
-    place: Option<&mut Place>,
+    queue_entry: Option<&mut QueueEntry>,
     stop: &Stop,
     remaining: impl Fn() -> Duration,
 ) -> Result<Option<Lock>, ClientError> {
     let limit = remaining().min(POLL);
-    let standing = match place {
-        Some(place) => stop.interrupting(place.wait(limit)).await.transpose()?,
-        None => Some(Standing::Outside),
+    let status = match queue_entry {
+        Some(queue_entry) => stop
+            .interrupting(queue_entry.wait(limit))
+            .await
+            .transpose()?,
+        None => Some(QueueStatus::NotQueued),
     };
-    match standing {
-        Some(Standing::Behind) if limit.is_zero() => {
+    match status {
+        Some(QueueStatus::Waiting) if limit.is_zero() => {
             let holder = holder(contender)
                 .await?
                 .map_or_else(|| "an earlier contender".to_owned(), |(holder, _)| holder);
@@ -319,8 +322,8 @@ async fn attempt(
                 holder,
             });
         }
-        Some(Standing::Behind) | None => return Ok(None),
-        Some(Standing::Called | Standing::Outside) => {}
+        Some(QueueStatus::Waiting) | None => return Ok(None),
+        Some(QueueStatus::Ready | QueueStatus::NotQueued) => {}
     }
 
     // A cancelled request could leave the lock taken for its lifetime.
@@ -328,7 +331,7 @@ async fn attempt(
     let lock = tokio::spawn(take(contender.clone()))
         .await
         .unwrap_or(Err(ClientError::OutcomeUnknown))?;
-    if lock.is_none() && standing == Some(Standing::Outside) {
+    if lock.is_none() && status == Some(QueueStatus::NotQueued) {
         stop.interrupting(wait_for_holder(contender, remaining))
             .await
             .transpose()?;

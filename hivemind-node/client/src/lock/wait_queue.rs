@@ -1,5 +1,5 @@
-//! The place of a contender in the line for a lock. The line only says when an attempt is useful:
-//! the log decides which one gets the lock.
+//! The position of a contender in the wait queue for a lock. The wait queue only says when an
+//! attempt is useful: the log decides which one gets the lock.
 
 use std::time::Duration;
 
@@ -11,18 +11,18 @@ use super::table::{Contender, registry};
 use crate::waiter::Waiter;
 use crate::{ClientError, HttpClient, routes};
 
-/// What a contender learns from the line.
+/// What a contender learns from the wait queue.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Standing {
+pub(crate) enum QueueStatus {
     /// It should try to take the lock.
-    Called,
+    Ready,
     /// Another program has the lock, or has come earlier.
-    Behind,
-    /// It has no place, for example at an older node. It must try whenever the lock changes.
-    Outside,
+    Waiting,
+    /// It has no position, for example at an older node. It must try whenever the lock changes.
+    NotQueued,
 }
 
-pub(crate) enum Place {
+pub(crate) enum QueueEntry {
     AtNode(Box<Waiter>),
     OverHttp {
         http: HttpClient,
@@ -31,7 +31,7 @@ pub(crate) enum Place {
     },
 }
 
-impl Place {
+impl QueueEntry {
     pub(crate) fn new(contender: &Contender, id: u128) -> Self {
         let Contender { client, name, .. } = contender;
         match client.http() {
@@ -39,7 +39,7 @@ impl Place {
                 let route = routes::lock_turn(name)
                     .in_region(&client.region)
                     .with("waiter", format!("{id:032x}"));
-                Place::OverHttp {
+                QueueEntry::OverHttp {
                     http: http.clone(),
                     route,
                     ticket: None,
@@ -50,28 +50,30 @@ impl Place {
                     table: registry(),
                     key: name.lease_key(),
                 };
-                Place::AtNode(Box::new(Waiter::resume(client, wanted, id, None)))
+                QueueEntry::AtNode(Box::new(Waiter::resume(client, wanted, id, None)))
             }
         }
     }
 
     /// Waits for the turn, at most for `limit`. The first call only gets a ticket, with which the
-    /// place outlasts a node. Cancel safe.
-    pub(crate) async fn wait(&mut self, limit: Duration) -> Result<Standing, ClientError> {
+    /// position outlasts a node. Cancel safe.
+    pub(crate) async fn wait(&mut self, limit: Duration) -> Result<QueueStatus, ClientError> {
         match self.ask(limit).await {
-            Ok(true) => Ok(Standing::Called),
-            Ok(false) => Ok(Standing::Behind),
+            Ok(true) => Ok(QueueStatus::Ready),
+            Ok(false) => Ok(QueueStatus::Waiting),
             Err(error) if error.is_temporary() => Err(error),
             // If the refusal also concerns the lock, the attempt to take it reports that.
-            Err(_) => Ok(Standing::Outside),
+            Err(_) => Ok(QueueStatus::NotQueued),
         }
     }
 
     async fn ask(&mut self, limit: Duration) -> Result<bool, ClientError> {
         match self {
-            Place::AtNode(waiter) if waiter.ticket().is_none() => waiter.ask(false).await,
-            Place::AtNode(waiter) => timeout(limit, waiter.ask(true)).await.unwrap_or(Ok(false)),
-            Place::OverHttp {
+            QueueEntry::AtNode(waiter) if waiter.ticket().is_none() => waiter.ask(false).await,
+            QueueEntry::AtNode(waiter) => {
+                timeout(limit, waiter.ask(true)).await.unwrap_or(Ok(false))
+            }
+            QueueEntry::OverHttp {
                 http,
                 route,
                 ticket,

@@ -24,7 +24,7 @@ impl RegionClient {
         Ok(result)
     }
 
-    /// Asks a question.
+    /// Sends a query.
     ///
     /// # Errors
     /// [`ClientError`].
@@ -38,7 +38,7 @@ impl RegionClient {
         released::to_answer(Ok(found.reply)).ok_or(ClientError::Unsupported)
     }
 
-    /// Like [`RegionClient::ask`], for a question about records.
+    /// Like [`RegionClient::ask`], for a query about records.
     ///
     /// # Errors
     /// [`ClientError`].

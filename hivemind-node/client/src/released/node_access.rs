@@ -29,6 +29,7 @@ pub trait NodeAccess: Debug + Send + Sync {
 
     /// Proposes a command, and repeats it for some time while its outcome is unknown. It is applied
     /// at most once.
+    #[doc(alias = "change_with_retries")]
     fn change_patiently<'a>(
         &'a self,
         client: &'a RegionClient,

@@ -147,6 +147,7 @@ impl Endpoint {
     ///
     /// # Errors
     /// [`ExchangeError`].
+    #[doc(alias = "send_with_liveness_probes")]
     pub async fn send_patiently(
         &self,
         request: &ApiRequest,

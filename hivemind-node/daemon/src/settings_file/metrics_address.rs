@@ -52,8 +52,8 @@ impl MetricsAddress {
                 port: DEFAULT_METRICS_PORT,
             });
         }
-        let (place, port) = text.rsplit_once(':')?;
-        let choice = place
+        let (host, port) = text.rsplit_once(':')?;
+        let choice = host
             .parse()
             .ok()
             .filter(|choice| !matches!(choice, AddressChoice::Fixed(_)))?;

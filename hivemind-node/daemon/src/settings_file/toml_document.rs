@@ -186,7 +186,7 @@ impl SettingsDocument {
     }
 
     /// Where a setting is, or else its table.
-    fn place_of(&self, path: &str) -> Option<Origin> {
+    fn nearest_origin(&self, path: &str) -> Option<Origin> {
         let table = path
             .rsplit_once('.')
             .and_then(|(table, _)| self.tables.get(table));
@@ -200,7 +200,7 @@ impl SettingsDocument {
     /// Records that a setting is invalid.
     pub(super) fn reject(&mut self, path: &str, problem: &str) {
         self.add_problem(
-            self.place_of(path)
+            self.nearest_origin(path)
                 .unwrap_or_else(|| Origin(self.main.clone(), 1)),
             path.to_owned(),
             problem.to_owned(),
@@ -219,7 +219,7 @@ impl SettingsDocument {
     /// An error about a setting, without recording it.
     pub(super) fn error_about(&self, path: &str, problem: String) -> SettingsFileError {
         let Origin(file, line) = self
-            .place_of(path)
+            .nearest_origin(path)
             .unwrap_or_else(|| Origin(self.main.clone(), 0));
         SettingsFileError::Invalid {
             path: file,

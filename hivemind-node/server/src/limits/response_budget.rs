@@ -1,9 +1,9 @@
 //! One limit for the memory of all large responses of a server, while they are built and until
 //! their clients have read them.
 //!
-//! A request that finds no room drops what it has built, waits, and starts again. Meanwhile, the
-//! connections of clients that do not read are closed. The newest request is served first, so that
-//! it does not wait behind hundreds of such clients.
+//! A request that finds no capacity drops what it has built, waits, and starts again. Meanwhile,
+//! the connections of clients that do not read are closed. The newest request is served first, so
+//! that it does not wait behind hundreds of such clients.
 
 use std::collections::BTreeMap;
 use std::pin::pin;
@@ -32,7 +32,7 @@ pub(crate) const MAX_RESERVATION: usize = 64 << 20;
 /// A response of up to this size does not count, and never waits. The number of connections limits
 /// these.
 pub(crate) const SMALL_RESPONSE: usize = 64 << 10;
-/// A request that newer ones keep passing gives up after this many times its patience.
+/// A request that newer ones keep passing gives up after this many times its grace period.
 const MAX_WAITS: u32 = 4;
 
 /// The use of the budget up to which a request for this many bytes gets them.
@@ -57,7 +57,7 @@ struct State {
     /// The bytes for which requests wait, and what wakes them, by the order of their arrival.
     waiting: BTreeMap<u64, (usize, Arc<Notify>)>,
     arrivals: u64,
-    /// How many requests have got room after a wait.
+    /// How many requests have got capacity after a wait.
     admissions: u64,
     /// The number of responses that have each shared body, by its address and size. Such a body
     /// counts once.
@@ -70,8 +70,8 @@ impl State {
         self.arrivals
     }
 
-    /// The newest request, if there is room for it. Older ones must not take that room bit by bit.
-    /// They pass only a backup, which may wait for another backup.
+    /// The newest request, if there is capacity for it. Older ones must not take that capacity bit
+    /// by bit. They pass only a backup, which may wait for another backup.
     fn next(&self) -> Option<(&u64, &(usize, Arc<Notify>))> {
         let fits = |bytes: usize| self.used + bytes <= limit_for(bytes);
         let newest = self
@@ -82,7 +82,7 @@ impl State {
         newest.filter(|(_, (bytes, _))| fits(*bytes))
     }
 
-    /// The room that a request must leave for the newest one that waits.
+    /// The capacity that a request must leave for the newest one that waits.
     fn kept_from(&self, arrival: u64) -> usize {
         let newer = self.waiting.range(arrival + 1..).rev();
         newer
@@ -91,7 +91,8 @@ impl State {
             .unwrap_or(0)
     }
 
-    /// Wakes only the request that gets room, or else the one that makes room. Thousands may wait.
+    /// Wakes only the request that gets capacity, or else the one that frees capacity. Thousands
+    /// may wait.
     fn wake(&self) {
         if let Some((_, (_, woken))) = self.next().or_else(|| self.waiting.last_key_value()) {
             woken.notify_one();
@@ -138,8 +139,8 @@ pub(crate) struct Reservation {
     connection: Arc<OpenConnection>,
     /// Changes only while the state of the budget is locked.
     bytes: AtomicUsize,
-    /// Its place in the queue. Handlers take different times, so the start of a wait does not show
-    /// which request is the newest.
+    /// Its position in the queue. Handlers take different times, so the start of a wait does not
+    /// show which request is the newest.
     arrival: AtomicU64,
     /// The address of its body, if other responses can have the same one. The size is final then.
     shared_body: Option<usize>,
@@ -189,7 +190,7 @@ impl Reservation {
         }
     }
 
-    /// Makes room for `size` bytes. Returns `false` if the budget does not have them.
+    /// Reserves `size` bytes. Returns `false` if the budget does not have them.
     pub(crate) fn try_grow(&self, size: usize) -> bool {
         let bytes = counted(size);
         if bytes <= self.bytes() {
@@ -203,7 +204,7 @@ impl Reservation {
         fits
     }
 
-    /// Like [`Reservation::try_grow`], for the final body of a response. It needs no room if
+    /// Like [`Reservation::try_grow`], for the final body of a response. It needs no capacity if
     /// another response has the same bytes in memory.
     pub(crate) fn try_share(&mut self, body: &Bytes) -> bool {
         let bytes = counted(body.len());
@@ -255,12 +256,16 @@ impl Reservation {
     }
 
     /// Like [`Reservation::wait_for`]. Returns `false` if the queue has not moved for the time
-    /// `patience`.
-    pub(crate) async fn wait_while_others_get_room(&self, size: usize, patience: Duration) -> bool {
-        let mut room = pin!(self.wait_for(size));
+    /// `grace_period`.
+    pub(crate) async fn wait_while_queue_advances(
+        &self,
+        size: usize,
+        grace_period: Duration,
+    ) -> bool {
+        let mut admitted = pin!(self.wait_for(size));
         for _ in 0..MAX_WAITS {
             let admissions = self.budget.state().admissions;
-            if timeout(patience, &mut room).await.is_ok() {
+            if timeout(grace_period, &mut admitted).await.is_ok() {
                 return true;
             }
             if self.budget.state().admissions == admissions {
@@ -270,18 +275,18 @@ impl Reservation {
         false
     }
 
-    /// Frees its bytes, and waits for room for `size` bytes. Cancel safe.
+    /// Frees its bytes, and waits for capacity for `size` bytes. Cancel safe.
     pub(crate) async fn wait_for(&self, size: usize) {
         self.set(0);
         let budget = &*self.budget;
         let bytes = counted(size);
-        let place = Place::new(budget, self.arrival.load(Ordering::Relaxed), bytes);
+        let queued = QueueEntry::new(budget, self.arrival.load(Ordering::Relaxed), bytes);
         loop {
             let is_newest = {
                 let mut state = budget.state();
                 if state
                     .next()
-                    .is_some_and(|(arrival, _)| *arrival == place.arrival)
+                    .is_some_and(|(arrival, _)| *arrival == queued.arrival)
                 {
                     state.admissions += 1;
                     return self.store(&mut state, bytes);
@@ -290,7 +295,7 @@ impl Reservation {
                 let is_newest = state
                     .waiting
                     .last_key_value()
-                    .is_some_and(|(arrival, _)| *arrival == place.arrival);
+                    .is_some_and(|(arrival, _)| *arrival == queued.arrival);
                 if is_newest {
                     let needed: usize = state.waiting.values().map(|(bytes, _)| bytes).sum();
                     budget.close_blocked(
@@ -301,9 +306,9 @@ impl Reservation {
                 is_newest
             };
             if is_newest {
-                let _elapsed = timeout(STALL_POLL, place.woken.notified()).await;
+                let _elapsed = timeout(STALL_POLL, queued.woken.notified()).await;
             } else {
-                place.woken.notified().await;
+                queued.woken.notified().await;
             }
         }
     }
@@ -329,21 +334,21 @@ impl Drop for Reservation {
     }
 }
 
-/// The place of a request in the queue, until it is dropped.
-struct Place<'a> {
+/// The entry of a request in the queue, until it is dropped.
+struct QueueEntry<'a> {
     budget: &'a ResponseBudget,
     arrival: u64,
     woken: Arc<Notify>,
 }
 
-impl<'a> Place<'a> {
+impl<'a> QueueEntry<'a> {
     fn new(budget: &'a ResponseBudget, arrival: u64, bytes: usize) -> Self {
         let woken = Arc::default();
         budget
             .state()
             .waiting
             .insert(arrival, (bytes, Arc::clone(&woken)));
-        Place {
+        QueueEntry {
             budget,
             arrival,
             woken,
@@ -351,7 +356,7 @@ impl<'a> Place<'a> {
     }
 }
 
-impl Drop for Place<'_> {
+impl Drop for QueueEntry<'_> {
     fn drop(&mut self) {
         let mut state = self.budget.state();
         state.waiting.remove(&self.arrival);
@@ -375,7 +380,7 @@ mod tests {
         reservation
     }
 
-    async fn gets_room(reservation: &Reservation, size: usize) -> bool {
+    async fn gets_capacity(reservation: &Reservation, size: usize) -> bool {
         timeout(STALL_TIME * 10, reservation.wait_for(size))
             .await
             .is_ok()
@@ -387,7 +392,7 @@ mod tests {
         let [reading, stalled, new] =
             [SHARED / 2, SHARED / 2, 0].map(|size| reserve(&budget, size));
         assert!(new.try_grow(SMALL_RESPONSE) && !new.try_grow(MIB));
-        assert!(!gets_room(&new, MIB).await);
+        assert!(!gets_capacity(&new, MIB).await);
         assert_eq!(
             (budget.connections.closed(), budget.state().waiting.len()),
             (0, 0)
@@ -395,7 +400,7 @@ mod tests {
 
         stalled.connection.note_write(true);
         let close = async move { stalled.connection.closing().await };
-        assert!(tokio::join!(gets_room(&new, MIB), close).0);
+        assert!(tokio::join!(gets_capacity(&new, MIB), close).0);
         assert!(!reading.connection.is_closing());
         assert_eq!(budget.used(), SHARED / 2 + MIB);
     }
@@ -407,7 +412,7 @@ mod tests {
         let finish = async move { drop(backup) };
         // The handler of the older request has taken longer.
         assert_eq!(
-            tokio::join!(biased; gets_room(&newer, usize::MAX), gets_room(&older, usize::MAX), finish),
+            tokio::join!(biased; gets_capacity(&newer, usize::MAX), gets_capacity(&older, usize::MAX), finish),
             (true, false, ())
         );
     }
@@ -424,7 +429,7 @@ mod tests {
             drop(second);
         };
         assert_eq!(
-            tokio::join!(biased; gets_room(&newer, 48 * MIB), gets_room(&older, MIB), finish),
+            tokio::join!(biased; gets_capacity(&newer, 48 * MIB), gets_capacity(&older, MIB), finish),
             (true, false, ())
         );
     }

@@ -28,12 +28,12 @@ use crate::settings::HttpSettings;
 use crate::state::AppState;
 use crate::tls::{self, TlsHandshaker};
 
-/// The number of questions that wait, and then share one answer.
-pub(crate) const MAX_QUESTIONS: usize = 64;
+/// The number of requests that wait, and then share one answer.
+pub(crate) const MAX_STATUS_REQUESTS: usize = 64;
 /// The time between two attempts to take a port.
 const RETRY_DELAY: Duration = Duration::from_secs(1);
 
-type Questions = mpsc::Receiver<oneshot::Sender<ConsulHost>>;
+type StatusRequests = mpsc::Receiver<oneshot::Sender<ConsulHost>>;
 
 struct RolePorts {
     app: Arc<AppState>,
@@ -50,7 +50,7 @@ pub(crate) async fn serve(
     app: Arc<AppState>,
     api: Arc<Box<dyn RoleApi>>,
     data_dir: Option<PathBuf>,
-    mut questions: Questions,
+    mut status_requests: StatusRequests,
 ) {
     let mut shutdown = app.shutdown.clone();
     let mut supervisor = app.handle.supervisor("takes the ports of a role");
@@ -64,14 +64,14 @@ pub(crate) async fn serve(
         listeners: JoinSet::new(),
     };
     tokio::select! {
-        () = async { while supervisor.must_restart(ports.run(&mut questions), app.handle.stopping()).await {} } => {}
+        () = async { while supervisor.must_restart(ports.run(&mut status_requests), app.handle.stopping()).await {} } => {}
         () = shutdown.stopped() => {}
     }
     while ports.listeners.join_next().await.is_some() {}
 }
 
 impl RolePorts {
-    async fn run(&mut self, questions: &mut Questions) {
+    async fn run(&mut self, status_requests: &mut StatusRequests) {
         let mut waiting: Vec<oneshot::Sender<ConsulHost>> = Vec::new();
         loop {
             let read = match &mut self.standby {
@@ -113,7 +113,7 @@ impl RolePorts {
                     .for_each(|reply| drop(reply.send(answer.clone())));
             }
             tokio::select! {
-                _ = questions.recv_many(&mut waiting, MAX_QUESTIONS) => {}
+                _ = status_requests.recv_many(&mut waiting, MAX_STATUS_REQUESTS) => {}
                 () = sleep(RETRY_DELAY), if self.standby.is_some() || !problems.is_empty() => {}
             }
         }

@@ -37,7 +37,7 @@ const RETRY_DELAY: Duration = Duration::from_millis(500);
 const AGENT_TIMEOUT: Duration = Duration::from_secs(1);
 /// The `wait` of a blocking query to the agent.
 const AGENT_WAIT: Duration = Duration::from_secs(30);
-/// A host watches its agent for this time after the last question of a command.
+/// A host watches its agent for this time after the last request of a command.
 const WATCH_TIME: Duration = Duration::from_mins(1);
 
 pub(crate) struct Standby {
@@ -168,10 +168,10 @@ pub(crate) fn is_taken(address: SocketAddr) -> bool {
 /// Follows the index of Consul's keys at the agent of this host, while a command asks for it.
 ///
 /// It keeps the highest index when the agent stops. So the command also learns of a write between
-/// its last question and that stop.
+/// its last request and that stop.
 pub(crate) struct AgentWatch {
     newest: watch::Receiver<Option<u64>>,
-    last_question: Instant,
+    last_request: Instant,
     _followers: JoinSet<()>,
 }
 
@@ -186,19 +186,19 @@ impl AgentWatch {
         drop(timeout(AGENT_TIMEOUT, newest.changed()).await);
         AgentWatch {
             newest,
-            last_question: Instant::now(),
+            last_request: Instant::now(),
             _followers: followers,
         }
     }
 
     /// `None` if the agent has only HTTPS, or hides the index.
     pub(crate) fn answer(&mut self) -> Option<u64> {
-        self.last_question = Instant::now();
+        self.last_request = Instant::now();
         *self.newest.borrow()
     }
 
     pub(crate) fn is_unused(&self) -> bool {
-        self.last_question.elapsed() > WATCH_TIME
+        self.last_request.elapsed() > WATCH_TIME
     }
 }
 

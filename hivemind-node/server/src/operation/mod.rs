@@ -58,7 +58,7 @@ pub(crate) enum RequestBody {
 
 /// The members that can answer an operation if the node of the client cannot. See `forwarding.rs`.
 #[derive(Clone, Copy)]
-pub(crate) enum Expert {
+pub(crate) enum Responder {
     Voter,
     /// A node with the details of all members.
     KnowsMembers,
@@ -88,7 +88,7 @@ pub(crate) struct Operation {
     /// Whether a credential for monitoring may send it.
     pub(crate) is_for_monitoring: bool,
     /// `None`: the node answers itself, and other members cannot send it this request.
-    pub(crate) expert: Option<Expert>,
+    pub(crate) responder: Option<Responder>,
     /// The parameters in the path, in its order.
     pub(crate) path_parameters: &'static [Parameter],
     /// The fields of the handler's query. [`Operation::handled`] takes them from its type.
@@ -143,7 +143,7 @@ impl Operation {
             right: None,
             is_about_records: false,
             is_for_monitoring: false,
-            expert: None,
+            responder: None,
             path_parameters: &[],
             query: &[],
             parameters: &[],
@@ -237,12 +237,12 @@ impl Operation {
         id: &'static str,
         summary: &'static str,
     ) -> Self {
-        Self::change::<T>(path, id, summary).expert(Expert::Voter)
+        Self::change::<T>(path, id, summary).responder(Responder::Voter)
     }
 
-    pub(crate) const fn expert(self, expert: Expert) -> Self {
+    pub(crate) const fn responder(self, responder: Responder) -> Self {
         Operation {
-            expert: Some(expert),
+            responder: Some(responder),
             ..self
         }
     }

@@ -4,7 +4,6 @@
 //! and without one it only shows the lists that each member may read anyway. It passes nothing on
 //! again.
 
-use std::hash::{DefaultHasher, Hash as _, Hasher as _};
 use std::time::Duration;
 
 use axum::body::{Body, to_bytes};
@@ -18,7 +17,6 @@ use hivemind_core::wire::access::Right;
 use hivemind_core::wire::feature::HOSTS_2;
 use hivemind_core::wire::member_info::MemberInfo;
 use hivemind_runtime::{NodeHandle, Tunnel};
-use hivemind_services::timeline::is_observer;
 use hyper::body::Incoming;
 use hyper::client::conn::http1;
 use hyper_util::rt::TokioIo;
@@ -26,9 +24,10 @@ use serde::de::DeserializeOwned;
 use serde_json::value::RawValue;
 use tokio::time::timeout;
 
+use super::selection::{is_sufficient, responders};
 use crate::api_error::ApiError;
 use crate::client_addr::ClientAddr;
-use crate::operation::{Expert, Operation, ResponseBody};
+use crate::operation::{Operation, Responder, ResponseBody};
 use crate::request::context::{RequestContext, SITE};
 use crate::request::event_stream::{self, Closed, EventStreamWriter};
 
@@ -39,7 +38,7 @@ const GRACE: Duration = Duration::from_secs(2);
 /// The time for the first bytes of a backup.
 const FILE_TIMEOUT: Duration = Duration::from_mins(10);
 /// Headers that concern only one connection, or the node that the client has chosen.
-const OWN_HEADERS: [HeaderName; 9] = [
+const HOP_HEADERS: [HeaderName; 9] = [
     SITE,
     header::AUTHORIZATION,
     header::CONNECTION,
@@ -54,7 +53,7 @@ const OWN_HEADERS: [HeaderName; 9] = [
 /// A request that may be passed on.
 pub(crate) struct Forwardable {
     operation: &'static Operation,
-    expert: Expert,
+    responder: Responder,
     method: Method,
     uri: Uri,
 }
@@ -66,13 +65,13 @@ impl Forwardable {
         method: &Method,
         uri: &Uri,
     ) -> Option<Self> {
-        let expert = operation.expert.filter(|expert| {
+        let responder = operation.responder.filter(|responder| {
             !matches!(client, ClientAddr::Member(_))
-                && !matches!(expert, Expert::KeepsJournal | Expert::Listener)
+                && !matches!(responder, Responder::KeepsJournal | Responder::Listener)
         })?;
         Some(Forwardable {
             operation,
-            expert,
+            responder,
             method: method.clone(),
             uri: uri.clone(),
         })
@@ -84,7 +83,7 @@ impl Forwardable {
 
     /// Reads a list at a member that knows more of it, if the client wants all. `None`: this node
     /// answers with what it knows.
-    pub(crate) async fn read(&self, request: &RequestContext) -> Option<Response> {
+    pub(crate) async fn forward_read(&self, request: &RequestContext) -> Option<Response> {
         let prefers_complete = request
             .headers
             .get_all(PREFER_COMPLETE.0)
@@ -97,7 +96,7 @@ impl Forwardable {
             return None;
         }
         let response = self
-            .send(request, open_tunnel(request, self.expert).await?, None)
+            .send(request, open_tunnel(request, self.responder).await?, None)
             .await?;
         match response.status() {
             StatusCode::OK if request.wants_stream() && self.operation.stream.is_some() => {
@@ -106,7 +105,9 @@ impl Forwardable {
                     Box::pin(relay_events(writer, EventSource::new(body)))
                 });
                 Some(stream.map_or_else(ApiError::into_response, |mut stream| {
-                    stream.headers_mut().extend(passed_on(head.headers));
+                    stream
+                        .headers_mut()
+                        .extend(without_hop_headers(head.headers));
                     stream
                 }))
             }
@@ -120,7 +121,10 @@ impl Forwardable {
     ///
     /// A spare voter can become a learner at any time. If one of its own proposals got no answer, a
     /// later refusal proves nothing, and the outcome would stay unknown.
-    pub(crate) async fn before(&self, request: &RequestContext) -> Option<Response> {
+    pub(crate) async fn forward_from_spare_voter(
+        &self,
+        request: &RequestContext,
+    ) -> Option<Response> {
         if self.is_open_to_members() || self.method.is_safe() {
             return None;
         }
@@ -134,32 +138,36 @@ impl Forwardable {
         if !is_spare || request.path_parameter(0) == own.name.as_str() || view.condition.degraded {
             return None;
         }
-        Some(self.at_voter(request, credential).await)
+        Some(self.send_to_voter(request, credential).await)
     }
 
     /// Sends the request to a voter, with the credential of the client, if this node has refused it
     /// and is not a voter.
-    pub(crate) async fn after(&self, request: &RequestContext, own: Response) -> Response {
+    pub(crate) async fn forward_if_refused(
+        &self,
+        request: &RequestContext,
+        own: Response,
+    ) -> Response {
         let is_refused = own.extensions().get::<ApiError>().is_some_and(|error| {
             matches!(error.kind, ApiErrorKind::Conflict | ApiErrorKind::NotFound)
         });
-        let is_expert = request
+        let is_responder = request
             .app
             .handle
             .view()
-            .is_none_or(|view| is_sufficient(self.expert, &view));
+            .is_none_or(|view| is_sufficient(self.responder, &view));
         let Some(credential) = request
             .headers
             .get(header::AUTHORIZATION)
-            .filter(|_| is_refused && !self.is_open_to_members() && !is_expert)
+            .filter(|_| is_refused && !self.is_open_to_members() && !is_responder)
         else {
             return own;
         };
-        self.at_voter(request, credential).await
+        self.send_to_voter(request, credential).await
     }
 
-    async fn at_voter(&self, request: &RequestContext, credential: &HeaderValue) -> Response {
-        let Some(tunnel) = open_tunnel(request, self.expert).await else {
+    async fn send_to_voter(&self, request: &RequestContext, credential: &HeaderValue) -> Response {
+        let Some(tunnel) = open_tunnel(request, self.responder).await else {
             let detail = "this needs a voter, and none has accepted the request from this node; check `hivemind voters`, or run the command on a voter";
             return ApiError::new(ApiErrorKind::NoQuorum, detail)
                 .retry_after(1)
@@ -189,7 +197,7 @@ impl Forwardable {
         *message.method_mut() = self.method.clone();
         let view = request.app.handle.view()?;
         *message.uri_mut() = compatible_uri(&self.uri, &view);
-        *message.headers_mut() = passed_on(request.headers.clone());
+        *message.headers_mut() = without_hop_headers(request.headers.clone());
         message.headers_mut().extend(
             view.site()
                 .and_then(|site| HeaderValue::from_str(site).ok())
@@ -232,11 +240,11 @@ fn compatible_uri(uri: &Uri, view: &View) -> Uri {
 }
 
 /// `None` if this node knows enough itself, or if no other member accepts a tunnel.
-async fn open_tunnel(request: &RequestContext, expert: Expert) -> Option<Tunnel> {
+async fn open_tunnel(request: &RequestContext, responder: Responder) -> Option<Tunnel> {
     let view = request.app.handle.view().filter(|view| {
-        !is_sufficient(expert, view) && !matches!(request.client, ClientAddr::Member(_))
+        !is_sufficient(responder, view) && !matches!(request.client, ClientAddr::Member(_))
     })?;
-    let mut members = experts(expert, &view);
+    let mut members = responders(responder, &view);
     // A tunnel reuses any connection that it has, but only a member of the own site still answers
     // when the site is cut off.
     let is_near = |member: &&&MemberInfo| {
@@ -281,98 +289,24 @@ pub(crate) async fn get_from<T: DeserializeOwned>(
 
 /// Opens an event stream at another member, without a credential. `None` as for [`open_tunnel`],
 /// and if the member refuses it.
-pub(crate) async fn stream_of_expert(
+pub(crate) async fn open_event_stream(
     request: &RequestContext,
-    expert: Expert,
+    responder: Responder,
     path: &str,
 ) -> Option<EventSource> {
     let message = Request::get(path)
         .header(header::ACCEPT, crate::request::response::EVENT_STREAM_TYPE)
         .body(Body::empty())
         .ok()?;
-    let response = exchange(open_tunnel(request, expert).await?, message).await?;
+    let response = exchange(open_tunnel(request, responder).await?, message).await?;
     response
         .status()
         .is_success()
         .then(|| EventSource::new(response.into_body()))
 }
 
-pub(crate) fn is_dns_server(member: &MemberInfo) -> bool {
-    member.performs("dns_processor")
-}
-
-pub(crate) fn is_proxy(member: &MemberInfo) -> bool {
-    member.performs("nginx")
-}
-
-/// Whether the node of this view needs no other member.
-fn is_sufficient(expert: Expert, view: &View) -> bool {
-    let own = view.member(view.node);
-    match expert {
-        Expert::Voter => view.cluster_state.is_voter(view.node),
-        Expert::KnowsMembers => {
-            view.cluster_state.is_full() || own.is_some_and(MemberInfo::needs_all_members)
-        }
-        Expert::KnowsConfigs => own.is_some_and(MemberInfo::is_subscriber),
-        Expert::Listener => false,
-        Expert::Proxy => own.is_some_and(is_proxy),
-        Expert::KeepsJournal => experts(expert, view)
-            .iter()
-            .any(|member| member.node == view.node),
-    }
-}
-
-/// The members that can answer. Reachable ones come first, and among them the own site, and then
-/// the home voter. The others have another order on each host, which spreads the load.
-pub(crate) fn experts(expert: Expert, view: &View) -> Vec<&MemberInfo> {
-    let state = &view.cluster_state;
-    let site = view.site();
-    let home_voter = view.home_voter_of(view.node);
-    let is_aboard = state.is_aboard(view.node);
-    let is_offline = is_aboard && home_voter.is_none() && view.condition.degraded;
-    let is_near = |member: &MemberInfo| site.is_some() && member.site() == site;
-    let in_reach = || {
-        view.members()
-            .filter(|member| is_near(member) || !(is_offline || member.is_aboard()))
-    };
-    let has_observer = in_reach().any(is_observer);
-    let is_expert = |member: &&MemberInfo| match expert {
-        Expert::KeepsJournal if has_observer => is_observer(member),
-        // A ship notices a failed link only after half a minute.
-        Expert::KnowsMembers
-            if (is_aboard || view.condition.degraded)
-                && is_near(member)
-                && member.needs_all_members() =>
-        {
-            true
-        }
-        Expert::Voter | Expert::KnowsMembers | Expert::KeepsJournal => state.is_voter(member.node),
-        Expert::KnowsConfigs => member.is_subscriber(),
-        Expert::Listener => is_proxy(member) || is_dns_server(member),
-        // The answer is only an addition, and not worth the wait for a dead proxy.
-        Expert::Proxy => {
-            is_proxy(member) && view.is_reachable(member.node) && !view.has_failed(member.node)
-        }
-    };
-    let mut members: Vec<&MemberInfo> = in_reach().filter(is_expert).collect();
-    members.sort_by_cached_key(|member| {
-        let mut hasher = DefaultHasher::new();
-        (view.node, member.node).hash(&mut hasher);
-        let is_down = !view.is_reachable(member.node)
-            || view.has_failed(member.node)
-            || state.restarting_until(member.node).is_some();
-        (
-            is_down,
-            member.site() != site,
-            Some(member.node) != home_voter,
-            hasher.finish(),
-        )
-    });
-    members
-}
-
-fn passed_on(mut headers: HeaderMap) -> HeaderMap {
-    OWN_HEADERS
+fn without_hop_headers(mut headers: HeaderMap) -> HeaderMap {
+    HOP_HEADERS
         .iter()
         .for_each(|name| drop(headers.remove(name)));
     headers
@@ -383,7 +317,7 @@ fn relay(response: Response<Incoming>) -> Response {
     let (head, body) = response.into_parts();
     let mut response = Response::new(Body::new(body));
     *response.status_mut() = head.status;
-    *response.headers_mut() = passed_on(head.headers);
+    *response.headers_mut() = without_hop_headers(head.headers);
     response
 }
 

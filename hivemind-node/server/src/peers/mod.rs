@@ -2,4 +2,5 @@
 
 pub(crate) mod forwarding;
 pub(crate) mod outdated_proxies;
+pub(crate) mod selection;
 pub(crate) mod use_reports;

@@ -15,7 +15,7 @@ use tokio::net::TcpStream;
 use tokio::task::JoinSet;
 use tokio::time::timeout;
 
-use super::forwarding::{is_dns_server, is_proxy};
+use super::selection::{is_dns_server, is_proxy};
 
 /// A silent daemon cannot say where its nginx listens, so only the default ports are tried.
 const DEFAULT_PORTS: [u16; 2] = [80, 443];
@@ -26,26 +26,26 @@ const CONNECT_TIMEOUT: Duration = Duration::from_millis(500);
 /// The own proxy if it lacks changes, and those with silent daemons. A proxy is listed once for
 /// each open port.
 pub(crate) async fn find(node: &NodeHandle, view: &View) -> Vec<OutdatedProxy> {
-    let mut trials = Vec::new();
+    let mut probes = Vec::new();
     if let Some(proxy) = node.role_handle::<Box<dyn ProxyHandle>>()
         && let Some(own) = view.member(view.node)
     {
         let services = proxy.outdated_services();
         if !services.is_empty() {
-            trials.extend(
+            probes.extend(
                 proxy
                     .listen()
                     .first()
-                    .map(|address| try_port(describe(own, Some(services)), *address)),
+                    .map(|address| probe_port(describe(own, Some(services)), *address)),
             );
         }
     }
     for (host, ip) in silent_proxies(view) {
-        trials.extend(
-            DEFAULT_PORTS.map(|port| try_port(describe(host, None), SocketAddr::new(ip, port))),
+        probes.extend(
+            DEFAULT_PORTS.map(|port| probe_port(describe(host, None), SocketAddr::new(ip, port))),
         );
     }
-    JoinSet::from_iter(trials)
+    JoinSet::from_iter(probes)
         .join_all()
         .await
         .into_iter()
@@ -104,7 +104,7 @@ fn describe(host: &MemberInfo, services: Option<Vec<String>>) -> OutdatedProxy {
 }
 
 /// Returns the proxy if the port is open. Linux takes an unspecified address for loopback.
-async fn try_port(proxy: OutdatedProxy, address: SocketAddr) -> Option<OutdatedProxy> {
+async fn probe_port(proxy: OutdatedProxy, address: SocketAddr) -> Option<OutdatedProxy> {
     timeout(CONNECT_TIMEOUT, TcpStream::connect(address))
         .await
         .ok()?

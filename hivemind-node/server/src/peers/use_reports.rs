@@ -15,8 +15,9 @@ use hivemind_core::wire::member_info::MemberInfo;
 use tokio::task::spawn_blocking;
 use tokio::time::{Instant, sleep, timeout};
 
-use super::forwarding::{exchange, experts};
-use crate::operation::Expert;
+use super::forwarding::exchange;
+use super::selection::responders;
+use crate::operation::Responder;
 use crate::state::AppState;
 use crate::state::credential_uses::{News, Uses};
 
@@ -129,7 +130,7 @@ pub(crate) async fn fetch(app: &AppState, view: &View) -> bool {
 }
 
 async fn report_to_one(app: &AppState, view: &View) -> Option<Uses> {
-    for voter in experts(Expert::Voter, view) {
+    for voter in responders(Responder::Voter, view) {
         if let Some(uses) = report(app, view, voter).await {
             return Some(uses);
         }
@@ -140,7 +141,7 @@ async fn report_to_one(app: &AppState, view: &View) -> Option<Uses> {
 /// Returns whether all other voters have answered.
 async fn report_to_all(app: &AppState, view: &View) -> bool {
     let mut is_complete = true;
-    for voter in experts(Expert::Voter, view) {
+    for voter in responders(Responder::Voter, view) {
         if voter.node != view.node {
             is_complete &= report(app, view, voter).await.is_some();
         }

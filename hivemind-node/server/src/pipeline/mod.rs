@@ -110,7 +110,7 @@ impl RequestPipeline {
 
     /// Handles one request.
     ///
-    /// hyper copies the future for each request. As an `async fn`, it would have room for the
+    /// hyper copies the future for each request. As an `async fn`, it would reserve space for the
     /// request three times.
     pub(crate) fn handle(
         &self,

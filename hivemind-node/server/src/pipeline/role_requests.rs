@@ -15,7 +15,7 @@ use super::Exchange;
 use crate::api_error::ApiError;
 use crate::auth::authorization::PresentedCredential;
 use crate::limits::response_budget::Reservation;
-use crate::request::context::no_room;
+use crate::request::context::budget_exhausted;
 use crate::request::{body, timeouts};
 use crate::request_log::Change;
 use crate::state::AppState;
@@ -69,7 +69,7 @@ pub(crate) async fn handle(
         let answer = async {
             // The number of connections limits the memory of request bodies.
             if head.method.is_safe() && body.is_empty() {
-                timeouts::wait_aside(app, slot, client, api.answer(call)).await
+                timeouts::wait_yielding_slot(app, slot, client, api.answer(call)).await
             } else {
                 api.answer(call).await
             }
@@ -78,7 +78,7 @@ pub(crate) async fn handle(
             biased;
             response = answer => Ok(response),
             () = shutdown.stopped(), if may_wait => Err("the node stops"),
-            () = timeouts::exhausted(app, limits.write_timeout), if !may_wait => Err("no answer in time; a change may have happened or not"),
+            () = timeouts::node_blocked(app, limits.write_timeout), if !may_wait => Err("no answer in time; a change may have happened or not"),
         };
         let response =
             response.map_err(|reason| ApiError::new(ApiErrorKind::Unavailable, reason))?;
@@ -100,18 +100,18 @@ pub(crate) async fn handle(
             ));
         }
         drop(response);
-        if !timeouts::wait_aside(
+        if !timeouts::wait_yielding_slot(
             app,
             slot,
             client,
-            reservation.wait_while_others_get_room(size, limits.write_timeout),
+            reservation.wait_while_queue_advances(size, limits.write_timeout),
         )
         .await
         {
             // Clients of other APIs may retry only after a server error.
             return Err(ApiError {
                 kind: ApiErrorKind::Unavailable,
-                ..no_room()
+                ..budget_exhausted()
             });
         }
     }

@@ -21,10 +21,10 @@ use crate::auth::authorization::{self, AuthorizedCredential, NeededRight, Presen
 use crate::client_addr::ClientAddr;
 use crate::legacy::Translation;
 use crate::limits::response_budget::Reservation;
-use crate::operation::{BoundRoute, Expert, Method, Operation, RequestBody, Route};
+use crate::operation::{BoundRoute, Method, Operation, RequestBody, Responder, Route};
 use crate::peers::forwarding::Forwardable;
 use crate::request::body::{self, check_length};
-use crate::request::context::{RequestContext, bad_body, no_room};
+use crate::request::context::{RequestContext, bad_body, budget_exhausted};
 use crate::request::response;
 use crate::routes::{self, announcing, retries};
 use crate::state::AppState;
@@ -126,7 +126,7 @@ async fn handle(
     let max_body = max_body_bytes(app, operation);
     check_length(&parts.headers, max_body)?;
     let (route, options) = route.bind(parts.uri.query().unwrap_or_default())?;
-    if matches!(client, ClientAddr::Member(_)) && operation.expert.is_none() {
+    if matches!(client, ClientAddr::Member(_)) && operation.responder.is_none() {
         return Err(ApiError::new(
             ApiErrorKind::Forbidden,
             "members cannot pass this request on; send it to the node that it concerns",
@@ -173,24 +173,22 @@ async fn handle(
         deadline,
         stale_since: OnceLock::new(),
         reservation,
-        needed_room: OnceLock::new(),
+        needed_bytes: OnceLock::new(),
         translation,
     };
     if request.options.linearizable {
         Box::pin(request.wait_for_quorum()).await?;
     }
-    // The figures for voters need no right, and say themselves what they lack.
-    if matches!(operation.expert, Some(Expert::KnowsConfigs)) && operation.right.is_some() {
+    // The metrics for voters need no right, and say themselves what they lack.
+    if matches!(operation.responder, Some(Responder::KnowsConfigs)) && operation.right.is_some() {
         Box::pin(request.wait_for_services()).await?;
     }
     if !slot.is_stream() && (request.wants_stream() || !request.options.wait.is_zero()) {
-        Box::pin(app.streams.make_room(client, &app.connections)).await;
+        Box::pin(app.streams.free_slot(client, &app.connections)).await;
     }
     let mut response = match forwardable {
         None => call_within_budget(&route, &mut request).await?,
-        Some(forwardable) => {
-            Box::pin(call_here_or_elsewhere(&route, &mut request, &forwardable)).await?
-        }
+        Some(forwardable) => Box::pin(call_or_forward(&route, &mut request, &forwardable)).await?,
     };
     if ignores_body {
         response::name_ignored(&mut response, "body");
@@ -254,22 +252,22 @@ fn authorize(
     authorization::check(find, app.anonymous(client, headers), headers, needed)
 }
 
-async fn call_here_or_elsewhere(
+async fn call_or_forward(
     route: &BoundRoute,
     request: &mut RequestContext,
     forwardable: &Forwardable,
 ) -> Result<Response, ApiError> {
-    if let Some(response) = forwardable.read(request).await {
+    if let Some(response) = forwardable.forward_read(request).await {
         return Ok(response);
     }
-    if let Some(response) = forwardable.before(request).await {
+    if let Some(response) = forwardable.forward_from_spare_voter(request).await {
         return Ok(response);
     }
     let own = call_within_budget(route, request).await?;
-    Ok(forwardable.after(request, own).await)
+    Ok(forwardable.forward_if_refused(request, own).await)
 }
 
-/// Calls the handler. If the budget has no room for the response, waits and calls it again.
+/// Calls the handler. If the budget has no capacity for the response, waits and calls it again.
 async fn call_within_budget(
     route: &BoundRoute,
     request: &mut RequestContext,
@@ -292,7 +290,7 @@ async fn call_within_budget(
             response = Box::pin(request.translation.apply(response)).await;
         }
         let size = body::size(&response).unwrap_or_default();
-        let needed = match request.needed_room.take() {
+        let needed = match request.needed_bytes.take() {
             Some(needed) => needed,
             // A change must not be repeated.
             None if route.operation.method != Method::Get || request.reservation.try_grow(size) => {
@@ -302,15 +300,15 @@ async fn call_within_budget(
         };
         drop(response);
         if !Box::pin(
-            request.wait_aside(
+            request.wait_yielding_slot(
                 request
                     .reservation
-                    .wait_while_others_get_room(needed, limits.write_timeout),
+                    .wait_while_queue_advances(needed, limits.write_timeout),
             ),
         )
         .await
         {
-            return Err(no_room());
+            return Err(budget_exhausted());
         }
         // The first call has waited for a change already.
         request.options.wait = Duration::ZERO;

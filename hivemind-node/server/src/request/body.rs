@@ -1,4 +1,4 @@
-//! Reads request bodies with a size limit and a deadline, and sends response bodies in pieces.
+//! Reads request bodies with a size limit and a deadline, and sends response bodies in chunks.
 
 use std::convert::Infallible;
 use std::pin::Pin;
@@ -60,12 +60,12 @@ impl Upload {
     }
 }
 
-/// Reads the whole body. The client may pause for `patience`, or fall behind [`MIN_UPLOAD_RATE`] by
-/// that time.
+/// Reads the whole body. The client may pause for `grace_period`, or fall behind
+/// [`MIN_UPLOAD_RATE`] by that time.
 pub(crate) async fn read(
     mut body: Incoming,
     limit: usize,
-    patience: Duration,
+    grace_period: Duration,
 ) -> Result<Vec<u8>, ApiError> {
     let timed_out = |_| {
         ApiError::new(
@@ -80,7 +80,7 @@ pub(crate) async fn read(
         )
     };
     let mut bytes = Vec::new();
-    let mut deadline = Instant::now() + patience;
+    let mut deadline = Instant::now() + grace_period;
     while let Some(frame) = timeout_at(deadline, body.frame())
         .await
         .map_err(timed_out)?
@@ -93,7 +93,7 @@ pub(crate) async fn read(
         }
         bytes.extend_from_slice(&data);
         let earned = Duration::from_secs(data.len() as u64) / MIN_UPLOAD_RATE;
-        deadline = (deadline + earned).min(Instant::now() + patience);
+        deadline = (deadline + earned).min(Instant::now() + grace_period);
     }
     Ok(bytes)
 }
@@ -142,7 +142,7 @@ pub(crate) fn count_until_sent(response: Response, reservation: Arc<Reservation>
     })
 }
 
-/// A large body. hyper gets copies of its pieces, because the last slice would keep all its memory
+/// A large body. hyper gets copies of its chunks, because the last slice would keep all its memory
 /// after the reservation has ended.
 struct CountedBody {
     source: Body,

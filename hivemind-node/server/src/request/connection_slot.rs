@@ -1,5 +1,5 @@
 //! Limits the open connections. A connection that waits or streams has a slot for streams instead
-//! of one for connections, so thousands of watchers leave room for other clients.
+//! of one for connections, so thousands of watchers leave capacity for other clients.
 
 use std::net::IpAddr;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -70,7 +70,7 @@ impl ConnectionLimiter {
         }))
     }
 
-    /// A stalled connection is closed if that makes room.
+    /// A stalled connection is closed if that frees capacity.
     async fn permit(&self, network: Option<IpAddr>) -> Option<Permit> {
         let is_own = |connection: &OpenConnection| {
             connection.listener == self.listener && connection.stream_client().is_none()
@@ -126,7 +126,7 @@ impl ConnectionLimiter {
     }
 }
 
-/// The place of one open connection within the limits.
+/// The slot of one open connection within the limits.
 pub(crate) struct ConnectionSlot {
     pub(crate) last_region: LastRegion,
     pub(crate) connection: Arc<OpenConnection>,

@@ -33,7 +33,7 @@ use crate::state::AppState;
 pub(crate) const SITE: HeaderName = HeaderName::from_static("hivemind-site");
 
 /// A request waits this long for the services of a node that starts.
-const COLLECTING_PATIENCE: Duration = Duration::from_secs(5);
+const COLLECTION_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// An API request whose credential, query and body size are checked.
 pub(crate) struct RequestContext {
@@ -59,8 +59,8 @@ pub(crate) struct RequestContext {
     pub(crate) stale_since: OnceLock<Timestamp>,
     /// The memory that the response may use.
     pub(crate) reservation: Arc<Reservation>,
-    /// Set if the handler has ended because the budget had no room: the bytes that it needs.
-    pub(crate) needed_room: OnceLock<usize>,
+    /// Set if the handler has ended because the budget had no capacity: the bytes that it needs.
+    pub(crate) needed_bytes: OnceLock<usize>,
     pub(crate) translation: crate::legacy::Translation,
 }
 
@@ -104,8 +104,8 @@ pub(crate) fn bad_body(reason: impl std::fmt::Display) -> ApiError {
     )
 }
 
-/// The error if the budget for responses has no room.
-pub(crate) fn no_room() -> ApiError {
+/// The error if the budget for responses has no capacity.
+pub(crate) fn budget_exhausted() -> ApiError {
     let detail = "the node is busy with the large responses of other clients; nothing was changed; try again, or ask another node";
     ApiError::new(ApiErrorKind::TooMany, detail).retry_after(1)
 }
@@ -133,18 +133,21 @@ impl RequestContext {
     }
 
     /// Reserves memory before a large response is built. The handler must return the error, and
-    /// must not have changed anything: it is called again when there is room.
+    /// must not have changed anything: it is called again when there is capacity.
     pub(crate) fn reserve(&self, bytes: usize) -> Result<(), ApiError> {
         if self.reservation.try_grow(bytes) {
             return Ok(());
         }
-        self.needed_room.get_or_init(|| bytes);
-        Err(no_room())
+        self.needed_bytes.get_or_init(|| bytes);
+        Err(budget_exhausted())
     }
 
-    /// See [`timeouts::wait_aside`].
-    pub(crate) fn wait_aside<T>(&self, read: impl Future<Output = T>) -> impl Future<Output = T> {
-        timeouts::wait_aside(&self.app, &self.slot, self.client, read)
+    /// See [`timeouts::wait_yielding_slot`].
+    pub(crate) fn wait_yielding_slot<T>(
+        &self,
+        read: impl Future<Output = T>,
+    ) -> impl Future<Output = T> {
+        timeouts::wait_yielding_slot(&self.app, &self.slot, self.client, read)
     }
 
     /// Waits until the view includes everything that was committed before this call.
@@ -184,7 +187,7 @@ impl RequestContext {
     pub(crate) async fn wait_for_services(&self) -> Result<(), ApiError> {
         // If the disk of this host hangs, it must still list the services of the others.
         let _ = timeout_at(
-            self.deadline.min(Instant::now() + COLLECTING_PATIENCE),
+            self.deadline.min(Instant::now() + COLLECTION_TIMEOUT),
             self.wait_for_own_services(),
         )
         .await;
@@ -193,7 +196,7 @@ impl RequestContext {
         }
         let collected = self.app.handle.wait_for_view(|view| !is_collecting(view));
         if let Ok(Some(_)) = timeout_at(
-            self.deadline.min(Instant::now() + COLLECTING_PATIENCE),
+            self.deadline.min(Instant::now() + COLLECTION_TIMEOUT),
             collected,
         )
         .await

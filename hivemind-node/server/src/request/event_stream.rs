@@ -91,9 +91,9 @@ impl EventStreamWriter {
         self.send_chunk(format!("id: {id}\n\n").into()).await
     }
 
-    /// Waits for room and sends a chunk. Fails if the credential has ended by then.
+    /// Waits for capacity and sends a chunk. Fails if the credential has ended by then.
     async fn send_chunk(&self, chunk: Bytes) -> Result<(), Closed> {
-        let room = self.chunks.reserve().await.map_err(|_| Closed)?;
+        let permit = self.chunks.reserve().await.map_err(|_| Closed)?;
         if let Some(credential) = &self.credential {
             credential
                 .check_again(&self.app.handle)
@@ -103,12 +103,13 @@ impl EventStreamWriter {
                 .credential_uses
                 .note(credential.hash, &self.app.handle);
         }
-        room.send(chunk);
+        permit.send(chunk);
         Ok(())
     }
 
     /// Gets the data of the next events from `read`, and counts its `size` in the budget. If that
-    /// has no room, waits and reads again. The caller must have dropped the data of earlier events.
+    /// has no capacity, waits and reads again. The caller must have dropped the data of earlier
+    /// events.
     pub(crate) async fn read_within_budget<T, F: Future<Output = T>>(
         &mut self,
         read: impl Fn() -> F,

@@ -17,7 +17,7 @@ use crate::state::AppState;
 const MAX_WAIT: Duration = Duration::from_mins(10);
 
 /// Ends when the node has been blocked for about `limit`, or after [`MAX_WAIT`].
-pub(crate) async fn exhausted(app: &AppState, limit: Duration) {
+pub(crate) async fn node_blocked(app: &AppState, limit: Duration) {
     let end = Instant::now() + MAX_WAIT;
     while Instant::now() < end {
         sleep(limit / 4).await;
@@ -35,13 +35,13 @@ pub(crate) async fn wait_for<T>(app: &AppState, call: impl Future<Output = T>) -
     tokio::select! {
         biased;
         output = call => Some(output),
-        () = exhausted(app, app.settings.limits.request_timeout) => None,
+        () = node_blocked(app, app.settings.limits.request_timeout) => None,
     }
 }
 
 /// Waits for a read. If that takes long while all slots for connections are taken, it counts as a
 /// stream, so that other clients get in.
-pub(crate) async fn wait_aside<T>(
+pub(crate) async fn wait_yielding_slot<T>(
     app: &AppState,
     slot: &ConnectionSlot,
     client: ClientAddr,
@@ -50,7 +50,7 @@ pub(crate) async fn wait_aside<T>(
     let mut read = pin!(read);
     while !slot.is_stream() {
         let deadline = Instant::now() + STALL_POLL;
-        let is_in_the_way = async {
+        let blocks_other_clients = async {
             // So short a timer would be the next one of the runtime. Setting it would wake a thread
             // for each read.
             slot.until_listener_is_full().await;
@@ -59,7 +59,7 @@ pub(crate) async fn wait_aside<T>(
         tokio::select! {
             biased;
             output = &mut read => return output,
-            () = is_in_the_way => {}
+            () = blocks_other_clients => {}
         }
         if slot.is_listener_full() && slot.become_stream(app, client).is_err() {
             break;

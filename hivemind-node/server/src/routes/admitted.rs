@@ -28,7 +28,7 @@ use super::security::tokens::{reject_duplicate_roles, role_permissions};
 use crate::api_error::ApiError;
 use crate::conversions::state;
 use crate::operation::handler::WithQuery;
-use crate::operation::{Expert, Operation, PARTIAL_LIST_PROBLEMS, Route};
+use crate::operation::{Operation, PARTIAL_LIST_PROBLEMS, Responder, Route};
 use crate::request::context::{RequestContext, bad_body};
 use crate::request::response;
 
@@ -43,7 +43,7 @@ pub(super) const ROUTES: &[Route] = &[
     )
     .right(Right::Admin)
     .problems(PARTIAL_LIST_PROBLEMS)
-    .expert(Expert::Voter)
+    .responder(Responder::Voter)
     .handled(&WithQuery(|request, query| {
         Box::pin(admitted_hosts(request, query))
     })),

@@ -23,7 +23,7 @@ use super::lists::{ListQuery, has_all_configs, page_of};
 use super::members::MEMBER_NAME;
 use crate::api_error::ApiError;
 use crate::operation::handler::WithQuery;
-use crate::operation::{Expert, LOOKUP_PROBLEMS, Operation, Route};
+use crate::operation::{LOOKUP_PROBLEMS, Operation, Responder, Route};
 use crate::query::route_query;
 use crate::request::context::RequestContext;
 use crate::request::event_stream::{self, Closed, EventStreamWriter};
@@ -36,7 +36,7 @@ pub(super) const ROUTES: &[Route] = &[
         "The configs that hosts publish, sorted by host",
     )
     .stream("All configs as events `config`, then `synced`, then changes as events `config` and `removed`. A resumed stream begins with `gap`.")
-    .expert(Expert::KnowsConfigs)
+    .responder(Responder::KnowsConfigs)
     .handled(&WithQuery(|request, query| {
         Box::pin(configs(request, query))
     })),
@@ -47,7 +47,7 @@ pub(super) const ROUTES: &[Route] = &[
     )
     .path_parameters(&[MEMBER_NAME])
     .problems(LOOKUP_PROBLEMS)
-    .expert(Expert::KnowsConfigs)
+    .responder(Responder::KnowsConfigs)
     .handled(&WithQuery(|request, query| {
         Box::pin(config(request, query))
     })),

@@ -8,7 +8,7 @@ use super::members::{MEMBER_NAME, located_member};
 use super::status::problems::cluster_problems;
 use crate::api_error::ApiError;
 use crate::conversions::member_ref;
-use crate::operation::{Expert, LOOKUP_PROBLEMS, Operation, Route};
+use crate::operation::{LOOKUP_PROBLEMS, Operation, Responder, Route};
 use crate::request::context::RequestContext;
 
 pub(super) const ROUTES: &[Route] = &[Operation::read::<LocatedHistory>(
@@ -18,7 +18,7 @@ pub(super) const ROUTES: &[Route] = &[Operation::read::<LocatedHistory>(
 )
 .path_parameters(&[MEMBER_NAME])
 .problems(LOOKUP_PROBLEMS)
-.expert(Expert::KnowsMembers)
+.responder(Responder::KnowsMembers)
 .handled_by(|request| Box::pin(member_history(request)))];
 
 async fn member_history(request: &RequestContext) -> Result<Response, ApiError> {

@@ -18,7 +18,7 @@ use super::lists::{ListQuery, page_of};
 use crate::api_error::ApiError;
 use crate::conversions::member_ref;
 use crate::operation::handler::WithQuery;
-use crate::operation::{Expert, LOOKUP_PROBLEMS, Operation, PARTIAL_LIST_PROBLEMS, Route};
+use crate::operation::{LOOKUP_PROBLEMS, Operation, PARTIAL_LIST_PROBLEMS, Responder, Route};
 use crate::query::parameter::{Parameter, Rule};
 use crate::request::context::RequestContext;
 
@@ -40,21 +40,21 @@ pub(super) const ROUTES: &[Route] = &[
     )
     .stream("All members as events `member`, then `synced`, then changes as events `member` and `removed`.")
     .problems(PARTIAL_LIST_PROBLEMS)
-    .expert(Expert::KnowsMembers)
+    .responder(Responder::KnowsMembers)
     .handled(&WithQuery(|request, query| {
         Box::pin(members(request, query))
     })),
     Operation::read::<Located<Member>>("/api/v1/members/{name}", "getMember", "One member")
         .path_parameters(&[MEMBER_NAME])
         .problems(LOOKUP_PROBLEMS)
-        .expert(Expert::KnowsMembers)
+        .responder(Responder::KnowsMembers)
         .handled_by(|request| Box::pin(member(request))),
     Operation::read::<DownHosts>(
         "/api/v1/failed",
         "listFailedHosts",
         "The hosts that have failed, and have neither returned nor been deleted",
     )
-    .expert(Expert::KnowsMembers)
+    .responder(Responder::KnowsMembers)
     .handled_by(|request| Box::pin(failed(request))),
     Operation::read::<Neighborhoods>(
         "/api/v1/neighborhoods",

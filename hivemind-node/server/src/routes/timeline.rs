@@ -16,7 +16,7 @@ use tokio::time::{sleep, timeout_at};
 use crate::api_error::ApiError;
 use crate::client_addr::ClientAddr;
 use crate::operation::handler::WithQuery;
-use crate::operation::{Expert, Operation, Route};
+use crate::operation::{Operation, Responder, Route};
 use crate::peers::forwarding;
 use crate::query::read_start::Start;
 use crate::query::route_query;
@@ -37,7 +37,7 @@ pub(super) const ROUTES: &[Route] = &[Operation::read_records::<Timeline>(
 )
 .parameters(&[])
 .stream("The first page as an event `page`, then new entries as events `entry`. An event `gap` reports that some were left out.")
-.expert(Expert::KeepsJournal)
+.responder(Responder::KeepsJournal)
 .handled(&WithQuery(|request, query| {
     Box::pin(timeline(request, query))
 }))];
@@ -145,7 +145,8 @@ async fn journal_page(
     }
     let of_other = async {
         let mut events =
-            forwarding::stream_of_expert(request, Expert::KeepsJournal, &selection.path()).await?;
+            forwarding::open_event_stream(request, Responder::KeepsJournal, &selection.path())
+                .await?;
         Some((
             serde_json::from_str(&events.next().await?.data).ok()?,
             Source::Other(events),

@@ -21,7 +21,7 @@ use super::members::unknown_member;
 use super::refusal_error::refusal_error;
 use crate::api_error::ApiError;
 use crate::conversions::{member_ref, state, voting_status};
-use crate::operation::{Expert, Operation, Route};
+use crate::operation::{Operation, Responder, Route};
 use crate::request::context::RequestContext;
 
 /// How long to wait until this node learns of the new leader.
@@ -33,7 +33,7 @@ pub(super) const ROUTES: &[Route] = &[
         "listVoters",
         "The voters, the leader, and which failures each Raft group survives",
     )
-    .expert(Expert::Voter)
+    .responder(Responder::Voter)
     .handled_by(|request| Box::pin(voters(request))),
     Operation::voter_change::<LeaderTransferResult>(
         "/api/v1/leader/transfer",

@@ -14,13 +14,13 @@ use serde::{Deserialize, Serialize};
 pub(crate) const PATH: &str = "/members/figures";
 
 #[derive(Default, Serialize, Deserialize)]
-pub(crate) struct MemberFigures {
+pub(crate) struct MemberMetrics {
     pub(crate) disk: Option<DiskSpace>,
     pub(crate) last_backup: Option<Timestamp>,
     /// The regions of which it has a copy, by name.
-    pub(crate) regions: BTreeMap<String, RegionFigures>,
+    pub(crate) regions: BTreeMap<String, RegionMetrics>,
     /// `None` unless it knows the services of all hosts.
-    pub(crate) services: Option<Limited<ServiceFigures>>,
+    pub(crate) services: Option<Limited<ServiceMetrics>>,
 }
 
 /// Something that has time series of its own, and of which users can create any number.
@@ -60,26 +60,26 @@ impl<T: Ranked + Clone> Limited<T> {
 }
 
 #[derive(Serialize, Deserialize)]
-pub(crate) struct RegionFigures {
+pub(crate) struct RegionMetrics {
     pub(crate) bytes: u64,
     pub(crate) max_bytes: u64,
     pub(crate) voters: u64,
     pub(crate) revision: u64,
     pub(crate) open_runs: u64,
     pub(crate) sessions: u64,
-    pub(crate) streams: Limited<StreamFigures>,
-    pub(crate) consumers: Limited<ConsumerFigures>,
+    pub(crate) streams: Limited<StreamMetrics>,
+    pub(crate) consumers: Limited<ConsumerMetrics>,
 }
 
 #[derive(Clone, Serialize, Deserialize)]
-pub(crate) struct StreamFigures {
+pub(crate) struct StreamMetrics {
     pub(crate) region: String,
     pub(crate) name: String,
     pub(crate) records: u64,
     pub(crate) bytes: u64,
 }
 
-impl Ranked for StreamFigures {
+impl Ranked for StreamMetrics {
     const LIMIT: usize = 100;
 
     fn rank(&self) -> impl Ord + use<> {
@@ -88,7 +88,7 @@ impl Ranked for StreamFigures {
 }
 
 #[derive(Clone, Serialize, Deserialize)]
-pub(crate) struct ConsumerFigures {
+pub(crate) struct ConsumerMetrics {
     pub(crate) region: String,
     pub(crate) stream: String,
     pub(crate) name: String,
@@ -99,13 +99,13 @@ pub(crate) struct ConsumerFigures {
     pub(crate) gaps: u64,
 }
 
-impl ConsumerFigures {
+impl ConsumerMetrics {
     pub(crate) fn backlog(&self) -> u64 {
         self.lag.saturating_add(self.pending)
     }
 }
 
-impl Ranked for ConsumerFigures {
+impl Ranked for ConsumerMetrics {
     const LIMIT: usize = 500;
 
     fn rank(&self) -> impl Ord + use<> {
@@ -113,7 +113,7 @@ impl Ranked for ConsumerFigures {
     }
 }
 
-impl RegionFigures {
+impl RegionMetrics {
     pub(crate) fn of(copy: &RegionCopy) -> Self {
         let mut streams = Vec::new();
         let mut consumers = Vec::new();
@@ -122,7 +122,7 @@ impl RegionFigures {
                 copy.data
                     .consumers(&stream.name)
                     .into_iter()
-                    .map(|consumer| ConsumerFigures {
+                    .map(|consumer| ConsumerMetrics {
                         region: copy.name.clone(),
                         stream: stream.name.to_string(),
                         name: consumer.name.to_string(),
@@ -133,14 +133,14 @@ impl RegionFigures {
                         gaps: consumer.gaps,
                     }),
             );
-            streams.push(StreamFigures {
+            streams.push(StreamMetrics {
                 region: copy.name.clone(),
                 name: stream.name.to_string(),
                 records: stream.records,
                 bytes: stream.bytes,
             });
         }
-        RegionFigures {
+        RegionMetrics {
             bytes: copy.data.bytes(),
             max_bytes: copy.max_bytes,
             voters: copy.voters as u64,
@@ -168,7 +168,7 @@ impl RegionFigures {
 
 /// The number of a service's instances in each state.
 #[derive(Clone, Default, Serialize, Deserialize)]
-pub(crate) struct ServiceFigures {
+pub(crate) struct ServiceMetrics {
     pub(crate) name: String,
     pub(crate) healthy: u64,
     pub(crate) failing: u64,
@@ -177,7 +177,7 @@ pub(crate) struct ServiceFigures {
     pub(crate) is_lost: bool,
 }
 
-impl Ranked for ServiceFigures {
+impl Ranked for ServiceMetrics {
     const LIMIT: usize = 1_000;
 
     fn rank(&self) -> impl Ord + use<> {
@@ -185,12 +185,12 @@ impl Ranked for ServiceFigures {
     }
 }
 
-impl ServiceFigures {
+impl ServiceMetrics {
     pub(crate) fn all(catalog: &Catalog) -> Limited<Self> {
         let services = catalog
             .service_health()
             .into_iter()
-            .map(|(name, health)| ServiceFigures {
+            .map(|(name, health)| ServiceMetrics {
                 name,
                 healthy: health.healthy,
                 failing: health.failing,

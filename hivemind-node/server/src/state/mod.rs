@@ -36,10 +36,10 @@ use tokio::time::Instant;
 use self::counters::HttpCounters;
 use self::credential_uses::CredentialUses;
 use self::last_backup::LastBackup;
-use self::parked_waiters::KeptPlaces;
+use self::parked_waiters::ParkedWaiters;
 use self::record_reads::{LastKeyPage, RecordReads};
 use self::request_id::RequestIdGenerator;
-use self::scrape_cache::Inquiries;
+use self::scrape_cache::ScrapeCache;
 use self::stuck_templates::StuckTemplates;
 use crate::api_error::ApiError;
 use crate::auth::origin_check::is_forwarded;
@@ -101,7 +101,7 @@ pub(crate) struct AppState {
     /// See [`WATCHER_READS`].
     pub(crate) watcher_reads: Semaphore,
     pub(crate) record_reads: Arc<RecordReads>,
-    pub(crate) kept_places: KeptPlaces,
+    pub(crate) parked_waiters: ParkedWaiters,
     pub(crate) last_key_page: LastKeyPage,
     /// When a stream was last seen to be a table, by the names of its region and itself.
     pub(crate) known_tables: Mutex<HashMap<(RegionName, StreamName), Instant>>,
@@ -117,12 +117,12 @@ pub(crate) struct AppState {
     /// Whether the rate limit also applies to programs on this machine.
     pub(crate) limits_loopback: bool,
     pub(crate) last_backup: Arc<LastBackup>,
-    pub(crate) inquiries: Inquiries,
+    pub(crate) scrape_cache: ScrapeCache,
     pub(crate) stuck_templates: StuckTemplates,
     /// `None` unless a daemon runs the server.
     pub(crate) daemon: Option<mpsc::Sender<SettingsRequest>>,
     /// Asks the task that serves the ports of a role about them.
-    pub(crate) port_questions: Option<mpsc::Sender<oneshot::Sender<ConsulHost>>>,
+    pub(crate) port_status_requests: Option<mpsc::Sender<oneshot::Sender<ConsulHost>>>,
     /// The last known decision. `None` without standby.
     pub(crate) consul_switch: watch::Sender<Option<Arc<ConsulSwitch>>>,
     /// `None` unless `hivemind-lite` runs the server.
@@ -183,9 +183,9 @@ impl StreamLimiter {
     }
 
     /// If all streams that a client may have are open, closes one whose client does not read.
-    pub(crate) async fn make_room(&self, client: ClientAddr, connections: &OpenConnections) {
+    pub(crate) async fn free_slot(&self, client: ClientAddr, connections: &OpenConnections) {
         let (pool, network) = self.pool_of(client);
-        // If the pool has room, only the limit of the network can be reached.
+        // If the pool has capacity, only the limit of the network can be reached.
         let is_full = pool.used() >= self.max || self.open() as u64 >= self.max_files;
         let has_slot = |connection: &OpenConnection| {
             let Some(other) = connection.stream_client() else {
@@ -244,7 +244,7 @@ impl AppState {
             streams: StreamLimiter::new(limits.streams),
             watcher_reads: Semaphore::new(WATCHER_READS),
             record_reads: Arc::new(RecordReads::new()),
-            kept_places: KeptPlaces::default(),
+            parked_waiters: ParkedWaiters::default(),
             last_key_page: LastKeyPage::default(),
             known_tables: Mutex::default(),
             budget: Arc::new(ResponseBudget::new(Arc::clone(&connections))),
@@ -256,10 +256,10 @@ impl AppState {
             has_plain_loopback: false,
             limits_loopback: limits.has_own_rate(),
             last_backup: Arc::default(),
-            inquiries: Inquiries::default(),
+            scrape_cache: ScrapeCache::default(),
             stuck_templates: StuckTemplates::default(),
             daemon: None,
-            port_questions: None,
+            port_status_requests: None,
             consul_switch: watch::Sender::default(),
             rate_limiter: Mutex::new(RateLimiter::new(
                 limits.requests_per_second,

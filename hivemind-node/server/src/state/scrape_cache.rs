@@ -1,6 +1,6 @@
-//! The questions that a voter asks other members for its metrics.
+//! The requests that a voter asks other members for its metrics.
 //!
-//! A member may be slow or dead, but a scrape must answer. So each question runs in a task that
+//! A member may be slow or dead, but a scrape must answer. So each request runs in a task that
 //! outlives the scrape, and an answer that comes too late serves the next one. Concurrent scrapes
 //! share the task. Without scrapes, nothing is sent.
 
@@ -14,11 +14,11 @@ use hivemind_core::internal::ProblemList;
 use tokio::sync::watch;
 use tokio::time::{Instant, timeout, timeout_at};
 
-use super::member_metrics::MemberFigures;
+use super::member_metrics::MemberMetrics;
 
-/// Scrapes wait for a question until it has run for this long.
-const PATIENCE: Duration = Duration::from_secs(1);
-/// A question has failed after this time.
+/// Scrapes wait for a request until it has run for this long.
+const SCRAPE_WAIT: Duration = Duration::from_secs(1);
+/// A request has failed after this time.
 const TIMEOUT: Duration = Duration::from_secs(10);
 /// The pause after a failure. Each attempt needs a new connection, and members limit those.
 const RETRY_DELAY: Duration = Duration::from_secs(3);
@@ -26,23 +26,23 @@ const RETRY_DELAY: Duration = Duration::from_secs(3);
 const MAX_AGE: Duration = Duration::from_mins(2);
 
 #[derive(Default)]
-pub(crate) struct Inquiries {
-    pub(crate) groups: Inquiry<GroupFigures>,
+pub(crate) struct ScrapeCache {
+    pub(crate) groups: CachedFetch<GroupMetrics>,
     /// The problems of the cluster, and whether these are all.
-    pub(crate) problems: Inquiry<ProblemList>,
-    pub(crate) members: Mutex<BTreeMap<NodeId, Arc<Inquiry<MemberFigures>>>>,
+    pub(crate) problems: CachedFetch<ProblemList>,
+    pub(crate) members: Mutex<BTreeMap<NodeId, Arc<CachedFetch<MemberMetrics>>>>,
 }
 
 /// What the voters of all groups have answered.
 #[derive(Default)]
-pub(crate) struct GroupFigures {
+pub(crate) struct GroupMetrics {
     pub(crate) groups: Vec<VoterGroup>,
     pub(crate) state_machines: Vec<StateMachineReport>,
 }
 
-/// A question that is asked again and again.
+/// A request that is asked again and again.
 #[derive(Default)]
-pub(crate) struct Inquiry<T>(watch::Sender<State<T>>);
+pub(crate) struct CachedFetch<T>(watch::Sender<State<T>>);
 
 #[derive(Default)]
 struct State<T> {
@@ -52,7 +52,7 @@ struct State<T> {
     answer: Option<Arc<T>>,
 }
 
-impl<T> Inquiry<T> {
+impl<T> CachedFetch<T> {
     /// Begins an attempt, and returns the future that a task must run. `None` if one is running, or
     /// has just failed.
     pub(crate) fn begin<F: Future<Output = Option<T>>>(
@@ -88,7 +88,7 @@ impl<T> Inquiry<T> {
         let running_since = self.0.borrow().running_since;
         if let Some(start) = running_since {
             let _ = timeout_at(
-                start + PATIENCE,
+                start + SCRAPE_WAIT,
                 self.0
                     .subscribe()
                     .wait_for(|state| state.running_since != running_since),
@@ -121,27 +121,27 @@ mod tests {
 
     #[tokio::test(start_paused = true)]
     async fn a_late_answer_serves_the_next_scrape_and_a_failure_ends_it() {
-        let inquiry = Inquiry::default();
+        let cached = CachedFetch::default();
         let (member, answer) = oneshot::channel();
-        let slow = tokio::spawn(inquiry.begin(async { answer.await.ok() }).unwrap());
-        assert_eq!(inquiry.answer().await, None);
+        let slow = tokio::spawn(cached.begin(async { answer.await.ok() }).unwrap());
+        assert_eq!(cached.answer().await, None);
         assert!(
-            inquiry.begin(ready(None)).is_none(),
+            cached.begin(ready(None)).is_none(),
             "scrapes share an attempt"
         );
         member.send(7).unwrap();
         slow.await.unwrap();
 
-        let dead = tokio::spawn(inquiry.begin(pending()).unwrap());
-        assert_eq!(inquiry.answer().await.as_deref(), Some(&7));
+        let dead = tokio::spawn(cached.begin(pending()).unwrap());
+        assert_eq!(cached.answer().await.as_deref(), Some(&7));
         dead.await.unwrap();
-        assert_eq!(inquiry.answer().await, None);
-        assert!(inquiry.begin(ready(None)).is_none(), "it pauses");
+        assert_eq!(cached.answer().await, None);
+        assert!(cached.begin(ready(None)).is_none(), "it pauses");
 
         tokio::time::advance(RETRY_DELAY).await;
-        tokio::spawn(inquiry.begin(ready(Some(8))).unwrap());
-        assert_eq!(inquiry.answer().await.as_deref(), Some(&8));
+        tokio::spawn(cached.begin(ready(Some(8))).unwrap());
+        assert_eq!(cached.answer().await.as_deref(), Some(&8));
         tokio::time::advance(2 * MAX_AGE).await;
-        assert_eq!(inquiry.answer().await, None);
+        assert_eq!(cached.answer().await, None);
     }
 }

@@ -21,7 +21,7 @@ const MAX_REPORTS: usize = 1_000;
 pub(crate) struct StuckTemplates(watch::Sender<BTreeMap<String, (Symptom, Instant)>>);
 
 impl StuckTemplates {
-    /// Returns whether there was room.
+    /// Returns whether there was capacity.
     pub(crate) fn add(&self, stuck: &StuckTemplate) -> bool {
         let output = short_line(&stuck.output);
         let cause = if stuck.waits {
@@ -36,11 +36,11 @@ impl StuckTemplates {
         let symptom = Symptom::new(ProblemKind::Role, &format!("template-{output}"), message);
         self.0.send_if_modified(|reports| {
             reports.retain(|other, (_, end)| *other != output && *end > Instant::now());
-            let has_room = reports.len() < MAX_REPORTS;
-            if has_room {
+            let has_capacity = reports.len() < MAX_REPORTS;
+            if has_capacity {
                 reports.insert(output, (symptom, Instant::now() + LIFETIME));
             }
-            has_room
+            has_capacity
         })
     }
 

@@ -31,9 +31,9 @@ pub(super) struct Candidate {
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Rank {
     /// `None` if clients never get it.
-    pub(super) standing: Option<Standing>,
+    pub(super) health: Option<Standing>,
     pub(super) has_ip: bool,
-    /// Whether its port has decided its standing.
+    /// Whether its port has decided its health rank.
     pub(super) is_kept: bool,
 }
 
@@ -52,13 +52,13 @@ pub(super) fn of_host(
         candidates.extend(all.map(|candidate| (candidate.key.clone(), candidate)));
     }
     if let Some(silent) = SilentHost::of(viewpoint, node) {
-        for (standing, mut instance) in silent.kept(view) {
-            if standing >= Standing::Silent && !view.is_restarting(node) {
+        for (health, mut instance) in silent.kept(view) {
+            if health >= Standing::Silent && !view.is_restarting(node) {
                 instance.readiness = Some(Readiness::Down);
             }
             let mut kept = candidate(view, node, &silent.last_heard, instance);
             kept.rank = Rank {
-                standing: Some(standing),
+                health: Some(health),
                 has_ip: true,
                 is_kept: true,
             };
@@ -108,13 +108,13 @@ fn candidate(
     let entry = found.entry;
     // Without an address, clients cannot reach it.
     let has_address = !found.addresses.is_empty() || found.host_name.is_some();
-    let standing = if has_address {
+    let health = if has_address {
         Standing::of(&found)
     } else {
         None
     };
     let rank = Rank {
-        standing,
+        health,
         has_ip: found.host_name.is_none(),
         is_kept: false,
     };

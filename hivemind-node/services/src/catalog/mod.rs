@@ -262,18 +262,14 @@ impl Catalog {
         // Proxies choose among the instances with an IP address, and DNS among all.
         let for_proxies: Tally = all()
             .filter(|(_, rank)| rank.has_ip)
-            .filter_map(|(_, rank)| rank.standing)
+            .filter_map(|(_, rank)| rank.health)
             .collect();
-        let for_dns: Tally = all().filter_map(|(_, rank)| rank.standing).collect();
+        let for_dns: Tally = all().filter_map(|(_, rank)| rank.health).collect();
         for (key, rank) in all() {
-            let is_served = rank.has_ip
-                && rank
-                    .standing
-                    .is_some_and(|standing| for_proxies.serves(standing));
-            let only_in_dns = !rank.has_ip
-                && rank
-                    .standing
-                    .is_some_and(|standing| for_dns.serves(standing));
+            let is_served =
+                rank.has_ip && rank.health.is_some_and(|health| for_proxies.serves(health));
+            let only_in_dns =
+                !rank.has_ip && rank.health.is_some_and(|health| for_dns.serves(health));
             let is_outdated = |known: &&Arc<ListedInstance>| {
                 known.detail.instance.served != is_served || known.only_in_dns != only_in_dns
             };
@@ -288,7 +284,7 @@ impl Catalog {
                 continue;
             };
             listed.only_in_dns = only_in_dns;
-            listed.kept = is_served && rank.is_kept && rank.standing.is_some_and(Standing::passes);
+            listed.kept = is_served && rank.is_kept && rank.health.is_some_and(Standing::passes);
             Arc::make_mut(&mut listed.detail).instance.served = is_served;
             Arc::make_mut(&mut listed.detail).reason = listed.reason();
             let listed = Arc::new(listed);
@@ -328,7 +324,7 @@ impl Catalog {
         let silent = self
             .ranks
             .iter()
-            .filter(|(_, rank)| rank.standing == Some(Standing::Silent));
+            .filter(|(_, rank)| rank.health == Some(Standing::Silent));
         let mut tags_by_service = BTreeMap::<&str, BTreeSet<&String>>::new();
         let mut services = BTreeSet::new();
         for listed in silent.filter_map(|(key, _)| self.with_down.get(key)) {
@@ -356,7 +352,7 @@ impl Catalog {
             .range(keys_of(service))
             .filter(|(_, listed)| listed.detail.instance.tags.contains(tag));
         tagged
-            .filter_map(|(key, _)| self.ranks.get(key)?.standing)
+            .filter_map(|(key, _)| self.ranks.get(key)?.health)
             .collect()
     }
 }
@@ -441,8 +437,8 @@ fn changed_nodes(old: &View, new: &View) -> BTreeSet<NodeId> {
             .failed()
             .filter(|node| old.has_failed(*node) != new.has_failed(*node)),
     );
-    if let Some(trials) = PortTrials::of(new) {
-        nodes.extend(trials.changed_hosts(PortTrials::of(old), new));
+    if let Some(probes) = PortTrials::of(new) {
+        nodes.extend(probes.changed_hosts(PortTrials::of(old), new));
     }
     for (_, _, neighborhood) in differences(before.neighborhoods(), after.neighborhoods()) {
         nodes.extend(

@@ -19,7 +19,7 @@ use ring::digest::{SHA256, digest};
 use tokio::time::{Instant, sleep};
 
 use super::message::SyslogMessage;
-use super::server_connection::{Receipt, ServerConnection};
+use super::server_connection::{AckStatus, ServerConnection};
 use super::settings::SyslogServer;
 use super::{Counters, METHOD, stream};
 
@@ -182,8 +182,8 @@ impl Forwarder {
             }
             if self.has_gap || !batch.is_empty() {
                 warning = match self.deliver(&batch, &mut connection, reader).await? {
-                    Receipt::Acknowledged => None,
-                    Receipt::Unknown(error) => Some(format!(
+                    AckStatus::Acknowledged => None,
+                    AckStatus::Unknown(error) => Some(format!(
                         "messages for the syslog server {name} are lost if its machine fails, because /proc/self/net cannot be read: {error}; mount /proc"
                     )),
                 };
@@ -201,7 +201,7 @@ impl Forwarder {
         batch: &[(Delivery, Arc<Record>)],
         connection: &mut ServerConnection,
         reader: &mut ConsumerReader,
-    ) -> io::Result<Receipt> {
+    ) -> io::Result<AckStatus> {
         let text = self.encode(batch);
         let mut sending = std::pin::pin!(connection.send(&text));
         let sent = tokio::select! {

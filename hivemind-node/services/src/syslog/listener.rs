@@ -178,7 +178,7 @@ impl Listener {
         }
     }
 
-    /// If messages were lost and there is room again, a message says how many.
+    /// If messages were lost and there is capacity again, a message says how many.
     fn report_lost(&mut self) {
         if self.lost > 0 {
             let notice = format!(

@@ -4,7 +4,7 @@
 //! newest event of the subject is the last one that this host knows. If an answer was lost, the
 //! number of the newest event therefore shows what was written.
 //!
-//! A batch is as large as one piece, so that each short contact of a slow link makes progress.
+//! A batch is as large as one chunk, so that each short contact of a slow link makes progress.
 
 use std::io;
 use std::num::NonZeroU32;

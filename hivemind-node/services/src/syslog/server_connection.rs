@@ -27,7 +27,7 @@ pub(super) struct ServerConnection {
 }
 
 /// What is known about bytes that were written.
-pub(super) enum Receipt {
+pub(super) enum AckStatus {
     /// The machine of the server has them all.
     Acknowledged,
     /// The send queue cannot be read.
@@ -53,7 +53,7 @@ impl ServerConnection {
     ///
     /// # Errors
     /// The server may have any part of them. The connection must not be used again.
-    pub(super) async fn send(&mut self, bytes: &[u8]) -> io::Result<Receipt> {
+    pub(super) async fn send(&mut self, bytes: &[u8]) -> io::Result<AckStatus> {
         let send = async {
             self.stream.write_all(bytes).await?;
             let mut pauses = PAUSES;
@@ -61,9 +61,9 @@ impl ServerConnection {
                 sleep(pauses.next_delay()).await;
                 let (local, remote) = self.addresses;
                 match spawn_blocking(move || send_queue(local, remote)).await? {
-                    Ok(Some(0)) => return Ok(Receipt::Acknowledged),
+                    Ok(Some(0)) => return Ok(AckStatus::Acknowledged),
                     Ok(_) => self.stream.take_error()?.map_or(Ok(()), Err)?,
-                    Err(error) => return Ok(Receipt::Unknown(error)),
+                    Err(error) => return Ok(AckStatus::Unknown(error)),
                 }
             }
         };

@@ -59,9 +59,9 @@ pub(super) fn candidates<'a>(
 /// Whether this node is the first candidate that runs.
 pub(super) fn is_delivered_here(hook: &WebHook, view: &View) -> bool {
     // Changes wait in their consumer until a restart is over. An alarm cannot wait.
-    let is_away = |node: NodeId| hook.is_for_problems() && view.is_restarting(node);
+    let is_restarting = |node: NodeId| hook.is_for_problems() && view.is_restarting(node);
     let runs = |node: NodeId| {
-        view.is_reachable(node) && !view.cluster_state.has_failed(node) && !is_away(node)
+        view.is_reachable(node) && !view.cluster_state.has_failed(node) && !is_restarting(node)
     };
     candidates(hook, view).find(|node| *node == view.node || runs(*node)) == Some(view.node)
 }

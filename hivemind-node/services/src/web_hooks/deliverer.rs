@@ -28,7 +28,7 @@ use super::assignment::{candidates, has_grant, is_delivered_here};
 use super::hook::WebHook;
 use super::problems::{Reporter, test_notification};
 use super::request::NotificationSender;
-use super::sender::Courier;
+use super::sender::HookSender;
 use super::shared::{DelivererSettings, DeliveryCounters, Shared};
 use super::worker::Worker;
 use super::{maintenance, table};
@@ -100,14 +100,14 @@ impl WebHookDeliveries {
                 hook.id()
             ));
         }
-        let mut courier = Courier::new(hook.clone(), node.clone(), Arc::clone(&self.0))
+        let mut sender = HookSender::new(hook.clone(), node.clone(), Arc::clone(&self.0))
             .ok_or("it has no valid endpoint")?;
         let region = node.region(RegionName::GLOBAL).without_copies();
-        courier
+        sender
             .load_secrets(&region, Consistency::Stale)
             .await
             .map_err(|error| error.to_string())?;
-        courier
+        sender
             .attempt(&test_notification(hook, node.wall_time()))
             .await
             .map_err(|error| error.to_string())
@@ -344,20 +344,20 @@ impl Deliverer {
         }
         self.workers.remove(key);
         let Some(hook) = hook else { return };
-        let Some(courier) = Courier::new(hook.clone(), self.node.clone(), Arc::clone(&self.shared))
+        let Some(sender) =
+            HookSender::new(hook.clone(), self.node.clone(), Arc::clone(&self.shared))
         else {
             return;
         };
         let (stop_sender, stop) = watch::channel(());
         let handle = WorkerHandle {
             _stop: stop_sender,
-            lasting_error: courier.lasting_error.subscribe(),
+            lasting_error: sender.lasting_error.subscribe(),
         };
         self.workers.insert(key.clone(), (hook.revision, handle));
         if let Some(filter) = hook.problem_filter() {
             self.tasks.spawn(
-                Reporter::new(hook.clone(), filter, self.node.clone(), courier)
-                    .run_supervised(stop),
+                Reporter::new(hook.clone(), filter, self.node.clone(), sender).run_supervised(stop),
             );
         } else {
             let worker = Worker::new(
@@ -365,7 +365,7 @@ impl Deliverer {
                 self.node.clone(),
                 view,
                 Arc::clone(&self.shared),
-                courier,
+                sender,
                 stop,
             );
             self.tasks.spawn(worker.run_supervised());

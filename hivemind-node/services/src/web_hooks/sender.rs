@@ -22,7 +22,7 @@ pub(super) const MIN_ATTEMPTS: u32 = 5;
 /// A receiver that needs longer than this is slow.
 const SLOW: Duration = Duration::from_secs(1);
 
-pub(super) struct Courier {
+pub(super) struct HookSender {
     hook: WebHook,
     node: NodeHandle,
     shared: Arc<Shared>,
@@ -36,7 +36,7 @@ pub(super) struct Courier {
     pub(super) lasting_error: watch::Sender<Option<String>>,
 }
 
-impl Courier {
+impl HookSender {
     /// `None`: the hook has no valid URL.
     pub(super) fn new(hook: WebHook, node: NodeHandle, shared: Arc<Shared>) -> Option<Self> {
         // The secrets complete the URL, and then its proof decides about loopback.
@@ -49,7 +49,7 @@ impl Courier {
             rules,
             connection: None,
         };
-        Some(Courier {
+        Some(HookSender {
             hook,
             node,
             shared,

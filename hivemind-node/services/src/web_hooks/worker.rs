@@ -20,7 +20,7 @@ use tokio::time::{Instant, sleep, timeout};
 
 use super::hook::WebHook;
 use super::request::{AttemptError, Notification};
-use super::sender::{Courier, MIN_ATTEMPTS};
+use super::sender::{HookSender, MIN_ATTEMPTS};
 use super::shared::Shared;
 use super::table;
 
@@ -39,7 +39,7 @@ const STOP_TIMEOUT: Duration = Duration::from_secs(2);
 
 pub(super) struct Worker {
     hook: WebHook,
-    courier: Courier,
+    sender: HookSender,
     /// Where the receiver can read what has changed.
     base_url: String,
     node: NodeHandle,
@@ -77,7 +77,7 @@ impl Worker {
         node: NodeHandle,
         view: &View,
         shared: Arc<Shared>,
-        courier: Courier,
+        sender: HookSender,
         stop: watch::Receiver<()>,
     ) -> Self {
         let origin = hook.origin();
@@ -97,7 +97,7 @@ impl Worker {
         let reader = region.consumer(table(), hook.consumer());
         Worker {
             hook,
-            courier,
+            sender,
             base_url,
             node,
             region,
@@ -171,13 +171,13 @@ impl Worker {
             Some(error) => {
                 self.refusals = self.refusals.saturating_add(1);
                 if self.refusals >= MIN_ATTEMPTS {
-                    self.courier
+                    self.sender
                         .lasting_error
                         .send_replace(Some(format!("its changes cannot be read: {error}")));
                 }
             }
             None if std::mem::take(&mut self.refusals) >= MIN_ATTEMPTS => {
-                drop(self.courier.lasting_error.send_replace(None))
+                drop(self.sender.lasting_error.send_replace(None))
             }
             None => {}
         }
@@ -228,7 +228,7 @@ impl Worker {
         } else {
             Consistency::Stale
         };
-        self.courier.load_secrets(&self.region, consistency).await
+        self.sender.load_secrets(&self.region, consistency).await
     }
 
     /// Makes the first attempt for a change before it is fetched.
@@ -331,14 +331,14 @@ impl Worker {
         };
         tokio::select! {
             _ = self.stop.changed() => Err(Stopped),
-            result = self.courier.attempt(&notification) => Ok(result),
+            result = self.sender.attempt(&notification) => Ok(result),
         }
     }
 
     /// Waits before the next attempt, or parks the hook.
     async fn on_failure(&mut self, Failure { error, change }: Failure) -> Result<(), Stopped> {
         let hook = self.hook.key();
-        tracing::debug!(%hook, failures = self.courier.failures, "a web-hook failed: {error}");
+        tracing::debug!(%hook, failures = self.sender.failures, "a web-hook failed: {error}");
         // The region knows it even if this node stops.
         let _ = self.reader.flush().await;
         let attempts = change.map_or(0, |(attempts, _)| attempts);
@@ -355,7 +355,7 @@ impl Worker {
         }
         self.pause(
             PAUSES
-                .delay_after(attempts.max(self.courier.failures))
+                .delay_after(attempts.max(self.sender.failures))
                 .max(error.retry_after()),
         )
         .await

@@ -13,12 +13,12 @@ use hivemind_core::wire::feature::HOSTS_2;
 use hivemind_core::wire::region::RegionName;
 
 use super::regions::RegionList;
-use super::sources::{ClusterFigures, region_voters, seems_to_run};
+use super::sources::{ClusterMetrics, region_voters, seems_to_run};
 use super::text::{MetricsText, labels};
 use super::{sites, system};
 use crate::conversions::state;
-use crate::state::member_metrics::{Limited, Ranked, ServiceFigures};
-use crate::state::scrape_cache::GroupFigures;
+use crate::state::member_metrics::{Limited, Ranked, ServiceMetrics};
+use crate::state::scrape_cache::GroupMetrics;
 
 #[derive(Clone)]
 struct DownHost {
@@ -36,7 +36,7 @@ impl Ranked for DownHost {
 
 pub(super) fn write(
     text: &mut MetricsText,
-    cluster: &ClusterFigures,
+    cluster: &ClusterMetrics,
     last_backup: Option<Timestamp>,
 ) {
     let view = &cluster.view;
@@ -60,7 +60,7 @@ pub(super) fn write(
     let disks = cluster
         .members
         .iter()
-        .filter_map(|(node, figures)| Some((view.member(*node)?.name.as_str(), figures.disk?)));
+        .filter_map(|(node, metrics)| Some((view.member(*node)?.name.as_str(), metrics.disk?)));
     system::write_disks(text, &disks.collect::<Vec<_>>());
     text.gauge(
         "hivemind_last_backup_timestamp_seconds",
@@ -83,7 +83,7 @@ pub(super) fn write(
     );
 }
 
-fn write_unknown(text: &mut MetricsText, cluster: &ClusterFigures, regions: &RegionList<'_>) {
+fn write_unknown(text: &mut MetricsText, cluster: &ClusterMetrics, regions: &RegionList<'_>) {
     let view = &cluster.view;
     let voters = region_voters(view);
     // A voter of the cluster is scraped itself, and a host that is down has its own alert.
@@ -128,7 +128,7 @@ fn write_unknown(text: &mut MetricsText, cluster: &ClusterFigures, regions: &Reg
 
 /// Without a quorum, no host is marked as failed. So the members that this voter cannot reach count
 /// too.
-fn down_hosts(cluster: &ClusterFigures) -> Limited<DownHost> {
+fn down_hosts(cluster: &ClusterMetrics) -> Limited<DownHost> {
     let view = &cluster.view;
     let is_ephemeral = |key| {
         cluster
@@ -181,7 +181,7 @@ fn write_hosts(text: &mut MetricsText, down: &Limited<DownHost>) {
     );
 }
 
-fn write_services(text: &mut MetricsText, services: &[ServiceFigures]) {
+fn write_services(text: &mut MetricsText, services: &[ServiceMetrics]) {
     let instances = services.iter().flat_map(|service| {
         let counts = [
             ("healthy", service.healthy),
@@ -305,7 +305,7 @@ fn label_of(group: &VoterGroup) -> &str {
     group.region.as_deref().unwrap_or("control plane")
 }
 
-fn write_groups(text: &mut MetricsText, view: &View, figures: &GroupFigures) {
+fn write_groups(text: &mut MetricsText, view: &View, metrics: &GroupMetrics) {
     // A new group has no quorum to lose. A group that waits after a recovery has data, so that is
     // an outage.
     let new = view
@@ -314,7 +314,7 @@ fn write_groups(text: &mut MetricsText, view: &View, figures: &GroupFigures) {
         .values()
         .filter(|region| !region.has_started && region.recovered_from.is_none());
     let waiting: Vec<&str> = new.map(|region| region.name.as_str()).collect();
-    let started: Vec<&VoterGroup> = figures
+    let started: Vec<&VoterGroup> = metrics
         .groups
         .iter()
         .filter(|group| !waiting.contains(&label_of(group)))
@@ -323,7 +323,7 @@ fn write_groups(text: &mut MetricsText, view: &View, figures: &GroupFigures) {
         let content = match &group.region {
             None => "membership",
             Some(name)
-                if figures
+                if metrics
                     .state_machines
                     .iter()
                     .any(|machine| machine.name == *name) =>
@@ -370,10 +370,10 @@ mod tests {
 
     #[test]
     fn the_limits_keep_the_lost_service_and_the_lasting_host() {
-        let service = |number| ServiceFigures {
+        let service = |number| ServiceMetrics {
             name: format!("s\"{number}"),
             is_lost: number == 2_999,
-            ..ServiceFigures::default()
+            ..ServiceMetrics::default()
         };
         let of_member = Limited {
             items: (0..3_000).map(service).collect(),

@@ -28,12 +28,12 @@ use crate::client_addr::ClientAddr;
 use crate::conversions::state;
 use crate::expiry::{self, Kind};
 use crate::operation::openapi::VERSION;
-use crate::operation::{Expert, Operation, Route};
+use crate::operation::{Operation, Responder, Route};
 use crate::request::context::RequestContext;
 use crate::request::response;
 use crate::state::{AppState, member_metrics};
 use regions::RegionList;
-use sources::{ClusterFigures, MACHINE_TIMEOUT};
+use sources::{ClusterMetrics, MACHINE_TIMEOUT};
 use text::{MetricsText, labels};
 
 const METRICS_TYPE: &str = "text/plain; version=0.0.4; charset=utf-8";
@@ -62,11 +62,11 @@ pub(crate) const MEMBER_ROUTES: &[Route] = &[Operation::text(
     "Figures for a voter",
     "application/json",
 )
-.expert(Expert::KnowsConfigs)
-.handled_by(|request| Box::pin(figures_for_voter(request)))];
+.responder(Responder::KnowsConfigs)
+.handled_by(|request| Box::pin(metrics_for_voter(request)))];
 
-/// The figures name streams for which other members may have no grant.
-async fn figures_for_voter(request: &RequestContext) -> Result<Response, ApiError> {
+/// The metrics name streams for which other members may have no grant.
+async fn metrics_for_voter(request: &RequestContext) -> Result<Response, ApiError> {
     let view = request.view()?;
     if let ClientAddr::Member(peer) = request.client
         && let Some(key) = request.app.handle.tunnel_client(peer)
@@ -76,7 +76,7 @@ async fn figures_for_voter(request: &RequestContext) -> Result<Response, ApiErro
             .is_some_and(|member| view.cluster_state.is_voter(member.node))
     {
         return Ok(response::json(
-            &sources::own_figures(&request.app, &view).await,
+            &sources::own_metrics(&request.app, &view).await,
         ));
     }
     Err(ApiError::new(
@@ -155,10 +155,10 @@ async fn cluster_or_own_part(text: &mut MetricsText, app: &Arc<AppState>, host: 
         u8::from(view.is_some()),
     );
     if let Some(view) = view {
-        let figures = ClusterFigures::collect(app, view).await;
-        cluster::write(text, &figures, app.last_backup.get(app.handle.wall_time()));
+        let metrics = ClusterMetrics::collect(app, view).await;
+        cluster::write(text, &metrics, app.last_backup.get(app.handle.wall_time()));
     } else {
-        let own = sources::node_figures(app).await;
+        let own = sources::node_metrics(app).await;
         RegionList::new(
             own.regions
                 .iter()

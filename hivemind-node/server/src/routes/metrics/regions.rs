@@ -6,19 +6,19 @@ use hivemind_core::machine::Machine;
 use hivemind_runtime::CopyStatus;
 
 use super::text::{MetricsText, labels};
-use crate::state::member_metrics::{ConsumerFigures, Limited, RegionFigures, StreamFigures};
+use crate::state::member_metrics::{ConsumerMetrics, Limited, RegionMetrics, StreamMetrics};
 
 type CopyMetric = fn(&CopyStatus) -> u64;
 
 /// The regions of a scrape. The limits of streams and consumers apply to all of them together.
 pub(super) struct RegionList<'a> {
-    regions: BTreeMap<&'a str, &'a RegionFigures>,
-    pub(super) streams: Limited<StreamFigures>,
-    pub(super) consumers: Limited<ConsumerFigures>,
+    regions: BTreeMap<&'a str, &'a RegionMetrics>,
+    pub(super) streams: Limited<StreamMetrics>,
+    pub(super) consumers: Limited<ConsumerMetrics>,
 }
 
 impl<'a> RegionList<'a> {
-    pub(super) fn new(regions: BTreeMap<&'a str, &'a RegionFigures>) -> Self {
+    pub(super) fn new(regions: BTreeMap<&'a str, &'a RegionMetrics>) -> Self {
         let streams: Vec<_> = regions.values().map(|region| &region.streams).collect();
         let consumers: Vec<_> = regions.values().map(|region| &region.consumers).collect();
         RegionList {
@@ -49,7 +49,7 @@ impl<'a> RegionList<'a> {
     }
 
     fn write_regions(&self, text: &mut MetricsText) {
-        let mut gauge = |name, help, value: fn(&RegionFigures) -> u64| {
+        let mut gauge = |name, help, value: fn(&RegionMetrics) -> u64| {
             text.gauges(
                 name,
                 help,
@@ -97,10 +97,10 @@ impl<'a> RegionList<'a> {
     }
 
     fn write_streams(&self, text: &mut MetricsText) {
-        let labels_of = |stream: &StreamFigures| {
+        let labels_of = |stream: &StreamMetrics| {
             labels(&[("region", &stream.region), ("stream", &stream.name)])
         };
-        let mut gauge = |name, help, value: fn(&StreamFigures) -> u64| {
+        let mut gauge = |name, help, value: fn(&StreamMetrics) -> u64| {
             text.gauges(
                 name,
                 help,
@@ -123,14 +123,14 @@ impl<'a> RegionList<'a> {
     }
 
     fn write_consumers(&self, text: &mut MetricsText) {
-        let labels_of = |one: &ConsumerFigures| {
+        let labels_of = |one: &ConsumerMetrics| {
             labels(&[
                 ("region", &one.region),
                 ("stream", &one.stream),
                 ("consumer", &one.name),
             ])
         };
-        let mut metric = |name, kind, help, value: fn(&ConsumerFigures) -> u64| {
+        let mut metric = |name, kind, help, value: fn(&ConsumerMetrics) -> u64| {
             text.family(
                 name,
                 kind,

@@ -12,14 +12,14 @@ use crate::state::member_metrics::{Limited, Ranked};
 
 /// The numbers of a site's hosts.
 #[derive(Clone, Default)]
-pub(super) struct SiteFigures {
+pub(super) struct SiteMetrics {
     name: String,
     up: usize,
     cut_off: usize,
     down: usize,
 }
 
-impl Ranked for SiteFigures {
+impl Ranked for SiteMetrics {
     const LIMIT: usize = 2_000;
 
     fn rank(&self) -> impl Ord + use<> {
@@ -27,13 +27,13 @@ impl Ranked for SiteFigures {
     }
 }
 
-pub(super) fn count_hosts(view: &View) -> Limited<SiteFigures> {
+pub(super) fn count_hosts(view: &View) -> Limited<SiteMetrics> {
     let mut sites = BTreeMap::new();
     for host in view.cluster_state.hosts() {
         let Some(name) = host.site() else { continue };
-        let site = sites.entry(name).or_insert_with(|| SiteFigures {
+        let site = sites.entry(name).or_insert_with(|| SiteMetrics {
             name: name.to_owned(),
-            ..SiteFigures::default()
+            ..SiteMetrics::default()
         });
         if state(view, host.node) != MemberState::Unreachable {
             site.up += 1;
@@ -46,7 +46,7 @@ pub(super) fn count_hosts(view: &View) -> Limited<SiteFigures> {
     Limited::new(sites.into_values().collect())
 }
 
-pub(super) fn write_hosts(text: &mut MetricsText, sites: &[SiteFigures]) {
+pub(super) fn write_hosts(text: &mut MetricsText, sites: &[SiteMetrics]) {
     let hosts = sites.iter().flat_map(|site| {
         let counts = [
             ("up", site.up),

@@ -1,4 +1,4 @@
-//! Collects the figures for a scrape. A voter also asks other members.
+//! Collects the metrics for a scrape. A voter also asks other members.
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, PoisonError};
@@ -16,43 +16,44 @@ use imbl::OrdMap;
 use tokio::time::timeout;
 
 use crate::conversions::state;
-use crate::operation::Expert;
-use crate::peers::forwarding::{experts, get_from};
+use crate::operation::Responder;
+use crate::peers::forwarding::get_from;
+use crate::peers::selection::responders;
 use crate::routes::fault_tolerance::Survey;
 use crate::state::AppState;
-use crate::state::member_metrics::{Limited, MemberFigures, PATH, RegionFigures, ServiceFigures};
-use crate::state::scrape_cache::{GroupFigures, Inquiry};
+use crate::state::member_metrics::{Limited, MemberMetrics, PATH, RegionMetrics, ServiceMetrics};
+use crate::state::scrape_cache::{CachedFetch, GroupMetrics};
 
 /// A busy state machine must not delay the other metrics for longer.
 pub(super) const MACHINE_TIMEOUT: Duration = Duration::from_secs(1);
 /// A voter that does not know the services asks this many members, so that one of them may fail.
 const SERVICE_SOURCES: usize = 2;
-/// The figures of a member with all regions need less.
+/// The metrics of a member with all regions need less.
 const MAX_BYTES: usize = 8 << 20;
 
-/// The figures of this node, without services.
-pub(super) async fn node_figures(app: &AppState) -> MemberFigures {
+/// The metrics of this node, without services.
+pub(super) async fn node_metrics(app: &AppState) -> MemberMetrics {
     let copies = timeout(MACHINE_TIMEOUT, app.handle.region_copies())
         .await
         .unwrap_or_default();
-    MemberFigures {
+    MemberMetrics {
         disk: app.handle.measurements().disk(),
         last_backup: app.last_backup.get(app.handle.wall_time()),
         regions: copies
             .iter()
-            .map(|copy| (copy.name.clone(), RegionFigures::of(copy)))
+            .map(|copy| (copy.name.clone(), RegionMetrics::of(copy)))
             .collect(),
         services: None,
     }
 }
 
 /// All that this node knows for the metrics of the cluster.
-pub(super) async fn own_figures(app: &AppState, view: &View) -> MemberFigures {
-    let mut figures = node_figures(app).await;
+pub(super) async fn own_metrics(app: &AppState, view: &View) -> MemberMetrics {
+    let mut metrics = node_metrics(app).await;
     if knows_services(view) {
-        figures.services = app.catalog.current().as_ref().map(ServiceFigures::all);
+        metrics.services = app.catalog.current().as_ref().map(ServiceMetrics::all);
     }
-    figures
+    metrics
 }
 
 fn reads_services(member: &MemberInfo) -> bool {
@@ -92,31 +93,31 @@ pub(super) fn region_voters(view: &View) -> BTreeMap<&str, Vec<NodeId>> {
 }
 
 /// What a voter has found out. `None` stands for no answer.
-pub(super) struct ClusterFigures {
+pub(super) struct ClusterMetrics {
     pub(super) view: Arc<View>,
     pub(super) ephemeral_hosts: Option<OrdMap<PublicKey, Duration>>,
-    pub(super) groups: Option<Arc<GroupFigures>>,
+    pub(super) groups: Option<Arc<GroupMetrics>>,
     pub(super) problems: Option<Arc<ProblemList>>,
     /// This node, and then the members that have answered.
-    pub(super) members: Vec<(NodeId, Arc<MemberFigures>)>,
+    pub(super) members: Vec<(NodeId, Arc<MemberMetrics>)>,
 }
 
-impl ClusterFigures {
-    /// All questions run at the same time, so this waits for at most a second.
+impl ClusterMetrics {
+    /// All requests run at the same time, so this waits for at most a second.
     pub(super) async fn collect(app: &Arc<AppState>, view: Arc<View>) -> Self {
-        start(app, &app.inquiries.groups, |app| async move {
+        start(app, &app.scrape_cache.groups, |app| async move {
             let survey = Survey::of_node(&app).await.ok()?;
-            Some(GroupFigures {
+            Some(GroupMetrics {
                 groups: survey.groups(),
                 state_machines: survey.state_machines(),
             })
         });
-        start(app, &app.inquiries.problems, |app| async move {
+        start(app, &app.scrape_cache.problems, |app| async move {
             app.handle.problem_list().await
         });
         let asked = choose_members(app, &view);
-        for (&node, inquiry) in &asked {
-            start(app, inquiry, move |app| fetch(app, node));
+        for (&node, cached) in &asked {
+            start(app, cached, move |app| fetch(app, node));
         }
         let ephemeral = async {
             timeout(
@@ -128,14 +129,14 @@ impl ClusterFigures {
             .ok()?
             .ok()?
         };
-        let (own, ephemeral_hosts) = tokio::join!(own_figures(app, &view), ephemeral);
+        let (own, ephemeral_hosts) = tokio::join!(own_metrics(app, &view), ephemeral);
         let mut members = vec![(view.node, Arc::new(own))];
-        for (node, inquiry) in asked {
-            members.extend(inquiry.answer().await.map(|figures| (node, figures)));
+        for (node, cached) in asked {
+            members.extend(cached.answer().await.map(|metrics| (node, metrics)));
         }
-        let groups = app.inquiries.groups.answer().await;
-        let problems = app.inquiries.problems.answer().await;
-        ClusterFigures {
+        let groups = app.scrape_cache.groups.answer().await;
+        let problems = app.scrape_cache.problems.answer().await;
+        ClusterMetrics {
             view,
             ephemeral_hosts,
             groups,
@@ -144,18 +145,18 @@ impl ClusterFigures {
         }
     }
 
-    pub(super) fn services(&self) -> Option<&Limited<ServiceFigures>> {
+    pub(super) fn services(&self) -> Option<&Limited<ServiceMetrics>> {
         let readers = self
             .members
             .iter()
             .filter(|(node, _)| self.view.member(*node).is_some_and(reads_services));
         readers
-            .filter_map(|(_, figures)| figures.services.as_ref())
+            .filter_map(|(_, metrics)| metrics.services.as_ref())
             .next()
     }
 
     /// The own copy of each region, or else the newest one among its voters.
-    pub(super) fn regions(&self) -> BTreeMap<&str, &RegionFigures> {
+    pub(super) fn regions(&self) -> BTreeMap<&str, &RegionMetrics> {
         let (_, own) = &self.members[0];
         let mut regions: BTreeMap<_, _> = own
             .regions
@@ -168,7 +169,7 @@ impl ClusterFigures {
                 .iter()
                 .filter(|(node, _)| voters.contains(node));
             let copies = answers
-                .filter_map(|(_, figures)| figures.regions.get(name))
+                .filter_map(|(_, metrics)| metrics.regions.get(name))
                 .filter(|copy| copy.is_only_about(name));
             if let Some(newest) = copies.max_by_key(|copy| copy.revision) {
                 regions.entry(name).or_insert(newest);
@@ -179,13 +180,16 @@ impl ClusterFigures {
 }
 
 /// The running voters of all regions, and members with the services if this node lacks them.
-fn choose_members(app: &AppState, view: &View) -> BTreeMap<NodeId, Arc<Inquiry<MemberFigures>>> {
-    let mut inquiries = app
-        .inquiries
+fn choose_members(
+    app: &AppState,
+    view: &View,
+) -> BTreeMap<NodeId, Arc<CachedFetch<MemberMetrics>>> {
+    let mut fetches = app
+        .scrape_cache
         .members
         .lock()
         .unwrap_or_else(PoisonError::into_inner);
-    inquiries.retain(|node, _| view.cluster_state.is_member(*node));
+    fetches.retain(|node, _| view.cluster_state.is_member(*node));
     let can_answer = |node: &NodeId| {
         *node != view.node && seems_to_run(view, *node) && !view.cluster_state.is_behind_nat(*node)
     };
@@ -195,7 +199,7 @@ fn choose_members(app: &AppState, view: &View) -> BTreeMap<NodeId, Arc<Inquiry<M
         .filter(can_answer)
         .collect();
     if !knows_services(view) {
-        let readers = experts(Expert::KnowsConfigs, view)
+        let readers = responders(Responder::KnowsConfigs, view)
             .into_iter()
             .filter(|member| reads_services(member));
         let mut readers: Vec<NodeId> = readers
@@ -204,25 +208,25 @@ fn choose_members(app: &AppState, view: &View) -> BTreeMap<NodeId, Arc<Inquiry<M
             .collect();
         // A member that could not help goes to the end of the queue.
         readers.sort_by_cached_key(|node| {
-            inquiries
+            fetches
                 .get(node)?
-                .failed_at(|figures| figures.services.is_some())
+                .failed_at(|metrics| metrics.services.is_some())
         });
         chosen.extend(readers.into_iter().take(SERVICE_SOURCES));
     }
     chosen
         .into_iter()
-        .map(|node| (node, Arc::clone(inquiries.entry(node).or_default())))
+        .map(|node| (node, Arc::clone(fetches.entry(node).or_default())))
         .collect()
 }
 
-fn start<T, F>(app: &Arc<AppState>, inquiry: &Inquiry<T>, ask: impl FnOnce(Arc<AppState>) -> F)
+fn start<T, F>(app: &Arc<AppState>, cached: &CachedFetch<T>, ask: impl FnOnce(Arc<AppState>) -> F)
 where
     T: Send + Sync + 'static,
     F: Future<Output = Option<T>> + Send + 'static,
 {
     // Boxed, because each layer around it would copy the state of a handshake.
-    let Some(attempt) = inquiry.begin(Box::pin(ask(Arc::clone(app)))) else {
+    let Some(attempt) = cached.begin(Box::pin(ask(Arc::clone(app)))) else {
         return;
     };
     let mut shutdown = app.shutdown.clone();
@@ -235,16 +239,16 @@ where
     });
 }
 
-async fn fetch(app: Arc<AppState>, node: NodeId) -> Option<MemberFigures> {
+async fn fetch(app: Arc<AppState>, node: NodeId) -> Option<MemberMetrics> {
     let view = app.handle.view()?;
     let member = view.member(node)?;
-    let figures: MemberFigures = get_from(&app.handle, member, PATH, MAX_BYTES).await?;
-    if let Some(time) = figures
+    let metrics: MemberMetrics = get_from(&app.handle, member, PATH, MAX_BYTES).await?;
+    if let Some(time) = metrics
         .last_backup
         .filter(|_| view.cluster_state.is_voter(node))
     {
         // If the disk fails, the other voter still has the time.
         let _ = app.last_backup.advance(time, app.handle.wall_time()).await;
     }
-    Some(figures)
+    Some(metrics)
 }

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use hivemind_api::model::ApiErrorKind;
 use hivemind_client::internal::{
-    FencedTransaction, Requests as _, Waiter, Wanted, has_lines, requests,
+    FencedTransaction, Requests as _, Waiter, Wanted, has_wait_queues, requests,
 };
 use hivemind_client::later::{
     Condition, EntryQuery, Failure, Outcome, SessionId, Step, Transaction, Value,
@@ -30,23 +30,24 @@ pub(super) async fn transact(
         Some(refusal) => refusal,
         None => run(region, keys, fenced).await?,
     };
-    let mut place: Option<(&str, Waiter)> = None;
+    let mut queued: Option<(&str, Waiter)> = None;
     while !region.request.options.wait.is_zero()
         && let Some((key, session)) = taken_key(transaction, &outcome)
     {
         let continues = if region.client.was_repeated() {
             // An earlier request with this `Idempotency-Key` may have made further attempts.
             true
-        } else if has_lines(&region.client) && !matches!(outcome.failures[0], (_, Failure::Delayed))
+        } else if has_wait_queues(&region.client)
+            && !matches!(outcome.failures[0], (_, Failure::Delayed))
         {
             // The transaction may acquire several keys.
-            place.take_if(|(awaited, _)| *awaited != key);
+            queued.take_if(|(awaited, _)| *awaited != key);
             let wanted = Wanted::Unheld {
                 table: transaction.table.clone(),
                 key: Subject::new(key).map_err(bad_path)?,
             };
             let id = region.waiter_id(&session.to_string());
-            let (_, waiter) = place
+            let (_, waiter) = queued
                 .get_or_insert_with(|| (key, Waiter::resume(&region.client, wanted, id, None)));
             Box::pin(waiting.until_turn(region.request, waiter)).await?
         } else {
@@ -75,8 +76,8 @@ pub(super) async fn transact(
         outcome = next;
     }
     // The next request of the session continues there.
-    if let Some((_, waiter)) = place {
-        waiter.keep_place();
+    if let Some((_, waiter)) = queued {
+        waiter.detach();
     }
     Ok(outcome)
 }
@@ -98,11 +99,11 @@ async fn foreseen_refusal(
     if !may_wait
         || region.client.retry().is_some()
         || fenced.has_locks()
-        || !has_lines(&region.client)
+        || !has_wait_queues(&region.client)
     {
         return Ok(None);
     }
-    let trial = requests::ReadTransaction {
+    let probe = requests::ReadTransaction {
         transaction: Transaction {
             returns_keys: false,
             ..fenced.keys.clone()
@@ -110,7 +111,7 @@ async fn foreseen_refusal(
     };
     match region
         .in_time(
-            keys.read(trial, Consistency::Latest),
+            keys.read(probe, Consistency::Latest),
             ClientError::Unavailable,
         )
         .await
@@ -140,8 +141,8 @@ async fn run(
 /// The key for which a transaction can wait, and its session: its first failure is that it cannot
 /// acquire it yet.
 fn taken_key<'a>(transaction: &'a Transaction, outcome: &Outcome) -> Option<(&'a str, SessionId)> {
-    let (place, failure) = outcome.failures.first()?;
-    let (key, step) = transaction.steps.get(usize::from(*place))?;
+    let (index, failure) = outcome.failures.first()?;
+    let (key, step) = transaction.steps.get(usize::from(*index))?;
     match (step, failure) {
         (Step::Acquire(_, session), Failure::Holder(_) | Failure::Delayed) => {
             Some((key.as_str(), *session))

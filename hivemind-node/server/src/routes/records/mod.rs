@@ -192,7 +192,7 @@ impl<'a> RegionAccess<'a> {
         let read = timeouts::wait_for(&self.request.app, self.unless_offline(consistency, read));
         // The number of connections limits the memory of request bodies.
         let page = if self.request.body.is_empty() {
-            self.request.wait_aside(read).await
+            self.request.wait_yielding_slot(read).await
         } else {
             read.await
         };
@@ -209,8 +209,8 @@ impl<'a> RegionAccess<'a> {
         ])
     }
 
-    /// Joins a line without waiting. Returns whether the turn has come already.
-    pub(super) async fn join_line(&self, waiter: &mut Waiter) -> Result<bool, ApiError> {
+    /// Joins a wait queue without waiting. Returns whether the turn has come already.
+    pub(super) async fn join_wait_queue(&self, waiter: &mut Waiter) -> Result<bool, ApiError> {
         self.in_time(waiter.ask(false), ClientError::Unavailable)
             .await
     }
@@ -441,8 +441,8 @@ impl<'a> RegionAccess<'a> {
     /// `records-3`. `None` without an `Idempotency-Key`.
     pub(super) fn batch_of(&self, stream: &StreamName, records: &[NewRecord]) -> Option<u128> {
         let key = idempotency_key(&self.request.headers).ok()??;
-        // The region takes no such id from this client. The receipt of its request, which belongs
-        // to its sender, prevents a second write.
+        // The region takes no such id from this client. The idempotency record of its request,
+        // which belongs to its sender, prevents a second write.
         if self.client.retry().is_some() && self.only_appends_to(stream) {
             return None;
         }

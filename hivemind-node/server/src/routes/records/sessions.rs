@@ -381,7 +381,7 @@ async fn transact(request: &RequestContext, query: &TableQuery) -> Result<Respon
     let (keys, region) = clients(request)?;
     let TransactionBody { steps } = request.body()?;
     let mut transaction = FencedTransaction::new(query.table.clone());
-    for (place, step) in steps.into_iter().enumerate() {
+    for (index, step) in steps.into_iter().enumerate() {
         // Programs repeat a transaction after a conflict, so an invalid step must not look like
         // one.
         if let Err(reason) = add_step(&mut transaction, step) {
@@ -389,7 +389,7 @@ async fn transact(request: &RequestContext, query: &TableQuery) -> Result<Respon
                 ApiErrorKind::BadRequest,
                 format!(
                     "step {} is invalid, so nothing was changed: {reason}",
-                    place + 1
+                    index + 1
                 ),
             ));
         }

@@ -35,7 +35,7 @@ impl Waiting {
         };
         if !wait.is_zero() {
             request.slot.become_stream(&request.app, request.client)?;
-            // Boxed, because thousands of requests would keep the room for its state while they
+            // Boxed, because thousands of requests would keep the memory for its state while they
             // wait.
             waiting.has_unknown_position =
                 waiting.wait_for(request, Box::pin(is_known)).await == Some(false);
@@ -127,7 +127,7 @@ impl Waiting {
         .is_some()
     }
 
-    /// Waits in a line until the turn has come. Returns `false` if the time is over.
+    /// Waits in a wait queue until the turn has come. Returns `false` if the time is over.
     pub(crate) async fn until_turn(
         &self,
         request: &RequestContext,

@@ -24,7 +24,7 @@ use tokio::time::timeout;
 use super::region_recovery::refuse_entry_panic;
 use crate::api_error::ApiError;
 use crate::limits::response_budget::{MAX_RESERVATION, Reservation, SMALL_RESPONSE};
-use crate::operation::{Expert, Method, Operation, Route};
+use crate::operation::{Method, Operation, Responder, Route};
 use crate::request::body::ChannelBody;
 use crate::request::context::{RequestContext, bad_body};
 use crate::request::response;
@@ -49,7 +49,7 @@ pub(crate) const ROUTES: &[Route] = &[
     .right(Right::Admin)
     .optional_json::<BackupOptions>()
     .problems(&[BadBody, MediaType, TooSlow, Conflict, Unavailable, NoQuorum])
-    .expert(Expert::Voter)
+    .responder(Responder::Voter)
     .handled_by(|request| Box::pin(create_backup(request))),
     Operation::voter_change::<BackupNote>(
         "/api/v1/backup/saved",

@@ -19,7 +19,7 @@ use super::backup::{BACKUP_TIMEOUT, BACKUP_TYPE, respond_with};
 use super::region_recovery::{continue_region, copies_of_voters};
 use crate::api_error::ApiError;
 use crate::limits::response_budget::MAX_RESERVATION;
-use crate::operation::{Expert, Method, Operation, Route};
+use crate::operation::{Method, Operation, Responder, Route};
 use crate::request::context::{RequestContext, bad_body};
 use crate::routes::regions::{REGION_NAME, find, region_name};
 
@@ -43,7 +43,7 @@ pub(crate) const ROUTES: &[Route] = &[
         Unavailable,
         NoQuorum,
     ])
-    .expert(Expert::Voter)
+    .responder(Responder::Voter)
     .handled_by(|request| Box::pin(create_backup(request))),
     Operation::change::<StoredBackupPiece>(
         "/api/v1/regions/{region}/upload",
@@ -127,12 +127,12 @@ async fn upload(request: &RequestContext) -> Result<Response, ApiError> {
         return Err(bad_body("the piece is empty, or ends beyond `size`"));
     }
     let view = request.view()?;
-    let piece = Piece {
+    let chunk = Piece {
         size,
         offset,
         bytes: bytes.into(),
     };
-    add_to_upload(&request.app.handle, created_name(request)?, piece)
+    add_to_upload(&request.app.handle, created_name(request)?, chunk)
         .await
         .map_err(api_error)?;
     request.respond(&view, &StoredBackupPiece { next })

@@ -312,7 +312,7 @@ fn other_hosts<'a>(state: &'a ClusterState, own: &NodeName) -> Vec<&'a MemberInf
 }
 
 /// What the members of the first release have of the current Raft group of a region. They do not
-/// know the question for all copies.
+/// know the request for all copies.
 async fn copies_of_released_hosts(
     request: &RequestContext,
     view: &View,

@@ -1,19 +1,19 @@
-//! Acquires a lease for one request. A request that may wait stands in the line for the lease, and
-//! writes only in its turn.
+//! Acquires a lease for one request. A request that may wait joins the wait queue for the lease,
+//! and writes only in its turn.
 
 use std::sync::Arc;
 
 use hivemind_api::internal::LockName;
 use hivemind_api::model::ApiErrorKind;
 use hivemind_api::registry::EntryName;
-use hivemind_client::internal::{Query, Waiter, Wanted, has_lines};
+use hivemind_client::internal::{Query, Waiter, Wanted, has_wait_queues};
 use hivemind_client::routes;
 use hivemind_core::regions::{NewRecord, Record, Revision, SubjectFilter};
 
 use super::{RegistryAccess, holder, none_without_table, not_written};
 use crate::api_error::ApiError;
 use crate::routes::records::{RegionAccess, Waiting, bad_path};
-use crate::state::parked_waiters::KeptPlace;
+use crate::state::parked_waiters::ParkedWaiter;
 
 fn lease_filter(service: &LockName) -> Result<SubjectFilter, ApiError> {
     SubjectFilter::new(service.lease_key().as_str()).map_err(bad_path)
@@ -66,7 +66,7 @@ impl Contender<'_> {
             return self.attempt().await;
         }
         let waiting = Waiting::start(request, async { true }).await?;
-        if !has_lines(&region.client) {
+        if !has_wait_queues(&region.client) {
             return Box::pin(self.attempt_after_each_change(&waiting)).await;
         }
 
@@ -75,20 +75,20 @@ impl Contender<'_> {
             table: table.clone(),
             key: self.service.lease_key(),
         };
-        let mut waiter = match request.app.kept_places.take(owner) {
-            Some(place) => Waiter::resume(&region.client, wanted, place.waiter, Some(place.ticket)),
+        let mut waiter = match request.app.parked_waiters.take(owner) {
+            Some(parked) => Waiter::resume(&region.client, wanted, parked.id, Some(parked.ticket)),
             None => Waiter::new(&region.client, wanted),
         };
         let result = Box::pin(self.attempt_in_turn(&waiting, &mut waiter)).await;
         if result.is_err()
             && let Some(ticket) = waiter.ticket()
         {
-            request.app.kept_places.keep(KeptPlace {
+            request.app.parked_waiters.park(ParkedWaiter {
                 owner,
-                waiter: waiter.id(),
+                id: waiter.id(),
                 ticket,
             });
-            waiter.keep_place();
+            waiter.detach();
         }
         result
     }
@@ -101,7 +101,7 @@ impl Contender<'_> {
         let RegistryAccess {
             request, region, ..
         } = self.registry;
-        if region.join_line(waiter).await?
+        if region.join_wait_queue(waiter).await?
             && let Some(token) = self.attempt_if_free().await?
         {
             return Ok(token);
@@ -149,8 +149,8 @@ impl Contender<'_> {
         if lease.and_then(holder).as_deref() != Some(self.host.as_str()) {
             return Ok(None);
         }
-        // The question is not a step of the request. A repetition would get its receipt in place of
-        // an attempt.
+        // This query is not a step of the request. A repetition would get its idempotency record in
+        // place of an attempt.
         let mut region = RegionAccess::new(self.registry.request);
         region.client = region.client.with_retry(None);
         match region

@@ -8,7 +8,7 @@ use hivemind_api::internal::{LockName, LockTurn};
 use hivemind_api::model::{ApiErrorKind, Lease, LeaseBody, Written};
 use hivemind_api::registry::{EntryName, JsonObject};
 use hivemind_client::ClientError;
-use hivemind_client::internal::{Ticket, Waiter, Wanted, has_lines, requests};
+use hivemind_client::internal::{Ticket, Waiter, Wanted, has_wait_queues, requests};
 use hivemind_core::regions::{NewRecord, Record, Revision};
 use hivemind_core::wire::access::Right;
 
@@ -242,7 +242,7 @@ async fn turn(request: &RequestContext, query: &TurnQuery) -> Result<Response, A
     };
     // A node that is not a member yet cannot know whether there are lines.
     request.view()?;
-    if !has_lines(&region.client) {
+    if !has_wait_queues(&region.client) {
         let detail = "lines do not work during an upgrade, or from a ship to a region ashore; acquire the lease with the parameter `wait`";
         return Err(ApiError::new(ApiErrorKind::Conflict, detail));
     }
@@ -256,8 +256,8 @@ async fn turn(request: &RequestContext, query: &TurnQuery) -> Result<Response, A
         None => Waiter::new(&region.client, wanted),
     };
     let waiting = Waiting::start(request, async { true }).await?;
-    let has_come =
-        region.join_line(&mut waiter).await? || waiting.until_turn(request, &mut waiter).await?;
+    let has_come = region.join_wait_queue(&mut waiter).await?
+        || waiting.until_turn(request, &mut waiter).await?;
     if !has_come && !request.options.wait.is_zero() {
         // A voter that is cut off has no news either. There, this read fails, and the client goes
         // to another node.
@@ -266,7 +266,7 @@ async fn turn(request: &RequestContext, query: &TurnQuery) -> Result<Response, A
     let Ticket(ticket) = waiter.ticket().expect("each answer has a ticket");
     // Without a name, no later request can continue the wait.
     if query.waiter.is_some() {
-        waiter.keep_place();
+        waiter.detach();
     }
     Ok(response::json(&LockTurn { has_come, ticket }))
 }

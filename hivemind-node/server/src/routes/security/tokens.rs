@@ -23,7 +23,7 @@ use hivemind_runtime::enroll::JoinToken;
 use tokio::time::timeout_at;
 
 use crate::api_error::ApiError;
-use crate::operation::{Expert, Operation, PARTIAL_LIST_PROBLEMS, ResponseBody, Route};
+use crate::operation::{Operation, PARTIAL_LIST_PROBLEMS, Responder, ResponseBody, Route};
 use crate::query::parameter::{Parameter, Rule};
 use crate::request::context::{RequestContext, bad_body};
 use crate::routes::changes::{
@@ -50,7 +50,7 @@ pub(crate) const ROUTES: &[Route] = &[
     )
     .right(Right::Admin)
     .problems(PARTIAL_LIST_PROBLEMS)
-    .expert(Expert::Voter)
+    .responder(Responder::Voter)
     .handled_by(|request| Box::pin(tokens(request))),
     Operation::voter_change::<NewToken>(
         "/api/v1/tokens",

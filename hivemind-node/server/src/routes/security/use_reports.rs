@@ -7,7 +7,7 @@ use serde_json::Value;
 
 use crate::api_error::ApiError;
 use crate::client_addr::ClientAddr;
-use crate::operation::{Expert, Method, Operation, Route};
+use crate::operation::{Method, Operation, Responder, Route};
 use crate::peers::use_reports::PATH;
 use crate::request::context::RequestContext;
 use crate::request::response;
@@ -19,7 +19,7 @@ pub(crate) const ROUTES: &[Route] = &[Operation::text(
     "application/json",
 )
 .method(Method::Post)
-.expert(Expert::Voter)
+.responder(Responder::Voter)
 .batch_json::<Value>()
 .handled_by(|request| Box::pin(receive(request)))];
 

@@ -13,7 +13,7 @@ use tokio::time::timeout_at;
 
 use crate::api_error::ApiError;
 use crate::client_addr::ClientAddr;
-use crate::operation::{Expert, LOOKUP_PROBLEMS, Operation, PARTIAL_LIST_PROBLEMS, Route};
+use crate::operation::{LOOKUP_PROBLEMS, Operation, PARTIAL_LIST_PROBLEMS, Responder, Route};
 use crate::peers::forwarding;
 use crate::request::context::RequestContext;
 use crate::routes::members::MEMBER_NAME;
@@ -35,7 +35,7 @@ pub(crate) const ROUTES: &[Route] = &[
     )
     .path_parameters(&[MEMBER_NAME])
     .problems(LOOKUP_PROBLEMS)
-    .expert(Expert::Listener)
+    .responder(Responder::Listener)
     .handled_by(|request| Box::pin(show(request))),
 ];
 
@@ -116,7 +116,7 @@ async fn ask_own_ports(request: &RequestContext) -> Option<ConsulHost> {
     let (reply, answer) = oneshot::channel();
     request
         .app
-        .port_questions
+        .port_status_requests
         .as_ref()?
         .send(reply)
         .await

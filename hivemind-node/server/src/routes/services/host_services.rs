@@ -41,7 +41,7 @@ const SERVICE: Parameter = Parameter::in_path(
 );
 const ID: Parameter = Parameter::in_path("id", "The id of an instance on this node's host.", &[]);
 /// How long a change waits for the registry. A drain must also work without a quorum.
-const REGISTRY_PATIENCE: Duration = Duration::from_secs(2);
+const REGISTRY_TIMEOUT: Duration = Duration::from_secs(2);
 /// Problems of an operation with a body.
 const BODY_PROBLEMS: &[ApiErrorKind] = &[
     NotFound,
@@ -324,7 +324,7 @@ async fn in_registry(
         return Ok(Vec::new());
     };
     let found = timeout(
-        REGISTRY_PATIENCE,
+        REGISTRY_TIMEOUT,
         own_instances(&request.app.handle, own, &service.name),
     )
     .await;

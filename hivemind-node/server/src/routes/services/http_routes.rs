@@ -6,7 +6,7 @@ use hivemind_api::model::{ProxyRoute, ProxyRoutes};
 use hivemind_sections::internal::{ProxyHandle, RouteVerdict};
 
 use crate::api_error::ApiError;
-use crate::operation::{Expert, LOOKUP_PROBLEMS, Operation, Route};
+use crate::operation::{LOOKUP_PROBLEMS, Operation, Responder, Route};
 use crate::query::parameter::Parameter;
 use crate::request::context::RequestContext;
 
@@ -23,7 +23,7 @@ pub(crate) const ROUTES: &[Route] = &[Operation::read::<ProxyRoutes>(
 )
 .path_parameters(&[NAME])
 .problems(LOOKUP_PROBLEMS)
-.expert(Expert::Proxy)
+.responder(Responder::Proxy)
 .handled_by(|request| Box::pin(routes(request)))];
 
 async fn routes(request: &RequestContext) -> Result<Response, ApiError> {

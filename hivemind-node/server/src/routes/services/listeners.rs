@@ -15,9 +15,10 @@ use tokio::time::timeout;
 
 use crate::api_error::ApiError;
 use crate::client_addr::ClientAddr;
-use crate::operation::{Expert, Operation, Route};
-use crate::peers::forwarding::{experts, get_from, is_dns_server, is_proxy};
+use crate::operation::{Operation, Responder, Route};
+use crate::peers::forwarding::get_from;
 use crate::peers::outdated_proxies;
+use crate::peers::selection::{is_dns_server, is_proxy, responders};
 use crate::request::context::RequestContext;
 use crate::state::AppState;
 
@@ -33,7 +34,7 @@ pub(crate) const ROUTES: &[Route] = &[Operation::read::<Listeners>(
     "listListeners",
     "Where the nearest DNS servers and proxies listen",
 )
-.expert(Expert::Listener)
+.responder(Responder::Listener)
 .handled_by(|request| Box::pin(listeners(request)))];
 
 async fn listeners(request: &RequestContext) -> Result<Response, ApiError> {
@@ -48,17 +49,17 @@ async fn listeners(request: &RequestContext) -> Result<Response, ApiError> {
     body.outdated_proxies = outdated_proxies::find(node, &view).await;
     let mut silent = BTreeSet::from_iter(outdated_proxies::silent_dns_servers(&view));
     if !matches!(request.client, ClientAddr::Member(_)) {
-        let ask_in_place = |(place, member)| {
+        let ask_with_index = |(index, member)| {
             let answer = ask(node.clone(), member);
-            async move { (place, answer.await) }
+            async move { (index, answer.await) }
         };
-        let questions: JoinSet<_> = nearest_others(&view)
+        let requests: JoinSet<_> = nearest_others(&view)
             .into_iter()
             .enumerate()
-            .map(ask_in_place)
+            .map(ask_with_index)
             .collect();
-        let mut answers = questions.join_all().await;
-        answers.sort_by_key(|(place, _)| *place);
+        let mut answers = requests.join_all().await;
+        answers.sort_by_key(|(index, _)| *index);
         for answer in answers.into_iter().filter_map(|(_, answer)| answer) {
             body.hosts.extend(answer.hosts);
             body.outdated_proxies.extend(answer.outdated_proxies);
@@ -102,14 +103,14 @@ fn own_listeners(app: &AppState, own: &MemberInfo, view: &View) -> HostListeners
 }
 
 fn nearest_others(view: &View) -> Vec<MemberInfo> {
-    let mut members = experts(Expert::Listener, view);
+    let mut members = responders(Responder::Listener, view);
     members.retain(|member| {
         member.node != view.node && view.is_reachable(member.node) && !view.has_failed(member.node)
     });
     // A plain host does not know the proxies that are down. Any DNS server or proxy does, and so
     // does a voter.
     if members.is_empty() && !view.cluster_state.is_full() {
-        return experts(Expert::KnowsMembers, view)
+        return responders(Responder::KnowsMembers, view)
             .into_iter()
             .take(1)
             .cloned()

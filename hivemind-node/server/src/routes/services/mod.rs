@@ -18,7 +18,7 @@ use super::list_stream::{self, ItemKind};
 use super::lists::{ListQuery, has_all_configs, page_of};
 use crate::api_error::ApiError;
 use crate::operation::handler::WithQuery;
-use crate::operation::{Expert, Operation, PARTIAL_LIST_PROBLEMS, Route};
+use crate::operation::{Operation, PARTIAL_LIST_PROBLEMS, Responder, Route};
 use crate::query::route_query;
 use crate::request::context::RequestContext;
 
@@ -29,7 +29,7 @@ pub(super) const ROUTES: &[Route] = &[Operation::read::<ServicePage<ListedInstan
 )
 .stream("All services as events `service`, then `synced`, then changes as events `service` and `removed`.")
 .problems(PARTIAL_LIST_PROBLEMS)
-.expert(Expert::KnowsConfigs)
+.responder(Responder::KnowsConfigs)
 .handled(&WithQuery(|request, query| {
     Box::pin(services(request, query))
 }))];

@@ -46,7 +46,7 @@ struct JournalFile {
     /// The number of the last entry in it.
     saved: u64,
     /// The number of lines that can be appended. 0 if the file may end within a line.
-    room: usize,
+    remaining_lines: usize,
 }
 
 impl Journal {
@@ -66,7 +66,7 @@ impl Journal {
             file: Some(Mutex::new(JournalFile {
                 path,
                 saved,
-                room: 0,
+                remaining_lines: 0,
             })),
             ..journal
         }
@@ -79,12 +79,12 @@ impl Journal {
     /// Adds an entry, unless there is one with its id.
     pub fn add(&self, entry: TimelineEntry) {
         let mut entries = self.lock();
-        let Err(place) = entries.binary_search_by(|(_, known)| known.id.cmp(&entry.id)) else {
+        let Err(index) = entries.binary_search_by(|(_, known)| known.id.cmp(&entry.id)) else {
             return;
         };
         self.added.send_modify(|added| {
             *added += 1;
-            entries.insert(place, (*added, Arc::new(entry)));
+            entries.insert(index, (*added, Arc::new(entry)));
         });
         if entries.len() > MAX_ENTRIES {
             entries.pop_front();
@@ -153,11 +153,13 @@ impl Journal {
         if new.is_empty() {
             return Ok(());
         }
-        file.room = match std::mem::take(&mut file.room)
+        file.remaining_lines = match std::mem::take(&mut file.remaining_lines)
             .checked_sub(new.len())
             .zip(OpenOptions::new().append(true).open(&file.path).ok())
         {
-            Some((room, mut opened)) => opened.write_all(lines(&new)?.as_bytes()).map(|()| room)?,
+            Some((remaining_lines, mut opened)) => opened
+                .write_all(lines(&new)?.as_bytes())
+                .map(|()| remaining_lines)?,
             None => hivemind_atomic_file::replace(
                 &file.path,
                 lines(without_old(&self.added_after(&mut 0), now))?.as_bytes(),
@@ -174,11 +176,11 @@ impl Journal {
 fn without_old(entries: &[Arc<TimelineEntry>], now: Timestamp) -> &[Arc<TimelineEntry>] {
     let mut age_ms = 0;
     let mut later_ms = now.0;
-    for (place, entry) in entries.iter().enumerate().rev() {
+    for (index, entry) in entries.iter().enumerate().rev() {
         age_ms += later_ms.saturating_sub(entry.time_ms).min(MAX_GAP_MS);
         later_ms = later_ms.min(entry.time_ms);
         if age_ms > MAX_AGE_MS {
-            return &entries[place + 1..];
+            return &entries[index + 1..];
         }
     }
     entries

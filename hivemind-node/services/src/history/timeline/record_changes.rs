@@ -123,13 +123,13 @@ impl RecordChanges {
             before: moment_of(&self.selection.end(), region),
             limit,
         };
-        let patience = if region == RegionName::GLOBAL {
+        let read_timeout = if region == RegionName::GLOBAL {
             GLOBAL_TIMEOUT
         } else {
             TIMEOUT
         };
         let answer = timeout(
-            patience,
+            read_timeout,
             self.client(region)
                 .read(requests::LastChanges { query }, Consistency::Stale),
         )
@@ -327,7 +327,7 @@ fn describe_key(region: &str, stream: &StreamName, record: &Record) -> TimelineE
             .map(str::to_owned)
     };
     let table = format!("{region}/{stream}");
-    let place = if is_registry || table == "global/kv" {
+    let location = if is_registry || table == "global/kv" {
         String::new()
     } else {
         format!(" in {table}")
@@ -336,7 +336,7 @@ fn describe_key(region: &str, stream: &StreamName, record: &Record) -> TimelineE
     let described = entry(
         record.time,
         if is_registry { "registry" } else { "key" },
-        format!("{} {change}{place}", Printable(&unescape(key))),
+        format!("{} {change}{location}", Printable(&unescape(key))),
     );
     TimelineEntry {
         service: part(1),

@@ -15,12 +15,12 @@ use tokio::time::{Instant, sleep, timeout};
 
 use super::ledger::{Ledger, confirmation, news};
 use super::message::notification;
-use super::store::{LedgerStore, PATIENCE};
+use super::store::{LedgerStore, STORE_TIMEOUT};
 use super::timers::{Knowledge, Timers};
 use crate::web_hooks::assignment::{candidates, is_delivered_here};
 use crate::web_hooks::hook::WebHook;
 use crate::web_hooks::problem_filter::ProblemFilter;
-use crate::web_hooks::sender::Courier;
+use crate::web_hooks::sender::HookSender;
 
 /// The pause between two looks at the problems.
 const INTERVAL: Duration = Duration::from_secs(2);
@@ -28,7 +28,7 @@ const INTERVAL: Duration = Duration::from_secs(2);
 /// seen nothing meanwhile.
 const MAX_STEP: Duration = Duration::from_secs(10);
 /// The first news wait this long for further ones.
-const GATHERING: Duration = Duration::from_secs(4);
+const BATCH_DELAY: Duration = Duration::from_secs(4);
 /// The pauses after failed attempts. They stay short, because a late alarm is of little use.
 const PAUSES: Backoff = Backoff::new(INTERVAL, Duration::from_secs(30));
 /// The time in which a preferred sender must answer while the quorum is lost.
@@ -38,12 +38,12 @@ pub(in crate::web_hooks) struct Reporter {
     hook: WebHook,
     node: NodeHandle,
     region: RegionClient,
-    courier: Courier,
+    sender: HookSender,
     timers: Timers,
     /// The listed problems by their ids, and reported ones whose hosts have fallen silent.
     current: BTreeMap<String, Diagnosis>,
-    /// The end of the gathering. `None` while this node has nothing to report.
-    gathered_at: Option<Instant>,
+    /// When the current batch is sent. `None` while this node has nothing to report.
+    batch_deadline: Option<Instant>,
     /// The end of the pause after a failed attempt.
     retry_at: Instant,
 }
@@ -53,17 +53,17 @@ impl Reporter {
         hook: WebHook,
         filter: ProblemFilter,
         node: NodeHandle,
-        courier: Courier,
+        sender: HookSender,
     ) -> Self {
         let region = node.region(RegionName::GLOBAL).without_copies();
         Reporter {
             hook,
             node,
             region,
-            courier,
+            sender,
             timers: Timers::new(filter),
             current: BTreeMap::new(),
-            gathered_at: None,
+            batch_deadline: None,
             retry_at: Instant::now(),
         }
     }
@@ -94,8 +94,8 @@ impl Reporter {
                 Consistency::Stale
             };
             let _ = timeout(
-                PATIENCE,
-                self.courier.load_secrets(&self.region, consistency),
+                STORE_TIMEOUT,
+                self.sender.load_secrets(&self.region, consistency),
             )
             .await;
             store.refresh(Consistency::Stale).await;
@@ -182,8 +182,8 @@ impl Reporter {
         }
         if Instant::now()
             < *self
-                .gathered_at
-                .get_or_insert_with(|| Instant::now() + GATHERING)
+                .batch_deadline
+                .get_or_insert_with(|| Instant::now() + BATCH_DELAY)
         {
             return;
         }
@@ -210,8 +210,8 @@ impl Reporter {
     async fn send(&mut self, store: &mut LedgerStore) {
         // The region can lack a leader while the control plane has one.
         let _ = timeout(
-            PATIENCE,
-            self.courier.load_secrets(&self.region, Consistency::Stale),
+            STORE_TIMEOUT,
+            self.sender.load_secrets(&self.region, Consistency::Stale),
         )
         .await;
         let notification = notification(
@@ -219,17 +219,17 @@ impl Reporter {
             store.ledger(),
             store.revision().max(self.hook.revision),
         );
-        match self.courier.attempt(&notification).await {
+        match self.sender.attempt(&notification).await {
             Ok(()) => {
                 let confirmed = confirmation(store.ledger());
                 store.change(confirmed, self.has_quorum()).await;
                 self.rest();
             }
             Err(error) => {
-                tracing::debug!(hook = %self.hook.key(), failures = self.courier.failures, "a web-hook failed: {error}");
+                tracing::debug!(hook = %self.hook.key(), failures = self.sender.failures, "a web-hook failed: {error}");
                 self.retry_at = Instant::now()
                     + PAUSES
-                        .delay_after(self.courier.failures)
+                        .delay_after(self.sender.failures)
                         .max(error.retry_after());
             }
         }
@@ -237,8 +237,8 @@ impl Reporter {
 
     /// This node has nothing to send.
     fn rest(&mut self) {
-        self.gathered_at = None;
-        self.courier.forget_failures();
+        self.batch_deadline = None;
+        self.sender.forget_failures();
     }
 }
 

@@ -16,7 +16,7 @@ use crate::web_hooks::hook::WebHook;
 use crate::web_hooks::table;
 
 /// A report waits at most this long for the region or the disk. Either may be the problem.
-pub(super) const PATIENCE: Duration = Duration::from_secs(2);
+pub(super) const STORE_TIMEOUT: Duration = Duration::from_secs(2);
 
 pub(super) struct LedgerStore {
     region: RegionClient,
@@ -71,7 +71,7 @@ impl LedgerStore {
             after: None,
             limit: 1,
         };
-        let Ok(Ok(mut page)) = timeout(PATIENCE, self.region.page(&query, consistency)).await
+        let Ok(Ok(mut page)) = timeout(STORE_TIMEOUT, self.region.page(&query, consistency)).await
         else {
             return;
         };
@@ -129,7 +129,8 @@ impl LedgerStore {
             expected: Some(self.revision),
             ..NewRecord::new(self.key.clone(), body.into())
         };
-        let Ok(Ok(written)) = timeout(PATIENCE, self.region.write(&table(), vec![record])).await
+        let Ok(Ok(written)) =
+            timeout(STORE_TIMEOUT, self.region.write(&table(), vec![record])).await
         else {
             return;
         };
@@ -152,7 +153,7 @@ impl LedgerStore {
         });
         // The changes stay in memory. A disk that fails is a problem of its own, and must not stop
         // its own report.
-        if let Ok(Ok(Err(error))) = timeout(PATIENCE, save).await {
+        if let Ok(Ok(Err(error))) = timeout(STORE_TIMEOUT, save).await {
             tracing::debug!(%error, "cannot save which problems were reported");
         }
     }

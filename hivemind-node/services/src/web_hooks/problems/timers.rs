@@ -169,16 +169,16 @@ impl Timers {
     /// What has begun, changed or ended, compared with the ledger.
     pub(super) fn due(&self, ledger: &Ledger, now: Timestamp) -> Changes {
         let open = |id: &str| ledger.get(id).filter(|entry| entry.is_open());
-        let room = MAX_ENTRIES
+        let capacity = MAX_ENTRIES
             .saturating_sub(ledger.len())
             .min(MAX_NEWS.saturating_sub(news(ledger).count()));
         let mut changes = Changes::new();
         for cause in &self.causes {
             // The cluster itself has few problems, and no other one may hide a lost quorum.
-            let has_room = changes.len() < room
+            let has_capacity = changes.len() < capacity
                 || cause.subject == ProblemSubject::Cluster
                 || ledger.contains_key(&cause.id);
-            if has_room && self.is_news(cause, open(&cause.id)) {
+            if has_capacity && self.is_news(cause, open(&cause.id)) {
                 changes.insert(cause.id.clone(), Some(beginning(cause, open(&cause.id))));
             } else if let Some(known) =
                 open(&cause.id).filter(|known| self.has_improved(&cause.id, known))
