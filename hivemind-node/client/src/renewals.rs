@@ -1,4 +1,16 @@
-//! Renews a lock or a session in the background, and decides by the own clock when it is lost.
+//! Renews the lease of a lock or a session in the background, and decides when it is lost.
+//!
+//! A partitioned holder cannot be told that its lease has expired, so it must decide by its own
+//! clock. It counts from the moment when it *sent* the last request that was confirmed:
+//!
+//! - After a third of the TTL, it renews the lease, and retries temporary failures.
+//! - After three quarters, or if the region refuses a renewal, the lease is [`Lost`]. This is
+//!   final, even if a confirmation arrives later.
+//! - Shortly before the TTL is over, the holder's work must have ended.
+//!
+//! The region cannot start counting before it has received the request, so the holder gives up
+//! first. The holder's clock also runs during a suspend. The loss is computed from that clock on
+//! each call, so it does not depend on the background task.
 
 use std::time::Duration;
 

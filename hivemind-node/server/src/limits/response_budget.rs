@@ -1,9 +1,20 @@
-//! One limit for the memory of all large responses of a server, while they are built and until
-//! their clients have read them.
+//! One memory limit for all large responses of a server.
 //!
-//! A request that finds no capacity drops what it has built, waits, and starts again. Meanwhile,
-//! the connections of clients that do not read are closed. The newest request is served first, so
-//! that it does not wait behind hundreds of such clients.
+//! A response stays in memory until its client has read it, so a few hundred slow clients could
+//! exhaust the memory of a node. Each request therefore has a [`Reservation`], in one of three
+//! states:
+//!
+//! - Empty: the response is small, or not built yet.
+//! - Holding bytes: they return to the budget when the reservation is dropped.
+//! - Waiting: the budget is exhausted. The request drops what it has built, and runs its handler
+//!   again once the bytes are reserved. Meanwhile, the server closes the connections of clients
+//!   that do not read.
+//!
+//! A waiting request holds no bytes, so requests cannot deadlock. The queue is last in, first out,
+//! so that a new request does not wait behind hundreds of stalled clients.
+//!
+//! A handler that has changed something must not run again, so its response never waits. The gap
+//! between [`SHARED`] and [`LIMIT`] is kept for such responses.
 
 use std::collections::BTreeMap;
 use std::pin::pin;

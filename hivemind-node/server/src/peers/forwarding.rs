@@ -1,8 +1,22 @@
-//! Passes a request on to a member that can answer it, so that every command works on every host.
+//! Forwards a request to a member that can answer it.
 //!
-//! The other member trusts this one no more than any other client. It checks the credential itself,
-//! and without one it only shows the lists that each member may read anyway. It passes nothing on
-//! again.
+//! Every command should work on every host. But most hosts know only part of the cluster, and many
+//! changes need a voter. So a route can name a [`Responder`], and this node acts as a reverse proxy
+//! for it, through a tunnel to such a member. The router tries these cases in order:
+//!
+//! 1. A read goes to the responder if the client wants the complete list or an event stream. If
+//!    that fails, this node responds with what it knows.
+//! 2. A spare voter, which is eligible but not in the Raft group, sends a change straight to a
+//!    voter.
+//! 3. Otherwise the local handler runs. If it refuses with a conflict or "not found", and this node
+//!    is not a responder, the request goes to a voter.
+//!
+//! Forwarding grants no permission. The other member checks the client's credential itself, and
+//! without one it only shows the lists that each member may read anyway. It never forwards again,
+//! so there are no loops.
+//!
+//! A change is forwarded at most once. Several members may be tried while the tunnel opens, because
+//! no request has been sent yet. After that, a failure is reported as "outcome unknown".
 
 use std::time::Duration;
 

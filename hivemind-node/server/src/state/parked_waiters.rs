@@ -1,8 +1,10 @@
-//! Keeps the position in a wait queue between two requests of a client that knows nothing about
-//! lines.
+//! Keeps a client's position in the wait queue of a lock between two of its long polls.
 //!
-//! Such a client has only the name of a holder, which several can share. So each request has its
-//! own position, and leaves it to the next request with that name.
+//! A client that sends no ticket would go to the end of the queue with each request. It sends only
+//! the name of a holder, which several clients can share. So each request has its own waiter, and
+//! parks it here for the next request with that name.
+//!
+//! Losing a parked waiter costs only fairness: the Raft log decides which client gets the lock.
 
 use std::collections::VecDeque;
 use std::sync::{Mutex, PoisonError};

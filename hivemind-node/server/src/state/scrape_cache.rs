@@ -1,8 +1,8 @@
-//! The requests that a voter asks other members for its metrics.
+//! Caches what a voter fetches from other members for its metrics.
 //!
-//! A member may be slow or dead, but a scrape must answer. So each request runs in a task that
-//! outlives the scrape, and an answer that comes too late serves the next one. Concurrent scrapes
-//! share the task. Without scrapes, nothing is sent.
+//! A member may be slow or dead, but a scrape must not wait for it. So each fetch runs in a task
+//! that outlives the scrape, and a late response serves the next scrape. Concurrent scrapes share
+//! the task. Without scrapes, nothing is sent.
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex};

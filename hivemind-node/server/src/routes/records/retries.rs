@@ -1,8 +1,17 @@
-//! Gives a write that is repeated with its `Idempotency-Key` its first answer.
+//! Replays the first response if a write is retried with the same `Idempotency-Key`.
 //!
-//! The client of the region ensures that each command has one effect. But a handler also reads, and
-//! finds another state the second time. So the answer is saved in the region, unless the operation
-//! says that it follows from the results of the commands.
+//! The region's client already ensures that each command takes effect once. But a handler also
+//! reads, and would see another state on a retry: the key that it has deleted is gone, for example.
+//! So the whole response is saved in the region, where any node can find it:
+//!
+//! 1. If the region has a response for the key, return that.
+//! 2. Otherwise run the handler, and save its response. An error is saved only if it depends on the
+//!    state of the region, so a retry after a timeout runs the handler again.
+//! 3. If a concurrent attempt has saved its response first, return that one.
+//!
+//! A failure between the handler and the save loses only the response; the commands are still
+//! deduplicated. Operations whose response follows from the results of their commands skip these
+//! steps.
 
 use std::sync::Arc;
 
