@@ -191,6 +191,7 @@ async fn release(lease: &impl Lease, remaining: Duration) -> Result<(), ClientEr
 
 /// Renews a lease until it is lost.
 async fn keep(lease: &impl Lease, ttl: Duration, state: &watch::Sender<State>) {
+    let retry_delay = (ttl / 50).min(CLOCK_INTERVAL);
     loop {
         let times = state.borrow().times;
         sleep_until(times.renew_at()).await;
@@ -219,7 +220,14 @@ async fn keep(lease: &impl Lease, ttl: Duration, state: &watch::Sender<State>) {
             Ok(Err(error)) if !error.is_temporary() => {
                 return state.send_modify(|state| state.refusal = Some(error));
             }
-            Ok(Err(_)) | Err(_) => sleep((ttl / 50).min(CLOCK_INTERVAL)).await,
+            Ok(Err(error)) => {
+                tracing::debug!(%error, "cannot renew a lease; retrying");
+                sleep(retry_delay).await;
+            }
+            Err(_) => {
+                tracing::debug!("the renewal of a lease has timed out");
+                sleep(retry_delay).await;
+            }
         }
     }
 }

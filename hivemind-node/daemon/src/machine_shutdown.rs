@@ -41,8 +41,12 @@ async fn system_state() -> Option<Vec<u8>> {
     };
     // Not supervised: it runs once, and must not delay the end of the process.
     std::thread::Builder::new().spawn(ask).ok()?;
-    let Ok(Ok(Ok(output))) = timeout(ANSWER_TIMEOUT, answered).await else {
-        return None;
+    let result = match timeout(ANSWER_TIMEOUT, answered).await {
+        Ok(received) => received.ok()?,
+        Err(elapsed) => Err(elapsed.into()),
     };
+    let output = result
+        .inspect_err(|error| tracing::debug!(%error, "cannot run `systemctl is-system-running`"))
+        .ok()?;
     Some(output.stdout)
 }

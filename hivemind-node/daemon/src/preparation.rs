@@ -228,11 +228,11 @@ fn create_default_files(config: &Path, sources: &SettingsSources, settings: &Nod
     if !sources.has_config() && !sources.keeps_options_in_data_dir() {
         // With it, the daemon also starts after the token file is deleted. The folder may be
         // read-only.
-        let _ = hivemind_atomic_file::replace_with_mode(
-            config,
-            settings_template::<&str>(&[]).as_bytes(),
-            0o644,
-        );
+        let template = settings_template::<&str>(&[]);
+        let written = hivemind_atomic_file::replace_with_mode(config, template.as_bytes(), 0o644);
+        if let Err(error) = written {
+            tracing::debug!(path = %config.display(), %error, "cannot create the settings file");
+        }
     }
     for folder in settings
         .roles

@@ -3,6 +3,7 @@
 //! What needs only the handle of a node: the lists of members and services, the history with the
 //! timeline, web-hooks, and syslog.
 
+pub mod cache_file;
 pub mod catalog;
 mod drained_services;
 pub mod history;

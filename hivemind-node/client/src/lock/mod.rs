@@ -175,8 +175,7 @@ impl LockRequest {
         let mut has_led = false;
         while let Some(lock) = Box::pin(self.acquire_until(&stop, has_led, None)).await? {
             if stop.is_requested() {
-                // Otherwise it ends after its lifetime.
-                let _ = lock.release().await;
+                release_or_let_expire(lock).await;
                 break;
             }
             has_led = true;
@@ -194,8 +193,7 @@ impl LockRequest {
                 output = while_held => output,
             };
             drop(work);
-            // Otherwise it ends after its lifetime.
-            let _ = lock.release().await;
+            release_or_let_expire(lock).await;
             if output.is_some() {
                 return Ok(output);
             }
@@ -272,6 +270,12 @@ impl LockRequest {
         } else {
             Ok(None)
         }
+    }
+}
+
+async fn release_or_let_expire(lock: Lock) {
+    if let Err(error) = lock.release().await {
+        tracing::debug!(%error, "cannot release a lock; it expires after its TTL");
     }
 }
 

@@ -187,13 +187,13 @@ impl Endpoint {
         let message = self
             .message(&ApiRequest::new(Method::GET, "/healthz".to_owned()), None)
             .ok()?;
-        let response = self
-            .connect(false, limit)
-            .await
-            .ok()?
-            .send_request(message)
-            .await
-            .ok()?;
+        let log = |error: &dyn std::error::Error| {
+            tracing::debug!(peer = %self.address, %error, "a liveness probe has failed");
+        };
+        let connected = self.connect(false, limit).await;
+        let mut connection = connected.inspect_err(|error| log(error)).ok()?;
+        let sent = connection.send_request(message).await;
+        let response = sent.inspect_err(|error| log(error)).ok()?;
         (!response.status().is_server_error()).then_some(())
     }
 

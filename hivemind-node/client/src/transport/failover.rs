@@ -224,6 +224,10 @@ impl HttpClient {
             let mut response = self.servers[number]
                 .send(&routes::health().get(), self.authorization.as_ref(), LIMITS)
                 .await
+                .inspect_err(|error| {
+                    let peer = &self.servers[number].address;
+                    tracing::debug!(%peer, %error, "cannot probe a node");
+                })
                 .ok()?;
             let headers =
                 (!response.status.is_server_error()).then(|| std::mem::take(&mut response.headers));

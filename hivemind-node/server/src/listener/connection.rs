@@ -118,7 +118,10 @@ async fn serve_tcp(
             Ok(false) => {
                 return serve_http(Box::new(stream), plain_client, pipeline, shutdown).await;
             }
-            Err(_) => return,
+            Err(error) => {
+                tracing::debug!(%client, %error, "a client sent no first byte");
+                return;
+            }
         }
     }
     let negotiated = tokio::select! {

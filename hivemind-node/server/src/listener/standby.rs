@@ -4,6 +4,7 @@
 //! The host takes the decision only from the records. So no request can switch it, and a host that
 //! was down or joins later follows too. A copy in the data folder serves a start without a quorum.
 
+use std::error::Error;
 use std::io;
 use std::net::SocketAddr;
 use std::path::PathBuf;
@@ -19,6 +20,7 @@ use hivemind_core::wire::region::RegionName;
 use hivemind_net::create_socket;
 use hivemind_net::http::{HttpSender, request};
 use hivemind_net::internal::with_ipv4_fallback;
+use hivemind_services::cache_file;
 use tokio::net::TcpStream;
 use tokio::sync::watch;
 use tokio::task::{JoinSet, spawn_blocking};
@@ -51,9 +53,7 @@ impl Standby {
     pub(crate) fn open(data_dir: Option<PathBuf>) -> Self {
         let file = data_dir.map(|folder| folder.join(FILE));
         // Without a readable copy, the host takes no port until the voters answer.
-        let known = file
-            .as_ref()
-            .and_then(|file| serde_json::from_slice(&hivemind_atomic_file::read(file).ok()??).ok());
+        let known = file.as_ref().and_then(|file| cache_file::read_json(file));
         Standby {
             file,
             known,
@@ -133,7 +133,10 @@ async fn read(app: &AppState) -> Result<Option<ConsulSwitch>, String> {
                     "cannot read whether this site has switched from Consul: {error}"
                 ));
             }
-            Ok(Err(_)) if Instant::now() < deadline => sleep(RETRY_DELAY).await,
+            Ok(Err(error)) if Instant::now() < deadline => {
+                tracing::debug!(%error, "cannot read the switch from Consul; retrying");
+                sleep(RETRY_DELAY).await;
+            }
             // A lost quorum or link is a problem of its own.
             Ok(Err(_)) | Err(_) => {
                 return Err("it gets no answer from the voters; see `hivemind problems`".to_owned());
@@ -206,10 +209,11 @@ async fn follow_index(address: SocketAddr, newest: watch::Sender<Option<u64>>) {
     let mut known = None;
     loop {
         let start = Instant::now();
-        let index = timeout(2 * AGENT_WAIT, index_after(address, known.unwrap_or(0)))
-            .await
-            .ok()
-            .flatten();
+        let query = timeout(2 * AGENT_WAIT, index_after(address, known.unwrap_or(0)));
+        let result = query.await.unwrap_or_else(|elapsed| Err(elapsed.into()));
+        let index = result
+            .inspect_err(|error| tracing::debug!(%address, %error, "cannot query Consul's agent"))
+            .ok();
         if index > known {
             known = index;
             newest.send_modify(|newest| *newest = index.max(*newest));
@@ -221,29 +225,21 @@ async fn follow_index(address: SocketAddr, newest: watch::Sender<Option<u64>>) {
 }
 
 /// Sends one blocking query to the agent at this address of the host.
-async fn index_after(address: SocketAddr, known: u64) -> Option<u64> {
+async fn index_after(address: SocketAddr, known: u64) -> Result<u64, Box<dyn Error + Send + Sync>> {
     // A connection to the wildcard address goes to loopback.
     let mut connection = HttpSender::default()
-        .open(TcpStream::connect(address).await.ok()?, None)
-        .await
-        .ok()?;
+        .open(TcpStream::connect(address).await?, None)
+        .await?;
     let path = format!(
         "/v1/{CONSUL_INDEX_PATH}&wait={}s&index={known}",
         AGENT_WAIT.as_secs()
     );
     let answer = connection
-        .send(
-            request(Method::GET, "localhost", &path)
-                .body(String::new())
-                .ok()?,
-        )
-        .await
-        .ok()?;
-    answer
+        .send(request(Method::GET, "localhost", &path).body(String::new())?)
+        .await?;
+    let index = answer
         .headers
-        .get("x-consul-index")?
-        .to_str()
-        .ok()?
-        .parse()
-        .ok()
+        .get("x-consul-index")
+        .ok_or("the response has no X-Consul-Index")?;
+    Ok(index.to_str()?.parse()?)
 }

@@ -18,9 +18,11 @@
 //! A change is forwarded at most once. Several members may be tried while the tunnel opens, because
 //! no request has been sent yet. After that, a failure is reported as "outcome unknown".
 
+use std::fmt::Display;
+use std::net::SocketAddr;
 use std::time::Duration;
 
-use axum::body::{Body, to_bytes};
+use axum::body::Body;
 use axum::http::{HeaderMap, HeaderName, HeaderValue, Method, Request, StatusCode, Uri, header};
 use axum::response::{IntoResponse as _, Response};
 use hivemind_api::PREFER_COMPLETE;
@@ -30,20 +32,19 @@ use hivemind_core::view::View;
 use hivemind_core::wire::access::Right;
 use hivemind_core::wire::feature::HOSTS_2;
 use hivemind_core::wire::member_info::MemberInfo;
-use hivemind_runtime::{NodeHandle, Tunnel};
+use hivemind_runtime::Tunnel;
 use hyper::body::Incoming;
-use hyper::client::conn::http1;
-use hyper_util::rt::TokioIo;
-use serde::de::DeserializeOwned;
 use serde_json::value::RawValue;
 use tokio::time::timeout;
 
+use super::call::{CallError, connect, describe_peer, exchange, successful_body};
 use super::selection::{is_sufficient, responders};
 use crate::api_error::ApiError;
 use crate::client_addr::ClientAddr;
 use crate::operation::{Operation, Responder, ResponseBody};
 use crate::request::context::{RequestContext, SITE};
 use crate::request::event_stream::{self, Closed, EventStreamWriter};
+use crate::request::response::EVENT_STREAM_TYPE;
 
 /// The number of members that a request tries to reach.
 const ATTEMPTS: usize = 3;
@@ -109,9 +110,14 @@ impl Forwardable {
         {
             return None;
         }
+        let tunnel = tunnel_for_read(request, self.responder).await?;
+        let peer = tunnel.peer;
+        let log = |error: &CallError| log_failed_read(request, peer, error);
         let response = self
-            .send(request, open_tunnel(request, self.responder).await?, None)
-            .await?;
+            .send(request, tunnel, None)
+            .await
+            .inspect_err(log)
+            .ok()?;
         match response.status() {
             StatusCode::OK if request.wants_stream() && self.operation.stream.is_some() => {
                 let (head, body) = response.into_parts();
@@ -126,7 +132,10 @@ impl Forwardable {
                 }))
             }
             StatusCode::OK | StatusCode::NOT_FOUND => Some(relay(response)),
-            _ => None,
+            status => {
+                log(&CallError::Status(status));
+                None
+            }
         }
     }
 
@@ -181,23 +190,30 @@ impl Forwardable {
     }
 
     async fn send_to_voter(&self, request: &RequestContext, credential: &HeaderValue) -> Response {
-        let Some(tunnel) = open_tunnel(request, self.responder).await else {
-            let detail = "this needs a voter, and none has accepted the request from this node; check `hivemind voters`, or run the command on a voter";
-            return ApiError::new(ApiErrorKind::NoQuorum, detail)
-                .retry_after(1)
-                .into_response();
-        };
-        match self.send(request, tunnel, Some(credential)).await {
-            Some(response) => relay(response),
-            None if self.method.is_safe() => ApiError::new(
-                ApiErrorKind::NoQuorum,
-                "the voter did not answer; try again",
-            )
-            .into_response(),
-            None => {
-                let detail = "the outcome is unknown, because the voter did not answer; check the state before you try again";
-                ApiError::new(ApiErrorKind::OutcomeUnknown, detail).into_response()
+        let operation = self.operation.id;
+        let tunnel = match open_tunnel(request, self.responder).await {
+            Ok(Some(tunnel)) => tunnel,
+            Ok(None) => return no_voter("the voters have just changed"),
+            Err(error) => {
+                tracing::warn!(operation, %error, "cannot forward a request to a voter");
+                return no_voter(error);
             }
+        };
+        let peer = tunnel.peer;
+        let error = match self.send(request, tunnel, Some(credential)).await {
+            Ok(response) => return relay(response),
+            Err(error) => error,
+        };
+        let peer = describe_peer(&request.app.handle, peer);
+        tracing::warn!(operation, %peer, %error, "a voter did not respond to a forwarded request");
+        let cause = format!("the voter {peer} did not answer: {error}");
+        if self.method.is_safe() {
+            ApiError::new(ApiErrorKind::NoQuorum, format!("{cause}; try again")).into_response()
+        } else {
+            let detail = format!(
+                "the outcome is unknown, because {cause}; check the state before you try again"
+            );
+            ApiError::new(ApiErrorKind::OutcomeUnknown, detail).into_response()
         }
     }
 
@@ -206,10 +222,10 @@ impl Forwardable {
         request: &RequestContext,
         tunnel: Tunnel,
         credential: Option<&HeaderValue>,
-    ) -> Option<Response<Incoming>> {
+    ) -> Result<Response<Incoming>, CallError> {
         let mut message = Request::new(Body::from(request.body.clone()));
         *message.method_mut() = self.method.clone();
-        let view = request.app.handle.view()?;
+        let view = request.app.handle.view().ok_or(CallError::NoView)?;
         *message.uri_mut() = compatible_uri(&self.uri, &view);
         *message.headers_mut() = without_hop_headers(request.headers.clone());
         message.headers_mut().extend(
@@ -231,8 +247,20 @@ impl Forwardable {
         } else {
             request.app.settings.limits.request_timeout + GRACE
         };
-        timeout(limit, exchange(tunnel, message)).await.ok()?
+        timeout(limit, exchange(tunnel, message))
+            .await
+            .unwrap_or(Err(CallError::Timeout(limit)))
     }
+}
+
+/// The response if no voter has received the request.
+fn no_voter(cause: impl Display) -> Response {
+    let detail = format!(
+        "this needs a voter, and none has accepted the request from this node: {cause}; check `hivemind voters`, or run the command on a voter"
+    );
+    ApiError::new(ApiErrorKind::NoQuorum, detail)
+        .retry_after(1)
+        .into_response()
 }
 
 /// Without the feature `hosts-2`, the parameter `down` has no effect, and an older member would
@@ -253,11 +281,17 @@ fn compatible_uri(uri: &Uri, view: &View) -> Uri {
         .unwrap_or_else(|_| uri.clone())
 }
 
-/// `None` if this node knows enough itself, or if no other member accepts a tunnel.
-async fn open_tunnel(request: &RequestContext, responder: Responder) -> Option<Tunnel> {
-    let view = request.app.handle.view().filter(|view| {
-        !is_sufficient(responder, view) && !matches!(request.client, ClientAddr::Member(_))
-    })?;
+/// Opens a tunnel to a responder. `None` if this node is one, or if a member has forwarded the
+/// request already.
+async fn open_tunnel(
+    request: &RequestContext,
+    responder: Responder,
+) -> Result<Option<Tunnel>, CallError> {
+    let node = &request.app.handle;
+    let view = node.view().ok_or(CallError::NoView)?;
+    if is_sufficient(responder, &view) || matches!(request.client, ClientAddr::Member(_)) {
+        return Ok(None);
+    }
     let mut members = responders(responder, &view);
     // A tunnel reuses any connection that it has, but only a member of the own site still answers
     // when the site is cut off.
@@ -265,58 +299,56 @@ async fn open_tunnel(request: &RequestContext, responder: Responder) -> Option<T
         view.site().is_some() && member.site() == view.site() && view.is_reachable(member.node)
     };
     let others = members.split_off(members.iter().take_while(is_near).count());
-    if !members.is_empty()
-        && let Some(tunnel) = request.app.handle.open_tunnel(&members, ATTEMPTS).await
-    {
-        return Some(tunnel);
+    if members.is_empty() {
+        return connect(node, &others, ATTEMPTS).await.map(Some);
     }
-    request.app.handle.open_tunnel(&others, ATTEMPTS).await
+    let near_error = match connect(node, &members, ATTEMPTS).await {
+        Ok(tunnel) => return Ok(Some(tunnel)),
+        Err(error) if others.is_empty() => return Err(error),
+        Err(error) => error,
+    };
+    match connect(node, &others, ATTEMPTS).await {
+        Ok(tunnel) => Ok(Some(tunnel)),
+        Err(error) => Err(CallError::Connect(format!("{near_error}; {error}"))),
+    }
 }
 
-pub(crate) async fn exchange(tunnel: Tunnel, message: Request<Body>) -> Option<Response<Incoming>> {
-    let (mut sender, connection) = http1::handshake(TokioIo::new(tunnel.stream)).await.ok()?;
-    // Not supervised: it ends with the response, which reports its errors.
-    tokio::spawn(connection);
-    sender.send_request(message).await.ok()
+/// Like [`open_tunnel`], for a read that falls back to local data. A failure is only logged.
+async fn tunnel_for_read(request: &RequestContext, responder: Responder) -> Option<Tunnel> {
+    open_tunnel(request, responder)
+        .await
+        .inspect_err(|error| tracing::debug!(%error, "cannot forward a read; using local data"))
+        .ok()?
 }
 
-/// Reads JSON of at most `max_bytes` from another member, without a credential.
-pub(crate) async fn get_from<T: DeserializeOwned>(
-    node: &NodeHandle,
-    member: &MemberInfo,
-    path: &str,
-    max_bytes: usize,
-) -> Option<T> {
-    let tunnel = node.open_tunnel(&[member], member.addresses.len()).await?;
-    let request = Request::get(path)
-        .header(header::CONNECTION, "close")
-        .body(Body::empty())
-        .ok()?;
-    let response = exchange(tunnel, request)
-        .await
-        .filter(|response| response.status().is_success())?;
-    let body = to_bytes(Body::new(response.into_body()), max_bytes)
-        .await
-        .ok()?;
-    serde_json::from_slice(&body).ok()
+fn log_failed_read(request: &RequestContext, peer: SocketAddr, error: &CallError) {
+    tracing::debug!(
+        peer = %describe_peer(&request.app.handle, peer),
+        %error,
+        "a forwarded read has failed; using local data"
+    );
 }
 
 /// Opens an event stream at another member, without a credential. `None` as for [`open_tunnel`],
-/// and if the member refuses it.
+/// and after a failure, which is logged.
 pub(crate) async fn open_event_stream(
     request: &RequestContext,
     responder: Responder,
     path: &str,
 ) -> Option<EventSource> {
     let message = Request::get(path)
-        .header(header::ACCEPT, crate::request::response::EVENT_STREAM_TYPE)
+        .header(header::ACCEPT, EVENT_STREAM_TYPE)
         .body(Body::empty())
         .ok()?;
-    let response = exchange(open_tunnel(request, responder).await?, message).await?;
-    response
-        .status()
-        .is_success()
-        .then(|| EventSource::new(response.into_body()))
+    let tunnel = tunnel_for_read(request, responder).await?;
+    let peer = tunnel.peer;
+    match exchange(tunnel, message).await.and_then(successful_body) {
+        Ok(body) => Some(EventSource::new(body)),
+        Err(error) => {
+            log_failed_read(request, peer, &error);
+            None
+        }
+    }
 }
 
 fn without_hop_headers(mut headers: HeaderMap) -> HeaderMap {

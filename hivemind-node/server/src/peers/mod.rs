@@ -1,5 +1,6 @@
 //! What this server requests from other members.
 
+pub(crate) mod call;
 pub(crate) mod forwarding;
 pub(crate) mod outdated_proxies;
 pub(crate) mod selection;

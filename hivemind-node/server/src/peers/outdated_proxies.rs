@@ -107,7 +107,8 @@ fn describe(host: &MemberInfo, services: Option<Vec<String>>) -> OutdatedProxy {
 async fn probe_port(proxy: OutdatedProxy, address: SocketAddr) -> Option<OutdatedProxy> {
     timeout(CONNECT_TIMEOUT, TcpStream::connect(address))
         .await
-        .ok()?
+        .unwrap_or_else(|elapsed| Err(elapsed.into()))
+        .inspect_err(|error| tracing::debug!(%address, %error, "cannot connect to a proxy"))
         .ok()?;
     Some(proxy)
 }

@@ -6,7 +6,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use axum::body::{Body, to_bytes};
+use axum::body::Body;
 use axum::http::{Request, header};
 use hivemind_core::ids::NodeId;
 use hivemind_core::view::View;
@@ -15,7 +15,7 @@ use hivemind_core::wire::member_info::MemberInfo;
 use tokio::task::spawn_blocking;
 use tokio::time::{Instant, sleep, timeout};
 
-use super::forwarding::exchange;
+use super::call::{CallError, exchange, read_json};
 use super::selection::responders;
 use crate::operation::Responder;
 use crate::state::AppState;
@@ -154,22 +154,25 @@ async fn report(app: &AppState, view: &View, voter: &MemberInfo) -> Option<Uses>
     if !view.cluster_state.has_feature(CREDENTIALS_2) {
         return None;
     }
+    let body = serde_json::to_vec(&app.credential_uses.all()).ok()?;
     let send = async {
-        let body = serde_json::to_vec(&app.credential_uses.all()).ok()?;
         let request = Request::post(PATH)
             .header(header::CONTENT_TYPE, "application/json")
             .header(header::CONNECTION, "close");
-        let tunnel = app.handle.open_single_tunnel(voter).await?;
-        let response = exchange(tunnel, request.body(Body::from(body)).ok()?)
+        let tunnel = app
+            .handle
+            .open_single_tunnel(voter)
             .await
-            .filter(|response| response.status().is_success())?;
-        serde_json::from_slice(
-            &to_bytes(Body::new(response.into_body()), MAX_BYTES)
-                .await
-                .ok()?,
-        )
-        .ok()
+            .ok_or_else(|| CallError::Connect("cannot open a tunnel".to_owned()))?;
+        let response = exchange(tunnel, request.body(Body::from(body))?).await?;
+        read_json(response.map(Body::new), MAX_BYTES).await
     };
     // Boxed, because the state of a handshake would take memory on every idle host.
-    timeout(REPORT_TIMEOUT, Box::pin(send)).await.ok()?
+    timeout(REPORT_TIMEOUT, Box::pin(send))
+        .await
+        .unwrap_or(Err(CallError::Timeout(REPORT_TIMEOUT)))
+        .inspect_err(|error| {
+            tracing::debug!(peer = %voter.name, %error, "cannot report the uses of credentials");
+        })
+        .ok()
 }

@@ -300,7 +300,12 @@ pub(super) async fn token_of(
     view: &View,
     key: PublicKey,
 ) -> Option<(PublicKey, Vec<String>)> {
-    let hosts = known_hosts(request, view).await.ok()?;
+    let hosts = known_hosts(request, view)
+        .await
+        .inspect_err(
+            |error| tracing::debug!(error = %error.detail, "cannot list the admitted hosts"),
+        )
+        .ok()?;
     let token = hosts.iter().find(|host| host.key == key)?.info.token?;
     Some((token, other_hosts(&hosts, key, token)))
 }

@@ -11,6 +11,7 @@ use hivemind_core::ids::{Digest256, NodeName};
 use hivemind_core::time::Timestamp;
 use hivemind_core::wire::credential_terms::MAX_FORMER_SECRETS;
 use hivemind_runtime::NodeHandle;
+use hivemind_services::cache_file;
 use serde::{Deserialize, Serialize};
 
 /// The name of the file in the data folder. The number is the version of its format.
@@ -70,10 +71,7 @@ impl CredentialUses {
     /// the uses too.
     pub(crate) fn open(folder: &Path) -> Self {
         let path = folder.join(FILE);
-        let uses: Uses = std::fs::read(&path)
-            .ok()
-            .and_then(|bytes| serde_json::from_slice(&bytes).ok())
-            .unwrap_or_default();
+        let uses: Uses = cache_file::read_json(&path).unwrap_or_default();
         // The node may have stopped before its report.
         let news = if uses.is_empty() {
             News::None

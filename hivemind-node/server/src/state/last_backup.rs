@@ -28,6 +28,7 @@ impl LastBackup {
     pub(crate) fn open(folder: &Path) -> Self {
         let path = folder.join(FILE);
         let time = std::fs::read_to_string(&path)
+            .inspect_err(|error| tracing::debug!(%error, "cannot read the time of the last backup"))
             .ok()
             .and_then(|text| text.trim().parse().ok());
         LastBackup {

@@ -74,7 +74,12 @@ impl<T> CachedFetch<T> {
         });
         let state = self.0.clone();
         has_begun.then_some(async move {
-            let answer = timeout(TIMEOUT, ask).await.ok().flatten().map(Arc::new);
+            let answer = timeout(TIMEOUT, ask)
+                .await
+                .inspect_err(|_| tracing::debug!("a fetch for the metrics has timed out"))
+                .ok()
+                .flatten()
+                .map(Arc::new);
             state.send_replace(State {
                 running_since: None,
                 ended: Some(Instant::now()),

@@ -8,15 +8,15 @@ use hivemind_runtime::NodeHandle;
 use hivemind_runtime::internal::{DiskUse, data_folder, disk_budget};
 use tokio::task::spawn_blocking;
 
+use crate::cache_file;
+
 /// The name of the file in the data folder. The number is the version of its format.
 const FILE: &str = "timeline-problems-1";
 
 /// Empty if the file is missing or damaged. The problems that still last then begin again.
 pub(crate) async fn load(node: &NodeHandle) -> Vec<Diagnosis> {
     let folder = data_folder(node);
-    let read = spawn_blocking(move || {
-        serde_json::from_slice::<Vec<Diagnosis>>(&std::fs::read(folder?.join(FILE)).ok()?).ok()
-    });
+    let read = spawn_blocking(move || cache_file::read_json::<Vec<Diagnosis>>(&folder?.join(FILE)));
     read.await.ok().flatten().unwrap_or_default()
 }
 

@@ -160,7 +160,10 @@ async fn follow_problems(node: &NodeHandle, history: &History) {
         }
         if !is_saved {
             // The journal reports a disk that fails.
-            is_saved = problem_file::save(node, open.problems()).await.is_ok();
+            is_saved = problem_file::save(node, open.problems())
+                .await
+                .inspect_err(|error| tracing::debug!(%error, "cannot save the open problems"))
+                .is_ok();
         }
         let interval = match node.view() {
             Some(view) if view.cluster_state.is_voter(view.node) => INTERVAL,

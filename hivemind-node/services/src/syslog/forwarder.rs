@@ -220,7 +220,9 @@ impl Forwarder {
             .iter()
             .for_each(|(delivery, _)| reader.settle(delivery.revision, settlement));
         // Otherwise, the next request tells the region.
-        let _ = reader.flush().await;
+        if let Err(error) = reader.flush().await {
+            tracing::debug!(%error, "cannot settle forwarded syslog messages");
+        }
         if sent.is_ok() {
             self.has_gap = false;
             self.batch_size = (self.batch_size * 2).min(MAX_BATCH);

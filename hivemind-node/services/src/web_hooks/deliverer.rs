@@ -139,6 +139,12 @@ impl WebHookDeliveries {
             let region = &deliverer.region;
             let is_voter = deliverer.is_voter();
             let is_denied = matches!(&result, Err(error) if error.is_denial());
+            if let Err(error) = &result
+                && !is_table_missing
+                && !is_denied
+            {
+                tracing::debug!(%error, "cannot follow the webhooks; retrying");
+            }
             let pause = match result {
                 _ if is_denied => RETRY_PAUSE,
                 Ok(()) if deliverer.is_involved() => Duration::ZERO,

@@ -39,7 +39,10 @@ pub(super) async fn rewrite(
         return Ok(());
     };
     // In a view that is older than the record, a new credential would look like a revoked one.
-    node.read().await.map_err(|_| ClientError::Unavailable)?;
+    if let Err(error) = node.read().await {
+        tracing::debug!(%error, "cannot confirm the view before updating a webhook");
+        return Err(ClientError::Unavailable);
+    }
     let view = node.view().ok_or(ClientError::Unavailable)?;
     let Some(mut hook) = WebHook::of(&record).filter(|hook| is_due(hook, &view)) else {
         return Ok(());

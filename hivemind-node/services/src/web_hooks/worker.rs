@@ -154,7 +154,10 @@ impl Worker {
                     .await;
                 Ok(())
             }
-            Err(_) => self.pause(REGION_PAUSE).await,
+            Err(error) => {
+                tracing::debug!(hook = %self.hook.key(), %error, "cannot fetch changes");
+                self.pause(REGION_PAUSE).await
+            }
         }
     }
 
@@ -301,10 +304,15 @@ impl Worker {
             revisions: Vec::new(),
         };
         // If the region does not answer, the next call tries again.
-        let Ok(now) = self.region.page(&query, Consistency::Latest).await else {
-            return Ok(None);
+        let now = match self.region.page(&query, Consistency::Latest).await {
+            Ok(now) => now,
+            Err(error) => {
+                tracing::debug!(hook = %self.hook.key(), %error, "cannot read the revision");
+                return Ok(None);
+            }
         };
-        if self.load_secrets().await.is_err() {
+        if let Err(error) = self.load_secrets().await {
+            tracing::debug!(hook = %self.hook.key(), %error, "cannot read the secrets");
             return Ok(None);
         }
         let resource = self.hook.resource().to_owned();
@@ -340,7 +348,9 @@ impl Worker {
         let hook = self.hook.key();
         tracing::debug!(%hook, failures = self.sender.failures, "a web-hook failed: {error}");
         // The region knows it even if this node stops.
-        let _ = self.reader.flush().await;
+        if let Err(error) = self.reader.flush().await {
+            tracing::debug!(%hook, %error, "cannot record a failed delivery");
+        }
         let attempts = change.map_or(0, |(attempts, _)| attempts);
         let is_over = change.is_some_and(|(attempts, time)| {
             let since = time.max(self.hook.since()).0;
@@ -368,7 +378,11 @@ impl Worker {
             expected: Some(self.hook.revision),
             ..NewRecord::new(parked.key(), parked.body())
         };
-        self.region.write(&table(), vec![record]).await.is_ok()
+        let written = self.region.write(&table(), vec![record]).await;
+        if let Err(error) = &written {
+            tracing::debug!(hook = %self.hook.key(), %error, "cannot park a webhook");
+        }
+        written.is_ok()
     }
 }
 

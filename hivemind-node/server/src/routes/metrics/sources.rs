@@ -17,7 +17,7 @@ use tokio::time::timeout;
 
 use crate::conversions::state;
 use crate::operation::Responder;
-use crate::peers::forwarding::get_from;
+use crate::peers::call::get_from;
 use crate::peers::selection::responders;
 use crate::routes::fault_tolerance::Survey;
 use crate::state::AppState;
@@ -106,7 +106,10 @@ impl ClusterMetrics {
     /// All requests run at the same time, so this waits for at most a second.
     pub(super) async fn collect(app: &Arc<AppState>, view: Arc<View>) -> Self {
         start(app, &app.scrape_cache.groups, |app| async move {
-            let survey = Survey::of_node(&app).await.ok()?;
+            let survey = Survey::of_node(&app)
+                .await
+                .inspect_err(|error| tracing::debug!(error = %error.detail, "cannot survey voters"))
+                .ok()?;
             Some(GroupMetrics {
                 groups: survey.groups(),
                 state_machines: survey.state_machines(),
@@ -242,13 +245,18 @@ where
 async fn fetch(app: Arc<AppState>, node: NodeId) -> Option<MemberMetrics> {
     let view = app.handle.view()?;
     let member = view.member(node)?;
-    let metrics: MemberMetrics = get_from(&app.handle, member, PATH, MAX_BYTES).await?;
+    let metrics: MemberMetrics = get_from(&app.handle, member, PATH, MAX_BYTES)
+        .await
+        .inspect_err(|error| tracing::debug!(peer = %member.name, %error, "cannot fetch metrics"))
+        .ok()?;
     if let Some(time) = metrics
         .last_backup
         .filter(|_| view.cluster_state.is_voter(node))
     {
         // If the disk fails, the other voter still has the time.
-        let _ = app.last_backup.advance(time, app.handle.wall_time()).await;
+        if let Err(error) = app.last_backup.advance(time, app.handle.wall_time()).await {
+            tracing::debug!(%error, "cannot save the time of the last backup");
+        }
     }
     Some(metrics)
 }

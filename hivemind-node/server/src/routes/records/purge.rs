@@ -51,7 +51,10 @@ async fn purge(request: &RequestContext, query: &TableQuery) -> Result<Response,
             Ok(Some(removed)) => purged.count += u64::from(removed.count),
             Ok(None) => purged.more = false,
             // The error would say that nothing was changed. The next request gets it.
-            Err(_) if purged.count > 0 => break,
+            Err(error) if purged.count > 0 => {
+                tracing::debug!(error = %error.detail, "a purge ends early");
+                break;
+            }
             Err(error) => return Err(error),
         }
     }

@@ -204,6 +204,7 @@ async fn call_once(
     if RegionAccess::new(request)
         .propose(save)
         .await
+        .inspect_err(|error| tracing::debug!(error = %error.detail, "cannot save a response"))
         .is_ok_and(|saved| saved.count == 0)
     {
         // Another attempt has run at the same time.

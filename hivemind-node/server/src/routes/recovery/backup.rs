@@ -190,13 +190,14 @@ async fn send_backup(
     let mut chunk = std::mem::take(&mut backup.head);
     loop {
         while !chunk.is_empty() {
-            timeout(
-                BACKUP_TIMEOUT,
-                chunks.send(chunk.split_to(chunk.len().min(SMALL_RESPONSE))),
-            )
-            .await
-            .ok()?
-            .ok()?;
+            let part = chunk.split_to(chunk.len().min(SMALL_RESPONSE));
+            let cause = match timeout(BACKUP_TIMEOUT, chunks.send(part)).await {
+                Ok(Ok(())) => continue,
+                Ok(Err(_)) => "the client has disconnected",
+                Err(_) => "the client has stopped reading",
+            };
+            tracing::debug!(cause, "cannot send a backup");
+            return None;
         }
         reservation.set(STREAM_BYTES);
         let next = tokio::select! {

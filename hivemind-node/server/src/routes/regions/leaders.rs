@@ -183,13 +183,11 @@ async fn move_leader(request: &RequestContext, group: GroupId, target: NodeId) -
             .await
             .ok()?;
         sleep(delays.next_delay()).await;
-        if Survey::run(request)
+        let survey = Survey::run(request)
             .await
-            .ok()?
-            .health(group)
-            .and_then(GroupHealth::leader)
-            == Some(target)
-        {
+            .inspect_err(|error| tracing::debug!(error = %error.detail, "cannot survey voters"))
+            .ok()?;
+        if survey.health(group).and_then(GroupHealth::leader) == Some(target) {
             return Some(());
         }
     }

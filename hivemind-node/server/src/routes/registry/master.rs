@@ -104,6 +104,7 @@ impl RegistryAccess<'_> {
         let Some(leader) = self
             .lease_of(service)
             .await
+            .inspect_err(|error| tracing::debug!(error = %error.detail, "cannot read a lease"))
             .ok()
             .flatten()
             .as_deref()
@@ -113,7 +114,9 @@ impl RegistryAccess<'_> {
         };
         // The service may have had no host when the lease began. If this fails, the next
         // registration repeats it.
-        let _ = self.mark(service).await;
+        if let Err(error) = self.mark(service).await {
+            tracing::debug!(error = %error.detail, "cannot mark a service as having a leader");
+        }
         Master::Holder(Some(leader))
     }
 

@@ -249,6 +249,7 @@ impl<'a> RegistryAccess<'a> {
         let known = entity_tags::known_revision(&self.request.headers)?;
         self.is_unchanged(filter, known)
             .await
+            .inspect_err(|error| tracing::debug!(error = %error.detail, "cannot check a revision"))
             .ok()?
             .then_some(known)
     }
@@ -320,7 +321,13 @@ impl<'a> RegistryAccess<'a> {
             stream: self.table.clone(),
             revisions: vec![revision],
         };
-        self.region.records(&query).await.ok()?.records.pop()
+        self.region
+            .records(&query)
+            .await
+            .inspect_err(|error| tracing::debug!(error = %error.detail, "cannot read a record"))
+            .ok()?
+            .records
+            .pop()
     }
 
     /// Writes an entry. Returns the response.

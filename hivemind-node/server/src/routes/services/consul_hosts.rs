@@ -14,7 +14,7 @@ use tokio::time::timeout_at;
 use crate::api_error::ApiError;
 use crate::client_addr::ClientAddr;
 use crate::operation::{LOOKUP_PROBLEMS, Operation, PARTIAL_LIST_PROBLEMS, Responder, Route};
-use crate::peers::forwarding;
+use crate::peers::call::{CallError, get_from};
 use crate::request::context::RequestContext;
 use crate::routes::members::MEMBER_NAME;
 
@@ -83,33 +83,49 @@ async fn show(request: &RequestContext) -> Result<Response, ApiError> {
     };
     let ask = async {
         if member.node == view.node {
-            ask_own_ports(request).await
-        } else {
-            ask_member(request, member).await
+            return Ok(ask_own_ports(request).await);
+        }
+        // No request is forwarded twice.
+        if matches!(request.client, ClientAddr::Member(_)) {
+            return Ok(None);
+        }
+        let path = format!("/api/v1/consul-hosts/{}", member.name);
+        get_from(&request.app.handle, member, &path, MAX_ANSWER_BYTES)
+            .await
+            .map(Some)
+    };
+    let timed_out = CallError::Timeout(request.app.settings.limits.request_timeout);
+    let with_problem = |problem| ConsulHost {
+        problem: Some(problem),
+        ..ConsulHost::default()
+    };
+    let answer = match timeout_at(request.deadline, ask)
+        .await
+        .unwrap_or(Err(timed_out))
+    {
+        Ok(Some(answer)) => answer,
+        Ok(None) => with_problem(advice(member).to_owned()),
+        Err(error) => {
+            tracing::debug!(peer = %member.name, %error, "cannot fetch the status of Consul's ports");
+            with_problem(format!("{} ({error})", advice(member)))
         }
     };
-    let answer = timeout_at(request.deadline, ask)
-        .await
-        .ok()
-        .flatten()
-        .unwrap_or_else(|| {
-            let reason = if member
-                .features
-                .iter()
-                .all(|feature| feature.as_str() != V0_1_3)
-            {
-                "its version has no standby; upgrade it"
-            } else if member.is_behind_nat() {
-                "it does not answer, and is behind NAT; run the command in its site"
-            } else {
-                "it does not answer; start its daemon, or delete the member"
-            };
-            ConsulHost {
-                problem: Some(reason.to_owned()),
-                ..ConsulHost::default()
-            }
-        });
     request.respond(&view, &with_membership(&view, member, answer))
+}
+
+/// What to do about a member that has sent no status.
+fn advice(member: &MemberInfo) -> &'static str {
+    if member
+        .features
+        .iter()
+        .all(|feature| feature.as_str() != V0_1_3)
+    {
+        "its version has no standby; upgrade it"
+    } else if member.is_behind_nat() {
+        "it does not answer, and is behind NAT; run the command in its site"
+    } else {
+        "it does not answer; start its daemon, or delete the member"
+    }
 }
 
 async fn ask_own_ports(request: &RequestContext) -> Option<ConsulHost> {
@@ -122,18 +138,4 @@ async fn ask_own_ports(request: &RequestContext) -> Option<ConsulHost> {
         .await
         .ok()?;
     answer.await.ok()
-}
-
-async fn ask_member(request: &RequestContext, member: &MemberInfo) -> Option<ConsulHost> {
-    // No request is passed on twice.
-    if matches!(request.client, ClientAddr::Member(_)) {
-        return None;
-    }
-    forwarding::get_from(
-        &request.app.handle,
-        member,
-        &format!("/api/v1/consul-hosts/{}", member.name),
-        MAX_ANSWER_BYTES,
-    )
-    .await
 }

@@ -16,7 +16,7 @@ use tokio::time::timeout;
 use crate::api_error::ApiError;
 use crate::client_addr::ClientAddr;
 use crate::operation::{Operation, Responder, Route};
-use crate::peers::forwarding::get_from;
+use crate::peers::call::{CallError, get_from};
 use crate::peers::outdated_proxies;
 use crate::peers::selection::{is_dns_server, is_proxy, responders};
 use crate::request::context::RequestContext;
@@ -138,7 +138,9 @@ fn nearest_others(view: &View) -> Vec<MemberInfo> {
 async fn ask(node: NodeHandle, member: MemberInfo) -> Option<Listeners> {
     let mut answer: Listeners = timeout(TIMEOUT, get_from(&node, &member, PATH, MAX_BYTES))
         .await
-        .ok()??;
+        .unwrap_or(Err(CallError::Timeout(TIMEOUT)))
+        .inspect_err(|error| tracing::debug!(peer = %member.name, %error, "cannot fetch listeners"))
+        .ok()?;
     // Clients connect to these addresses, so a member can name only its own.
     answer
         .hosts

@@ -182,7 +182,11 @@ impl RecordChanges {
         let mut has_gap = false;
         for region in self.regions() {
             // After an error, the next call gets these changes.
-            let (entries, rest) = self.read(&region, MAX_NEW).await.unwrap_or_default();
+            let (entries, rest) = self
+                .read(&region, MAX_NEW)
+                .await
+                .inspect_err(|error| tracing::debug!(%region, %error, "cannot read new changes"))
+                .unwrap_or_default();
             new.extend(
                 entries
                     .into_iter()

@@ -15,7 +15,7 @@ use tokio::time::{Instant, sleep, timeout};
 
 use super::ledger::{Ledger, confirmation, news};
 use super::message::notification;
-use super::store::{LedgerStore, STORE_TIMEOUT};
+use super::store::{LedgerStore, call_region};
 use super::timers::{Knowledge, Timers};
 use crate::web_hooks::assignment::{candidates, is_delivered_here};
 use crate::web_hooks::hook::WebHook;
@@ -93,8 +93,8 @@ impl Reporter {
             } else {
                 Consistency::Stale
             };
-            let _ = timeout(
-                STORE_TIMEOUT,
+            call_region(
+                "read the secrets",
                 self.sender.load_secrets(&self.region, consistency),
             )
             .await;
@@ -209,8 +209,8 @@ impl Reporter {
 
     async fn send(&mut self, store: &mut LedgerStore) {
         // The region can lack a leader while the control plane has one.
-        let _ = timeout(
-            STORE_TIMEOUT,
+        call_region(
+            "read the secrets",
             self.sender.load_secrets(&self.region, Consistency::Stale),
         )
         .await;

@@ -6,17 +6,18 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use hivemind_client::internal::{Query, Requests as _};
-use hivemind_client::{Consistency, RegionClient};
+use hivemind_client::{ClientError, Consistency, RegionClient};
 use hivemind_core::regions::{NewRecord, Revision, Subject, SubjectFilter};
 use tokio::task::spawn_blocking;
 use tokio::time::timeout;
 
 use super::ledger::{self, Changes, Ledger};
+use crate::cache_file;
 use crate::web_hooks::hook::WebHook;
 use crate::web_hooks::table;
 
 /// A report waits at most this long for the region or the disk. Either may be the problem.
-pub(super) const STORE_TIMEOUT: Duration = Duration::from_secs(2);
+const STORE_TIMEOUT: Duration = Duration::from_secs(2);
 
 pub(super) struct LedgerStore {
     region: RegionClient,
@@ -36,9 +37,7 @@ impl LedgerStore {
         let file = folder.map(|folder| folder.join(format!("reported-{}-1", hook.id())));
         let path = file.clone();
         // Without the file, the problems that still last are reported again.
-        let read = spawn_blocking(move || {
-            serde_json::from_slice::<Changes>(&std::fs::read(path?).ok()?).ok()
-        });
+        let read = spawn_blocking(move || cache_file::read_json::<Changes>(&path?));
         let unshared = read.await.ok().flatten().unwrap_or_default();
         let mut ledger = Ledger::new();
         ledger::apply(&mut ledger, &unshared);
@@ -71,7 +70,8 @@ impl LedgerStore {
             after: None,
             limit: 1,
         };
-        let Ok(Ok(mut page)) = timeout(STORE_TIMEOUT, self.region.page(&query, consistency)).await
+        let Some(mut page) =
+            call_region("read the ledger", self.region.page(&query, consistency)).await
         else {
             return;
         };
@@ -129,8 +129,8 @@ impl LedgerStore {
             expected: Some(self.revision),
             ..NewRecord::new(self.key.clone(), body.into())
         };
-        let Ok(Ok(written)) =
-            timeout(STORE_TIMEOUT, self.region.write(&table(), vec![record])).await
+        let Some(written) =
+            call_region("save the ledger", self.region.write(&table(), vec![record])).await
         else {
             return;
         };
@@ -157,4 +157,17 @@ impl LedgerStore {
             tracing::debug!(%error, "cannot save which problems were reported");
         }
     }
+}
+
+/// Waits for a call to the region, at most for [`STORE_TIMEOUT`]. Logs the cause of a failure.
+pub(super) async fn call_region<T>(
+    action: &str,
+    call: impl Future<Output = Result<T, ClientError>>,
+) -> Option<T> {
+    match timeout(STORE_TIMEOUT, call).await {
+        Ok(Ok(output)) => return Some(output),
+        Ok(Err(error)) => tracing::debug!(%error, "cannot {action} of a webhook"),
+        Err(error) => tracing::debug!(%error, "cannot {action} of a webhook in time"),
+    }
+    None
 }
