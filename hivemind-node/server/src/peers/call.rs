@@ -6,6 +6,7 @@ use std::time::Duration;
 use axum::body::{Body, to_bytes};
 use axum::http::{Request, Response, StatusCode, header};
 use hivemind_core::wire::member_info::MemberInfo;
+use hivemind_runtime::internal::try_open_tunnel;
 use hivemind_runtime::{NodeHandle, Tunnel};
 use hyper::body::Incoming;
 use hyper::client::conn::http1;
@@ -20,6 +21,8 @@ pub(crate) enum CallError {
     /// No member has accepted a tunnel, so the request was not sent.
     #[error("{0}")]
     Connect(String),
+    #[error("this node knows no address that it can connect to")]
+    NoAddress,
     #[error("this node has no view of the cluster")]
     NoView,
     #[error("cannot build the request: {0}")]
@@ -52,9 +55,15 @@ pub(super) async fn connect(
     members: &[&MemberInfo],
     attempts: usize,
 ) -> Result<Tunnel, CallError> {
-    node.open_tunnel(members, attempts)
-        .await
-        .ok_or_else(|| CallError::Connect("cannot open a tunnel".to_owned()))
+    let errors = match try_open_tunnel(node, members, attempts).await {
+        Ok(tunnel) => return Ok(tunnel),
+        Err(errors) => errors,
+    };
+    if errors.is_empty() {
+        return Err(CallError::NoAddress);
+    }
+    let causes: Vec<String> = errors.iter().map(ToString::to_string).collect();
+    Err(CallError::Connect(causes.join("; ")))
 }
 
 /// The name and address of the member at the other end of a tunnel. Only the address if no member

@@ -159,6 +159,7 @@ async fn report(app: &AppState, view: &View, voter: &MemberInfo) -> Option<Uses>
         let request = Request::post(PATH)
             .header(header::CONTENT_TYPE, "application/json")
             .header(header::CONNECTION, "close");
+        // The runtime logs the cause for each address.
         let tunnel = app
             .handle
             .open_single_tunnel(voter)

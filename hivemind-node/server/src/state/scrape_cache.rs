@@ -16,9 +16,9 @@ use tokio::time::{Instant, timeout, timeout_at};
 
 use super::member_metrics::MemberMetrics;
 
-/// Scrapes wait for a request until it has run for this long.
+/// Scrapes wait for a fetch until it has run for this long.
 const SCRAPE_WAIT: Duration = Duration::from_secs(1);
-/// A request has failed after this time.
+/// A fetch has failed after this time.
 const TIMEOUT: Duration = Duration::from_secs(10);
 /// The pause after a failure. Each attempt needs a new connection, and members limit those.
 const RETRY_DELAY: Duration = Duration::from_secs(3);
@@ -40,7 +40,7 @@ pub(crate) struct GroupMetrics {
     pub(crate) state_machines: Vec<StateMachineReport>,
 }
 
-/// A request that is asked again and again.
+/// The last result of a recurring fetch, and whether another one is running.
 #[derive(Default)]
 pub(crate) struct CachedFetch<T>(watch::Sender<State<T>>);
 
