@@ -1,4 +1,16 @@
-//! Renews a lock or a session in the background, and decides by the own clock when it is lost.
+//! Renews the lease of a lock or a session in the background, and decides when it is lost.
+//!
+//! A partitioned holder cannot be told that its lease has expired, so it must decide by its own
+//! clock. It counts from the moment when it *sent* the last request that was confirmed:
+//!
+//! - After a third of the TTL, it renews the lease, and retries temporary failures.
+//! - After three quarters, or if the region refuses a renewal, the lease is [`Lost`]. This is
+//!   final, even if a confirmation arrives later.
+//! - Shortly before the TTL is over, the holder's work must have ended.
+//!
+//! The region cannot start counting before it has received the request, so the holder gives up
+//! first. The holder's clock also runs during a suspend. The loss is computed from that clock on
+//! each call, so it does not depend on the background task.
 
 use std::time::Duration;
 
@@ -179,6 +191,7 @@ async fn release(lease: &impl Lease, remaining: Duration) -> Result<(), ClientEr
 
 /// Renews a lease until it is lost.
 async fn keep(lease: &impl Lease, ttl: Duration, state: &watch::Sender<State>) {
+    let retry_delay = (ttl / 50).min(CLOCK_INTERVAL);
     loop {
         let times = state.borrow().times;
         sleep_until(times.renew_at()).await;
@@ -207,7 +220,14 @@ async fn keep(lease: &impl Lease, ttl: Duration, state: &watch::Sender<State>) {
             Ok(Err(error)) if !error.is_temporary() => {
                 return state.send_modify(|state| state.refusal = Some(error));
             }
-            Ok(Err(_)) | Err(_) => sleep((ttl / 50).min(CLOCK_INTERVAL)).await,
+            Ok(Err(error)) => {
+                tracing::debug!(%error, "cannot renew a lease; retrying");
+                sleep(retry_delay).await;
+            }
+            Err(_) => {
+                tracing::debug!("the renewal of a lease has timed out");
+                sleep(retry_delay).await;
+            }
         }
     }
 }

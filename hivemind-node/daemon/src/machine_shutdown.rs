@@ -14,7 +14,7 @@ const NO_LOGIN_FILE: &str = "/run/nologin";
 const ANSWER_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// False if that is unknown, as on a machine without systemd.
-pub(super) async fn is_under_way() -> bool {
+pub(super) async fn is_in_progress() -> bool {
     if !Path::new(SYSTEMD_FOLDER).exists() {
         return false;
     }
@@ -22,7 +22,7 @@ pub(super) async fn is_under_way() -> bool {
         Some(state) if !matches!(state.trim_ascii(), b"" | b"unknown") => {
             state.trim_ascii() == b"stopping"
         }
-        // The question needs D-Bus, which may have stopped already.
+        // `systemctl` needs D-Bus, which may have stopped already.
         _ => Path::new(NO_LOGIN_FILE).exists(),
     }
 }
@@ -41,8 +41,12 @@ async fn system_state() -> Option<Vec<u8>> {
     };
     // Not supervised: it runs once, and must not delay the end of the process.
     std::thread::Builder::new().spawn(ask).ok()?;
-    let Ok(Ok(Ok(output))) = timeout(ANSWER_TIMEOUT, answered).await else {
-        return None;
+    let result = match timeout(ANSWER_TIMEOUT, answered).await {
+        Ok(received) => received.ok()?,
+        Err(elapsed) => Err(elapsed.into()),
     };
+    let output = result
+        .inspect_err(|error| tracing::debug!(%error, "cannot run `systemctl is-system-running`"))
+        .ok()?;
     Some(output.stdout)
 }

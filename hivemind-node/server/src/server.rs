@@ -21,17 +21,19 @@ use tokio::net::TcpListener;
 use tokio::sync::{mpsc, watch};
 use tokio::time::timeout;
 
-use super::accept_loop::{Listener, accept_connections};
-use super::app_state::{AppState, ShutdownSignal};
-use super::credential_uses::CredentialUses;
-use super::last_backup::LastBackup;
-use super::own_certificate::CertificateFiles;
-use super::router::Router;
-use super::settings::{HttpSettings, LateAddress, LiteNodes, SettingsRequest};
-use super::tls::TlsHandshaker;
-use super::unix_socket::{UnixSocket, UnixSocketError};
-use super::{end_dates, role_ports, use_reports};
-use crate::request_pipeline::Api;
+use crate::expiry;
+use crate::listener::accept_loop::{Listener, accept_connections};
+use crate::listener::role_ports;
+use crate::listener::unix_socket::{UnixSocket, UnixSocketError};
+use crate::peers::use_reports;
+use crate::pipeline::Api;
+use crate::pipeline::router::Router;
+use crate::settings::{HttpSettings, LateAddress, LiteNodes, SettingsRequest};
+use crate::state::credential_uses::CredentialUses;
+use crate::state::last_backup::LastBackup;
+use crate::state::{AppState, ShutdownSignal};
+use crate::tls::TlsHandshaker;
+use crate::tls::browser_certificate::CertificateFiles;
 
 /// Why the HTTP server could not bind its address. Nothing listens.
 #[derive(Debug, Error)]
@@ -265,8 +267,9 @@ impl HttpListener {
         app.lite = self.lite;
         app.credential_uses = self.credential_uses;
         app.certificate_files = self.certificate_files;
-        let (port_questions, questions) = mpsc::channel(role_ports::MAX_QUESTIONS);
-        app.port_questions = Some(port_questions);
+        let (port_status_requests, status_requests) =
+            mpsc::channel(role_ports::MAX_STATUS_REQUESTS);
+        app.port_status_requests = Some(port_status_requests);
         let app = Arc::new(app);
         // It has supervisors.
         tasks.spawn(watch_uses_and_ends(Arc::clone(&app)));
@@ -286,7 +289,7 @@ impl HttpListener {
                 Arc::clone(&app),
                 api,
                 self.data_dir,
-                questions,
+                status_requests,
             ));
         }
         let found: Vec<SocketAddr> = self
@@ -418,14 +421,14 @@ async fn serve_metrics(app: Arc<AppState>, address: Box<dyn LateAddress>) {
     accept_connections(Listener::Plaintext(socket), app, api).await;
 }
 
-/// Reports the uses of credentials, and warns of end dates, until the server stops.
+/// Reports the uses of credentials, and warns of expiries, until the server stops.
 async fn watch_uses_and_ends(app: Arc<AppState>) {
     let mut shutdown = app.shutdown.clone();
     let mut of_uses = app.handle.supervisor("reports the uses of credentials");
     let mut of_ends = app.handle.supervisor("watches end dates");
     tokio::select! {
         () = async { while of_uses.must_restart(use_reports::run(&app), app.handle.stopping()).await {} } => {}
-        () = async { while of_ends.must_restart(end_dates::watch(&app), app.handle.stopping()).await {} } => {}
+        () = async { while of_ends.must_restart(expiry::watch(&app), app.handle.stopping()).await {} } => {}
         () = shutdown.stopped() => {}
     }
     use_reports::save(&app).await;

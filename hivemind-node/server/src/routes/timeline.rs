@@ -15,13 +15,14 @@ use tokio::time::{sleep, timeout_at};
 
 use crate::api_error::ApiError;
 use crate::client_addr::ClientAddr;
-use crate::event_stream::{self, Closed, EventStreamWriter};
-use crate::handler::WithQuery;
-use crate::operation::{Expert, Operation, Route};
+use crate::operation::handler::WithQuery;
+use crate::operation::{Operation, Responder, Route};
+use crate::peers::forwarding;
+use crate::query::read_start::Start;
 use crate::query::route_query;
-use crate::read_start::Start;
-use crate::request_context::RequestContext;
-use crate::{forwarding, response};
+use crate::request::context::RequestContext;
+use crate::request::event_stream::{self, Closed, EventStreamWriter};
+use crate::request::response;
 
 /// The default of `since`, in milliseconds before the end.
 const DEFAULT_SPAN_MS: u64 = 86_400_000;
@@ -36,7 +37,7 @@ pub(super) const ROUTES: &[Route] = &[Operation::read_records::<Timeline>(
 )
 .parameters(&[])
 .stream("The first page as an event `page`, then new entries as events `entry`. An event `gap` reports that some were left out.")
-.expert(Expert::KeepsJournal)
+.responder(Responder::KeepsJournal)
 .handled(&WithQuery(|request, query| {
     Box::pin(timeline(request, query))
 }))];
@@ -144,7 +145,8 @@ async fn journal_page(
     }
     let of_other = async {
         let mut events =
-            forwarding::stream_of_expert(request, Expert::KeepsJournal, &selection.path()).await?;
+            forwarding::open_event_stream(request, Responder::KeepsJournal, &selection.path())
+                .await?;
         Some((
             serde_json::from_str(&events.next().await?.data).ok()?,
             Source::Other(events),

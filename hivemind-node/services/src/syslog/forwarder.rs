@@ -19,7 +19,7 @@ use ring::digest::{SHA256, digest};
 use tokio::time::{Instant, sleep};
 
 use super::message::SyslogMessage;
-use super::server_connection::{Receipt, ServerConnection};
+use super::server_connection::{AckStatus, ServerConnection};
 use super::settings::SyslogServer;
 use super::{Counters, METHOD, stream};
 
@@ -182,8 +182,8 @@ impl Forwarder {
             }
             if self.has_gap || !batch.is_empty() {
                 warning = match self.deliver(&batch, &mut connection, reader).await? {
-                    Receipt::Acknowledged => None,
-                    Receipt::Unknown(error) => Some(format!(
+                    AckStatus::Acknowledged => None,
+                    AckStatus::Unknown(error) => Some(format!(
                         "messages for the syslog server {name} are lost if its machine fails, because /proc/self/net cannot be read: {error}; mount /proc"
                     )),
                 };
@@ -201,7 +201,7 @@ impl Forwarder {
         batch: &[(Delivery, Arc<Record>)],
         connection: &mut ServerConnection,
         reader: &mut ConsumerReader,
-    ) -> io::Result<Receipt> {
+    ) -> io::Result<AckStatus> {
         let text = self.encode(batch);
         let mut sending = std::pin::pin!(connection.send(&text));
         let sent = tokio::select! {
@@ -220,9 +220,12 @@ impl Forwarder {
             .iter()
             .for_each(|(delivery, _)| reader.settle(delivery.revision, settlement));
         // Otherwise, the next request tells the region.
-        let _ = reader.flush().await;
+        if let Err(error) = reader.flush().await {
+            tracing::debug!(%error, "cannot settle forwarded syslog messages");
+        }
         if sent.is_ok() {
-            (self.has_gap, self.batch_size) = (false, (self.batch_size * 2).min(MAX_BATCH));
+            self.has_gap = false;
+            self.batch_size = (self.batch_size * 2).min(MAX_BATCH);
             Counters::add(&self.counters.forwarded, batch.len());
         } else {
             self.batch_size = self.batch_size.div_ceil(8);

@@ -24,14 +24,14 @@ use hivemind_supervisor::TaskTracker;
 use tokio::sync::{Notify, Semaphore, watch};
 use tokio::time::{Instant, MissedTickBehavior, interval, interval_at, sleep};
 
-use super::courier::Courier;
+use super::assignment::{candidates, has_grant, is_delivered_here};
 use super::hook::WebHook;
 use super::problems::{Reporter, test_notification};
 use super::request::NotificationSender;
-use super::senders::{candidates, has_grant, is_delivered_here};
+use super::sender::HookSender;
 use super::shared::{DelivererSettings, DeliveryCounters, Shared};
 use super::worker::Worker;
-use super::{table, upkeep};
+use super::{maintenance, table};
 
 /// The maximum number of open connections to receivers that answer at once, and to all others.
 const CONNECTIONS: usize = 128;
@@ -100,14 +100,14 @@ impl WebHookDeliveries {
                 hook.id()
             ));
         }
-        let mut courier = Courier::new(hook.clone(), node.clone(), Arc::clone(&self.0))
+        let mut sender = HookSender::new(hook.clone(), node.clone(), Arc::clone(&self.0))
             .ok_or("it has no valid endpoint")?;
         let region = node.region(RegionName::GLOBAL).without_copies();
-        courier
+        sender
             .load_secrets(&region, Consistency::Stale)
             .await
             .map_err(|error| error.to_string())?;
-        courier
+        sender
             .attempt(&test_notification(hook, node.wall_time()))
             .await
             .map_err(|error| error.to_string())
@@ -117,18 +117,15 @@ impl WebHookDeliveries {
     pub async fn run(self, node: NodeHandle, tasks: TaskTracker) {
         // Reading hooks must not create a copy of the table on each host.
         let region = node.region(RegionName::GLOBAL).without_copies();
-        let hooks = BTreeMap::new();
-        let workers = BTreeMap::new();
-        let former_orphans = BTreeSet::new();
         let mut deliverer = Deliverer {
             node,
             region,
             shared: self.0,
             tasks,
-            hooks,
-            workers,
+            hooks: BTreeMap::new(),
+            workers: BTreeMap::new(),
             view: None,
-            former_orphans,
+            former_orphans: BTreeSet::new(),
             due: BTreeSet::new(),
         };
         loop {
@@ -142,6 +139,12 @@ impl WebHookDeliveries {
             let region = &deliverer.region;
             let is_voter = deliverer.is_voter();
             let is_denied = matches!(&result, Err(error) if error.is_denial());
+            if let Err(error) = &result
+                && !is_table_missing
+                && !is_denied
+            {
+                tracing::debug!(%error, "cannot follow the webhooks; retrying");
+            }
             let pause = match result {
                 _ if is_denied => RETRY_PAUSE,
                 Ok(()) if deliverer.is_involved() => Duration::ZERO,
@@ -326,7 +329,7 @@ impl Deliverer {
         if self
             .hooks
             .get(key)
-            .is_some_and(|hook| upkeep::is_due(hook, view))
+            .is_some_and(|hook| maintenance::is_due(hook, view))
         {
             self.due.insert(key.clone());
         } else {
@@ -347,20 +350,20 @@ impl Deliverer {
         }
         self.workers.remove(key);
         let Some(hook) = hook else { return };
-        let Some(courier) = Courier::new(hook.clone(), self.node.clone(), Arc::clone(&self.shared))
+        let Some(sender) =
+            HookSender::new(hook.clone(), self.node.clone(), Arc::clone(&self.shared))
         else {
             return;
         };
         let (stop_sender, stop) = watch::channel(());
         let handle = WorkerHandle {
             _stop: stop_sender,
-            lasting_error: courier.lasting_error.subscribe(),
+            lasting_error: sender.lasting_error.subscribe(),
         };
         self.workers.insert(key.clone(), (hook.revision, handle));
         if let Some(filter) = hook.problem_filter() {
             self.tasks.spawn(
-                Reporter::new(hook.clone(), filter, self.node.clone(), courier)
-                    .run_supervised(stop),
+                Reporter::new(hook.clone(), filter, self.node.clone(), sender).run_supervised(stop),
             );
         } else {
             let worker = Worker::new(
@@ -368,7 +371,7 @@ impl Deliverer {
                 self.node.clone(),
                 view,
                 Arc::clone(&self.shared),
-                courier,
+                sender,
                 stop,
             );
             self.tasks.spawn(worker.run_supervised());
@@ -387,7 +390,7 @@ impl Deliverer {
         }
         let until = Instant::now() + ASSIGN_INTERVAL / 2;
         for key in &self.due {
-            if let Err(error) = upkeep::rewrite(&self.node, &self.region, key).await {
+            if let Err(error) = maintenance::rewrite(&self.node, &self.region, key).await {
                 tracing::debug!(hook = %key, %error, "cannot rewrite a web-hook");
             }
             if Instant::now() >= until {

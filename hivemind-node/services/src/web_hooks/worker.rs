@@ -18,9 +18,9 @@ use hivemind_supervisor::{Backoff, TaskOwner as _};
 use tokio::sync::watch;
 use tokio::time::{Instant, sleep, timeout};
 
-use super::courier::{Courier, MIN_ATTEMPTS};
 use super::hook::WebHook;
 use super::request::{AttemptError, Notification};
+use super::sender::{HookSender, MIN_ATTEMPTS};
 use super::shared::Shared;
 use super::table;
 
@@ -39,7 +39,7 @@ const STOP_TIMEOUT: Duration = Duration::from_secs(2);
 
 pub(super) struct Worker {
     hook: WebHook,
-    courier: Courier,
+    sender: HookSender,
     /// Where the receiver can read what has changed.
     base_url: String,
     node: NodeHandle,
@@ -77,7 +77,7 @@ impl Worker {
         node: NodeHandle,
         view: &View,
         shared: Arc<Shared>,
-        courier: Courier,
+        sender: HookSender,
         stop: watch::Receiver<()>,
     ) -> Self {
         let origin = hook.origin();
@@ -97,7 +97,7 @@ impl Worker {
         let reader = region.consumer(table(), hook.consumer());
         Worker {
             hook,
-            courier,
+            sender,
             base_url,
             node,
             region,
@@ -154,7 +154,10 @@ impl Worker {
                     .await;
                 Ok(())
             }
-            Err(_) => self.pause(REGION_PAUSE).await,
+            Err(error) => {
+                tracing::debug!(hook = %self.hook.key(), %error, "cannot fetch changes");
+                self.pause(REGION_PAUSE).await
+            }
         }
     }
 
@@ -171,13 +174,13 @@ impl Worker {
             Some(error) => {
                 self.refusals = self.refusals.saturating_add(1);
                 if self.refusals >= MIN_ATTEMPTS {
-                    self.courier
+                    self.sender
                         .lasting_error
                         .send_replace(Some(format!("its changes cannot be read: {error}")));
                 }
             }
             None if std::mem::take(&mut self.refusals) >= MIN_ATTEMPTS => {
-                drop(self.courier.lasting_error.send_replace(None))
+                drop(self.sender.lasting_error.send_replace(None))
             }
             None => {}
         }
@@ -228,7 +231,7 @@ impl Worker {
         } else {
             Consistency::Stale
         };
-        self.courier.load_secrets(&self.region, consistency).await
+        self.sender.load_secrets(&self.region, consistency).await
     }
 
     /// Makes the first attempt for a change before it is fetched.
@@ -301,10 +304,15 @@ impl Worker {
             revisions: Vec::new(),
         };
         // If the region does not answer, the next call tries again.
-        let Ok(now) = self.region.page(&query, Consistency::Latest).await else {
-            return Ok(None);
+        let now = match self.region.page(&query, Consistency::Latest).await {
+            Ok(now) => now,
+            Err(error) => {
+                tracing::debug!(hook = %self.hook.key(), %error, "cannot read the revision");
+                return Ok(None);
+            }
         };
-        if self.load_secrets().await.is_err() {
+        if let Err(error) = self.load_secrets().await {
+            tracing::debug!(hook = %self.hook.key(), %error, "cannot read the secrets");
             return Ok(None);
         }
         let resource = self.hook.resource().to_owned();
@@ -331,16 +339,18 @@ impl Worker {
         };
         tokio::select! {
             _ = self.stop.changed() => Err(Stopped),
-            result = self.courier.attempt(&notification) => Ok(result),
+            result = self.sender.attempt(&notification) => Ok(result),
         }
     }
 
     /// Waits before the next attempt, or parks the hook.
     async fn on_failure(&mut self, Failure { error, change }: Failure) -> Result<(), Stopped> {
         let hook = self.hook.key();
-        tracing::debug!(%hook, failures = self.courier.failures, "a web-hook failed: {error}");
+        tracing::debug!(%hook, failures = self.sender.failures, "a web-hook failed: {error}");
         // The region knows it even if this node stops.
-        let _ = self.reader.flush().await;
+        if let Err(error) = self.reader.flush().await {
+            tracing::debug!(%hook, %error, "cannot record a failed delivery");
+        }
         let attempts = change.map_or(0, |(attempts, _)| attempts);
         let is_over = change.is_some_and(|(attempts, time)| {
             let since = time.max(self.hook.since()).0;
@@ -355,7 +365,7 @@ impl Worker {
         }
         self.pause(
             PAUSES
-                .delay_after(attempts.max(self.courier.failures))
+                .delay_after(attempts.max(self.sender.failures))
                 .max(error.retry_after()),
         )
         .await
@@ -368,7 +378,11 @@ impl Worker {
             expected: Some(self.hook.revision),
             ..NewRecord::new(parked.key(), parked.body())
         };
-        self.region.write(&table(), vec![record]).await.is_ok()
+        let written = self.region.write(&table(), vec![record]).await;
+        if let Err(error) = &written {
+            tracing::debug!(hook = %self.hook.key(), %error, "cannot park a webhook");
+        }
+        written.is_ok()
     }
 }
 

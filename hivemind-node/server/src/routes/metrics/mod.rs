@@ -24,16 +24,16 @@ use hivemind_transport::{ConnectionRefusal, DiscardReason, FrameTraffic, Transpo
 use tokio::time::timeout;
 
 use crate::api_error::ApiError;
-use crate::app_state::AppState;
 use crate::client_addr::ClientAddr;
 use crate::conversions::state;
-use crate::end_dates::{self, Kind};
-use crate::openapi::VERSION;
-use crate::operation::{Expert, Operation, Route};
-use crate::request_context::RequestContext;
-use crate::{member_figures, response};
+use crate::expiry::{self, Kind};
+use crate::operation::openapi::VERSION;
+use crate::operation::{Operation, Responder, Route};
+use crate::request::context::RequestContext;
+use crate::request::response;
+use crate::state::{AppState, member_metrics};
 use regions::RegionList;
-use sources::{ClusterFigures, MACHINE_TIMEOUT};
+use sources::{ClusterMetrics, MACHINE_TIMEOUT};
 use text::{MetricsText, labels};
 
 const METRICS_TYPE: &str = "text/plain; version=0.0.4; charset=utf-8";
@@ -57,16 +57,16 @@ pub(crate) const OPEN_ROUTES: &[Route] =
 
 /// These routes are not a part of the API for clients.
 pub(crate) const MEMBER_ROUTES: &[Route] = &[Operation::text(
-    member_figures::PATH,
+    member_metrics::PATH,
     "getFigures",
     "Figures for a voter",
     "application/json",
 )
-.expert(Expert::KnowsConfigs)
-.handled_by(|request| Box::pin(figures_for_voter(request)))];
+.responder(Responder::KnowsConfigs)
+.handled_by(|request| Box::pin(metrics_for_voter(request)))];
 
-/// The figures name streams for which other members may have no grant.
-async fn figures_for_voter(request: &RequestContext) -> Result<Response, ApiError> {
+/// The metrics name streams for which other members may have no grant.
+async fn metrics_for_voter(request: &RequestContext) -> Result<Response, ApiError> {
     let view = request.view()?;
     if let ClientAddr::Member(peer) = request.client
         && let Some(key) = request.app.handle.tunnel_client(peer)
@@ -76,7 +76,7 @@ async fn figures_for_voter(request: &RequestContext) -> Result<Response, ApiErro
             .is_some_and(|member| view.cluster_state.is_voter(member.node))
     {
         return Ok(response::json(
-            &sources::own_figures(&request.app, &view).await,
+            &sources::own_metrics(&request.app, &view).await,
         ));
     }
     Err(ApiError::new(
@@ -155,10 +155,10 @@ async fn cluster_or_own_part(text: &mut MetricsText, app: &Arc<AppState>, host: 
         u8::from(view.is_some()),
     );
     if let Some(view) = view {
-        let figures = ClusterFigures::collect(app, view).await;
-        cluster::write(text, &figures, app.last_backup.get(app.handle.wall_time()));
+        let metrics = ClusterMetrics::collect(app, view).await;
+        cluster::write(text, &metrics, app.last_backup.get(app.handle.wall_time()));
     } else {
-        let own = sources::node_figures(app).await;
+        let own = sources::node_metrics(app).await;
         RegionList::new(
             own.regions
                 .iter()
@@ -234,50 +234,8 @@ fn node(text: &mut MetricsText, handle: &NodeHandle, status: &NodeStatus) {
         "Time since the node last heard from the leader, or since its start.",
         format!("{last_contact:.3}"),
     );
-    text.head(
-        "hivemind_problems",
-        "gauge",
-        "Lasting problems of the node by kind.",
-    );
-    for kind in ProblemKind::ALL {
-        let count = machine
-            .problems
-            .iter()
-            .filter(|problem| problem.finding.kind == kind)
-            .count();
-        text.sample(
-            "hivemind_problems",
-            &format!("{{kind=\"{}\"}}", kind.name()),
-            count,
-        );
-    }
-    text.gauge(
-        "hivemind_raft_term",
-        "The latest Raft term that the node knows.",
-        machine.term,
-    );
-    text.gauge(
-        "hivemind_raft_leader",
-        "1 if the node is the leader.",
-        u8::from(machine.leader == Some(machine.node) && !machine.node.is_none()),
-    );
-    if let Some(position) = machine.position {
-        text.gauge(
-            "hivemind_position_index",
-            "The index of the last event that the node has applied.",
-            position.index,
-        );
-        text.gauge(
-            "hivemind_epoch_generation",
-            "The generation of the current epoch.",
-            position.epoch.generation,
-        );
-        text.gauge(
-            "hivemind_epoch_number",
-            "The number of the current epoch.",
-            position.epoch.number,
-        );
-    }
+    problem_counts(text, status);
+    control_plane(text, status);
     text.gauge(
         "hivemind_configs",
         "Hosts whose config the node stores.",
@@ -307,6 +265,58 @@ fn node(text: &mut MetricsText, handle: &NodeHandle, status: &NodeStatus) {
     );
 }
 
+fn problem_counts(text: &mut MetricsText, status: &NodeStatus) {
+    let machine = &status.machine;
+    text.head(
+        "hivemind_problems",
+        "gauge",
+        "Lasting problems of the node by kind.",
+    );
+    for kind in ProblemKind::ALL {
+        let count = machine
+            .problems
+            .iter()
+            .filter(|problem| problem.finding.kind == kind)
+            .count();
+        text.sample(
+            "hivemind_problems",
+            &format!("{{kind=\"{}\"}}", kind.name()),
+            count,
+        );
+    }
+}
+
+fn control_plane(text: &mut MetricsText, status: &NodeStatus) {
+    let machine = &status.machine;
+    text.gauge(
+        "hivemind_raft_term",
+        "The latest Raft term that the node knows.",
+        machine.term,
+    );
+    text.gauge(
+        "hivemind_raft_leader",
+        "1 if the node is the leader.",
+        u8::from(machine.leader == Some(machine.node) && !machine.node.is_none()),
+    );
+    if let Some(position) = machine.position {
+        text.gauge(
+            "hivemind_position_index",
+            "The index of the last event that the node has applied.",
+            position.index,
+        );
+        text.gauge(
+            "hivemind_epoch_generation",
+            "The generation of the current epoch.",
+            position.epoch.generation,
+        );
+        text.gauge(
+            "hivemind_epoch_number",
+            "The number of the current epoch.",
+            position.epoch.number,
+        );
+    }
+}
+
 async fn expiries(text: &mut MetricsText, app: &AppState) {
     let Some(view) = app.handle.view() else {
         return;
@@ -318,7 +328,7 @@ async fn expiries(text: &mut MetricsText, app: &AppState) {
         "When a credential, token or certificate expires. Only voters have those of the whole cluster.",
     );
     for kind in Kind::ALL {
-        for end in end_dates::list(app, &view, kind).await.unwrap_or_default() {
+        for end in expiry::list(app, &view, kind).await.unwrap_or_default() {
             let labels = labels(&[("kind", kind.name()), ("id", &end.id), ("name", &end.name)]);
             text.sample(metric, &labels, end.period.end.0 / 1000);
         }

@@ -17,10 +17,10 @@ use super::keys::KEY;
 use super::queries::TableQuery;
 use super::{RegionAccess, bad_path};
 use crate::api_error::ApiError;
-use crate::handler::WithQuery;
+use crate::operation::handler::WithQuery;
 use crate::operation::{Method, Operation, Route};
-use crate::request_context::RequestContext;
-use crate::routes::region_recovery::all_copies;
+use crate::request::context::RequestContext;
+use crate::routes::recovery::region_recovery::all_copies;
 
 /// After this time, a request begins no further step.
 const WORK_TIME: Duration = Duration::from_secs(3);
@@ -51,7 +51,10 @@ async fn purge(request: &RequestContext, query: &TableQuery) -> Result<Response,
             Ok(Some(removed)) => purged.count += u64::from(removed.count),
             Ok(None) => purged.more = false,
             // The error would say that nothing was changed. The next request gets it.
-            Err(_) if purged.count > 0 => break,
+            Err(error) if purged.count > 0 => {
+                tracing::debug!(error = %error.detail, "a purge ends early");
+                break;
+            }
             Err(error) => return Err(error),
         }
     }

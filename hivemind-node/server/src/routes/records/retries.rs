@@ -1,8 +1,17 @@
-//! Gives a write that is repeated with its `Idempotency-Key` its first answer.
+//! Replays the first response if a write is retried with the same `Idempotency-Key`.
 //!
-//! The client of the region ensures that each command has one effect. But a handler also reads, and
-//! finds another state the second time. So the answer is saved in the region, unless the operation
-//! says that it follows from the results of the commands.
+//! The region's client already ensures that each command takes effect once. But a handler also
+//! reads, and would see another state on a retry: the key that it has deleted is gone, for example.
+//! So the whole response is saved in the region, where any node can find it:
+//!
+//! 1. If the region has a response for the key, return that.
+//! 2. Otherwise run the handler, and save its response. An error is saved only if it depends on the
+//!    state of the region, so a retry after a timeout runs the handler again.
+//! 3. If a concurrent attempt has saved its response first, return that one.
+//!
+//! A failure between the handler and the save loses only the response; the commands are still
+//! deduplicated. Operations whose response follows from the results of their commands skip these
+//! steps.
 
 use std::sync::Arc;
 
@@ -19,13 +28,12 @@ use serde::{Deserialize, Serialize};
 
 use super::RegionAccess;
 use crate::api_error::ApiError;
-use crate::app_state::AppState;
-use crate::authorization::AuthorizedCredential;
+use crate::auth::authorization::AuthorizedCredential;
 use crate::client_addr::ClientAddr;
-use crate::conditions;
-use crate::operation::BoundRoute;
-use crate::region_clients::user_of;
-use crate::request_context::RequestContext;
+use crate::operation::{BoundRoute, conditions};
+use crate::request::context::RequestContext;
+use crate::request::region_clients::user_of;
+use crate::state::AppState;
 
 /// The maximum size of a saved answer, which must fit in one command.
 const MAX_ANSWER_BYTES: usize = 1 << 20;
@@ -196,6 +204,7 @@ async fn call_once(
     if RegionAccess::new(request)
         .propose(save)
         .await
+        .inspect_err(|error| tracing::debug!(error = %error.detail, "cannot save a response"))
         .is_ok_and(|saved| saved.count == 0)
     {
         // Another attempt has run at the same time.

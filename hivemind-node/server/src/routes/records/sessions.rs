@@ -19,12 +19,12 @@ use hivemind_core::wire::feature::{SESSIONS, V0_1_3};
 use super::queries::{LifetimeQuery, TableQuery};
 use super::{RegionAccess, acquiring, api_error, record_json, retries};
 use crate::api_error::ApiError;
-use crate::handler::WithQuery;
+use crate::operation::handler::WithQuery;
 use crate::operation::{Method, Operation, Route};
-use crate::parameter::{Parameter, REGION, WAIT};
+use crate::query::parameter::{Parameter, REGION, WAIT};
 use crate::query::route_query;
-use crate::request_context::{RequestContext, bad_body};
-use crate::response;
+use crate::request::context::{RequestContext, bad_body};
+use crate::request::response;
 
 const ID: &[Parameter] = &[Parameter::in_path("session", "The id of a session.", &[])];
 
@@ -165,7 +165,8 @@ async fn list(request: &RequestContext, query: &SessionsQuery) -> Result<Respons
 }
 
 async fn create(request: &RequestContext, query: &LifetimeQuery) -> Result<Response, ApiError> {
-    let ((keys, region), settings): (_, SessionBody) = (clients(request)?, request.body()?);
+    let (keys, region) = clients(request)?;
+    let settings: SessionBody = request.body()?;
     let ttl_ms = query.lifetime_ms;
     let SessionBody {
         name,
@@ -380,7 +381,7 @@ async fn transact(request: &RequestContext, query: &TableQuery) -> Result<Respon
     let (keys, region) = clients(request)?;
     let TransactionBody { steps } = request.body()?;
     let mut transaction = FencedTransaction::new(query.table.clone());
-    for (place, step) in steps.into_iter().enumerate() {
+    for (index, step) in steps.into_iter().enumerate() {
         // Programs repeat a transaction after a conflict, so an invalid step must not look like
         // one.
         if let Err(reason) = add_step(&mut transaction, step) {
@@ -388,7 +389,7 @@ async fn transact(request: &RequestContext, query: &TableQuery) -> Result<Respon
                 ApiErrorKind::BadRequest,
                 format!(
                     "step {} is invalid, so nothing was changed: {reason}",
-                    place + 1
+                    index + 1
                 ),
             ));
         }

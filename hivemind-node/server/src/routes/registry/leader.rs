@@ -8,22 +8,22 @@ use hivemind_api::internal::{LockName, LockTurn};
 use hivemind_api::model::{ApiErrorKind, Lease, LeaseBody, Written};
 use hivemind_api::registry::{EntryName, JsonObject};
 use hivemind_client::ClientError;
-use hivemind_client::internal::{Ticket, Waiter, Wanted, has_lines, requests};
+use hivemind_client::internal::{Ticket, Waiter, Wanted, has_wait_queues, requests};
 use hivemind_core::regions::{NewRecord, Record, Revision};
 use hivemind_core::wire::access::Right;
 
 use super::contender::Contender;
 use super::{RegistryAccess, delete_entry, holder, read_entry, respond, updated_at};
 use crate::api_error::ApiError;
-use crate::handler::WithQuery;
+use crate::operation::handler::WithQuery;
 use crate::operation::{Method, Operation, Route};
-use crate::parameter::{
+use crate::query::parameter::{
     AFTER_REVISION, IDEMPOTENCY_KEY, IF_MATCH, KNOWN_REVISION, Parameter, RECORD_CONSISTENCY,
     REGION, Rule, WAIT,
 };
 use crate::query::route_query;
-use crate::request_context::{RequestContext, bad_body};
-use crate::response;
+use crate::request::context::{RequestContext, bad_body};
+use crate::request::response;
 use crate::routes::records::{Waiting, api_error, bad_path};
 
 /// The shortest lifetime of a lease. Shorter ones count as this one, which is safe for the holder.
@@ -242,7 +242,7 @@ async fn turn(request: &RequestContext, query: &TurnQuery) -> Result<Response, A
     };
     // A node that is not a member yet cannot know whether there are lines.
     request.view()?;
-    if !has_lines(&region.client) {
+    if !has_wait_queues(&region.client) {
         let detail = "lines do not work during an upgrade, or from a ship to a region ashore; acquire the lease with the parameter `wait`";
         return Err(ApiError::new(ApiErrorKind::Conflict, detail));
     }
@@ -256,8 +256,8 @@ async fn turn(request: &RequestContext, query: &TurnQuery) -> Result<Response, A
         None => Waiter::new(&region.client, wanted),
     };
     let waiting = Waiting::start(request, async { true }).await?;
-    let has_come =
-        region.join_line(&mut waiter).await? || waiting.until_turn(request, &mut waiter).await?;
+    let has_come = region.join_wait_queue(&mut waiter).await?
+        || waiting.until_turn(request, &mut waiter).await?;
     if !has_come && !request.options.wait.is_zero() {
         // A voter that is cut off has no news either. There, this read fails, and the client goes
         // to another node.
@@ -266,7 +266,7 @@ async fn turn(request: &RequestContext, query: &TurnQuery) -> Result<Response, A
     let Ticket(ticket) = waiter.ticket().expect("each answer has a ticket");
     // Without a name, no later request can continue the wait.
     if query.waiter.is_some() {
-        waiter.keep_place();
+        waiter.detach();
     }
     Ok(response::json(&LockTurn { has_come, ticket }))
 }

@@ -14,7 +14,7 @@ use hivemind_runtime::internal::Announcements;
 
 use super::{RegistryAccess, api_error, bad_path, holder, none_without_table};
 use crate::api_error::ApiError;
-use crate::patience;
+use crate::request::timeouts;
 
 /// What decides the field `master` of entries.
 pub(super) enum Master {
@@ -104,6 +104,7 @@ impl RegistryAccess<'_> {
         let Some(leader) = self
             .lease_of(service)
             .await
+            .inspect_err(|error| tracing::debug!(error = %error.detail, "cannot read a lease"))
             .ok()
             .flatten()
             .as_deref()
@@ -113,7 +114,9 @@ impl RegistryAccess<'_> {
         };
         // The service may have had no host when the lease began. If this fails, the next
         // registration repeats it.
-        let _ = self.mark(service).await;
+        if let Err(error) = self.mark(service).await {
+            tracing::debug!(error = %error.detail, "cannot mark a service as having a leader");
+        }
         Master::Holder(Some(leader))
     }
 
@@ -195,7 +198,7 @@ impl RegistryAccess<'_> {
         // The `Idempotency-Key` of the client belongs to its own write.
         let client = self.region.client.clone().with_retry(None);
         let write = client.write(&self.table, vec![NewRecord::new(key, "{}".into())]);
-        let written = patience::wait_for(&self.request.app, write)
+        let written = timeouts::wait_for(&self.request.app, write)
             .await
             .unwrap_or(Err(ClientError::Unavailable));
         or_unseen(written.map(drop).map_err(api_error))

@@ -31,15 +31,15 @@ use time::OffsetDateTime;
 use self::master::Master;
 use super::records::{RegionAccess, Waiting, api_error, bad_path, entity_tag};
 use crate::api_error::ApiError;
+use crate::auth::origin_check::is_forwarded;
 use crate::client_addr::ClientAddr;
 use crate::operation::{Method, Operation};
-use crate::origin_check::is_forwarded;
-use crate::parameter::{
+use crate::query::parameter::{
     AFTER_REVISION, IF_MATCH, IF_NONE_MATCH, KNOWN_REVISION, Parameter, RECORD_CONSISTENCY, Rule,
     WAIT,
 };
-use crate::request_context::{RequestContext, bad_body};
-use crate::{entity_tags, response};
+use crate::request::context::{RequestContext, bad_body};
+use crate::request::{entity_tags, response};
 
 /// The maximum size of the records in a list: 16 MiB.
 const MAX_LIST_BYTES: usize = 16 << 20;
@@ -249,6 +249,7 @@ impl<'a> RegistryAccess<'a> {
         let known = entity_tags::known_revision(&self.request.headers)?;
         self.is_unchanged(filter, known)
             .await
+            .inspect_err(|error| tracing::debug!(error = %error.detail, "cannot check a revision"))
             .ok()?
             .then_some(known)
     }
@@ -320,7 +321,13 @@ impl<'a> RegistryAccess<'a> {
             stream: self.table.clone(),
             revisions: vec![revision],
         };
-        self.region.records(&query).await.ok()?.records.pop()
+        self.region
+            .records(&query)
+            .await
+            .inspect_err(|error| tracing::debug!(error = %error.detail, "cannot read a record"))
+            .ok()?
+            .records
+            .pop()
     }
 
     /// Writes an entry. Returns the response.
