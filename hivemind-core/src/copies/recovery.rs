@@ -10,6 +10,7 @@ use super::handover::is_awaited;
 use super::set_aside::{CopyLabel, DEFAULT_SIZE, SetAsideCopy};
 use super::{HostAccess, HostView, LogReplacement, NewLog, Output, RegionCopies};
 use crate::caught_panic::catch_panic;
+use crate::cluster_state::ClusterState;
 use crate::groups::{OpaqueCopy, RegionCopy, snapshot_time};
 use crate::ids::{GroupId, NodeId};
 use crate::keys::Keys;
@@ -146,34 +147,7 @@ impl RegionCopies {
             .ok_or(RegionRecoveryError::NoQuorum)?;
         let node = host.node;
         let own = self.region_copies(host);
-        let neighbors = state
-            .neighborhood_of(node)
-            .into_iter()
-            .flat_map(|(_, neighborhood)| neighborhood.members.iter().copied());
-        let mut watched: BTreeSet<NodeId> = neighbors.collect();
-        // This node probes only its neighbors, so the leader's verdict counts for the other voters.
-        // The leader may withhold that after a mass failure, so it must not block an operator who
-        // has selected a copy.
-        if selected.is_none()
-            && let Some((_, region)) = state.region(name)
-        {
-            watched.extend(
-                region
-                    .reported
-                    .iter()
-                    .copied()
-                    .filter(|voter| state.is_member(*voter) && !state.has_failed(*voter)),
-            );
-        }
-        let is_heard = |other: &NodeId| {
-            state.restarting_until(*other).is_none() && !host.unreachable.contains(other)
-        };
-        let has_answered =
-            |other: &NodeId| *other == node || others.iter().any(|host| host.node == *other);
-        let unanswered: BTreeSet<NodeId> = watched
-            .into_iter()
-            .filter(|other| is_heard(other) && !has_answered(other))
-            .collect();
+        let unanswered = unanswered_hosts(state, name, selected, others, host);
         let copy = choose((state, name), selected, &own, (others, &unanswered))?;
         check_content(state, name, copy)?;
         if is_disk_full {
@@ -400,6 +374,46 @@ impl RegionCopies {
         self.delete_copies(|stored| stored.label.info() == copy);
         true
     }
+}
+
+/// The hosts that seem to run, but have not listed their copies in `others`. One of them may have a
+/// newer copy of the region.
+fn unanswered_hosts(
+    state: &ClusterState,
+    name: &RegionName,
+    selected: Option<&str>,
+    others: &[HostCopies],
+    host: &HostView<'_>,
+) -> BTreeSet<NodeId> {
+    let node = host.node;
+    let neighbors = state
+        .neighborhood_of(node)
+        .into_iter()
+        .flat_map(|(_, neighborhood)| neighborhood.members.iter().copied());
+    let mut watched: BTreeSet<NodeId> = neighbors.collect();
+    // This node probes only its neighbors, so the leader's verdict counts for the other voters.
+    // The leader may withhold that after a mass failure, so it must not block an operator who
+    // has selected a copy.
+    if selected.is_none()
+        && let Some((_, region)) = state.region(name)
+    {
+        watched.extend(
+            region
+                .reported
+                .iter()
+                .copied()
+                .filter(|voter| state.is_member(*voter) && !state.has_failed(*voter)),
+        );
+    }
+    let is_heard = |other: &NodeId| {
+        state.restarting_until(*other).is_none() && !host.unreachable.contains(other)
+    };
+    let has_answered =
+        |other: &NodeId| *other == node || others.iter().any(|host| host.node == *other);
+    watched
+        .into_iter()
+        .filter(|other| is_heard(other) && !has_answered(other))
+        .collect()
 }
 
 /// Lets the program apply the commands of an encoded copy. The copy stays if that fails, so another

@@ -117,6 +117,7 @@ use self::requests::control_plane::{ControlClient, ProposalOrigin};
 use self::requests::publish_requests::{self, PublishRequests};
 use self::requests::voter_confirmations::VoterConfirmations;
 use self::requests::voter_survey::Surveys;
+use self::routing::comparisons::LogScrubs;
 use self::routing::outputs::gossip_peers;
 use self::view_builder::ViewBuilder;
 use crate::admission::{Admission, RefusedJoins, RefusedShips};
@@ -127,7 +128,7 @@ use crate::control::{ControlPlane, FeatureRollout};
 use crate::copies::RegionCopies;
 use crate::events::EventLog;
 use crate::groups::{Call, GroupStatus, Groups, ReplicatedData, Workplace};
-use crate::ids::{BootNonce, GroupId, NodeId, Position, SectionKind};
+use crate::ids::{BootNonce, GroupId, NodeId, Position, PublicKey, SectionKind};
 use crate::injected_bug::InjectedBug;
 use crate::keys::Keys;
 use crate::membership::Membership;
@@ -198,10 +199,7 @@ pub struct Machine {
     surveys: Surveys,
     /// What the current frame has for the driver.
     received_backup: Option<BackupMessage>,
-    /// How often operators have asked this node to compare a copy.
-    requested_verifications: u64,
-    /// For how many of these requests the driver has checked the logs.
-    finished_verifications: u64,
+    log_scrubs: LogScrubs,
     /// See `lifecycle/legacy_groups.rs`.
     awaits_founders: bool,
 
@@ -225,10 +223,6 @@ impl Machine {
         if self.phase == Phase::Stopped {
             return None;
         }
-        let member_with_key = |key| {
-            let state = self.event_log.as_ref().map(EventLog::cluster_state)?;
-            state.member_by_key(key).map(|member| member.node)
-        };
         let is_for_group = matches!(
             input,
             MachineInput::ProposeToGroup { .. }
@@ -274,21 +268,12 @@ impl Machine {
                 }
             }
             MachineInput::Disconnected { peer } => {
-                let node = member_with_key(&peer);
-                if let Some(node) = node {
-                    self.membership
-                        .handle_disconnected(node, &mut context!(self));
-                    self.sites.handle_disconnected(node);
-                    self.configs.handle_disconnected(node);
-                    self.groups.abandon_watches(node);
-                }
-                if let Some((control, node)) = self.control.as_mut().zip(node) {
-                    control.handle_unreachable(node);
-                    self.groups.handle_unreachable(node);
+                if let Some(node) = self.member_with_key(&peer) {
+                    self.handle_disconnected(node);
                 }
             }
             MachineInput::PortClosed { peer } => {
-                if let Some(node) = member_with_key(&peer) {
+                if let Some(node) = self.member_with_key(&peer) {
                     self.groups.handle_closed_port(node);
                 }
             }
@@ -300,17 +285,17 @@ impl Machine {
                 self.timers
                     .links
                     .report(peer, round_trip, has_progress, self.now.time);
-                if let Some(node) = member_with_key(&peer) {
+                if let Some(node) = self.member_with_key(&peer) {
                     self.timers.links.identify(node, peer);
                 }
             }
             MachineInput::Unsent { peer } => {
-                if let Some(node) = member_with_key(&peer) {
+                if let Some(node) = self.member_with_key(&peer) {
                     self.membership.handle_send_failure(node);
                 }
             }
             MachineInput::DialUnanswered { peer } => {
-                if let Some(node) = member_with_key(&peer) {
+                if let Some(node) = self.member_with_key(&peer) {
                     if self.must_reach(node) {
                         self.problems.on_unanswered_ping(node, self.now.time);
                     }
@@ -331,7 +316,7 @@ impl Machine {
             MachineInput::RoleSettingsChanged => self.views.changed.everything = true,
             MachineInput::SourceChanged { source, state } => self.on_source_changed(source, state),
             MachineInput::LogsChecked { damaged, requests } => {
-                self.finished_verifications = requests;
+                self.log_scrubs.finished = requests;
                 self.on_logs_checked(&damaged);
             }
             MachineInput::SeedsChanged { addresses } => self.admission.set_seeds(addresses),
@@ -370,30 +355,22 @@ impl Machine {
                 group,
                 command,
             } => {
-                self.groups.propose(
-                    Call {
-                        request,
-                        is_patient: false,
-                    },
-                    group,
-                    command,
-                    &context!(self),
-                );
+                let call = Call {
+                    request,
+                    is_patient: false,
+                };
+                self.groups.propose(call, group, command, &context!(self));
             }
             MachineInput::ProposePatiently {
                 request,
                 group,
                 command,
             } => {
-                self.groups.propose(
-                    Call {
-                        request,
-                        is_patient: true,
-                    },
-                    group,
-                    command,
-                    &context!(self),
-                );
+                let call = Call {
+                    request,
+                    is_patient: true,
+                };
+                self.groups.propose(call, group, command, &context!(self));
             }
             MachineInput::ReadGroup { request, group } => {
                 self.groups.read(request, group, &mut context!(self))
@@ -642,6 +619,23 @@ impl Machine {
 
     fn node(&self) -> NodeId {
         node_id(self.phase, self.identity.as_ref())
+    }
+
+    fn member_with_key(&self, key: &PublicKey) -> Option<NodeId> {
+        let state = self.event_log.as_ref()?.cluster_state();
+        state.member_by_key(key).map(|member| member.node)
+    }
+
+    fn handle_disconnected(&mut self, node: NodeId) {
+        self.membership
+            .handle_disconnected(node, &mut context!(self));
+        self.sites.handle_disconnected(node);
+        self.configs.handle_disconnected(node);
+        self.groups.abandon_watches(node);
+        if let Some(control) = &mut self.control {
+            control.handle_unreachable(node);
+            self.groups.handle_unreachable(node);
+        }
     }
 
     fn handle_timer(&mut self, timer: Timer) {

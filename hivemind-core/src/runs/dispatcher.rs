@@ -25,7 +25,7 @@ use crate::regions::{Run, RunCommand};
 use crate::time::Time;
 use crate::timers::Timer;
 use crate::wire::codec;
-use crate::wire::run::{End, Progress, RunId, RunReport, TargetResult, TargetState};
+use crate::wire::run::{End, MethodName, Progress, RunId, RunReport, TargetResult, TargetState};
 use crate::wire::run_order::{SignedReport, SignedStep, Step};
 use crate::wire::target_tree::TargetTree;
 
@@ -58,6 +58,78 @@ struct Attempts {
     count: u32,
     sent_at: Time,
     next: Time,
+}
+
+impl Attempts {
+    /// Continues the attempts of the last round if the step is the same. A new step is due at once.
+    fn resume(former: Option<&Attempts>, step: Step, now: Time) -> Attempts {
+        // A command that has started needs no step at once.
+        let is_same = |known: Step| {
+            known == step
+                || (matches!(known, Step::Start { .. }) && step == Step::Start { token: 0 })
+        };
+        match former {
+            Some(known) if is_same(known.step) => *known,
+            Some(_) | None => Attempts {
+                step,
+                count: 0,
+                sent_at: now,
+                next: now,
+            },
+        }
+    }
+
+    /// Delays a retry while a slow link may still carry the last attempt. Each step contains the input
+    /// of the command, so it can be large.
+    fn postpone_if_in_flight(&mut self, run: &Run, node: NodeId, ctx: &Context<'_>) {
+        let now = ctx.now.time;
+        let is_retry_due = self.count > 0 && self.next <= now;
+        if is_retry_due
+            && ctx.link(node).may_carry(self.sent_at, now)
+            && codec::encode(&run.summary().signed).len() > LARGE_BODY
+        {
+            self.next = now + RETRY_DELAY;
+        }
+    }
+
+    /// The time between the attempt that is due now and the next one.
+    fn retry_delay(
+        &self,
+        node: NodeId,
+        keeps_running: bool,
+        fetches_file: bool,
+        view: VoterView<'_>,
+        ctx: &Context<'_>,
+    ) -> Duration {
+        let is_aboard = view.cluster_state.is_aboard(node);
+        // Only the home voter sends the offer. Any other must be ready for the moment when the ship
+        // turns to it.
+        let is_home_voter = is_aboard && view.sender_to(node, ctx.node) == Some(ctx.node);
+        if fetches_file && is_home_voter && self.count >= MAX_EXCLUSIVE_OFFERS {
+            return FETCHING_DELAY;
+        }
+        let first_delay = if keeps_running && is_aboard {
+            RETRY_DELAY_ABOARD
+        } else {
+            RETRY_DELAY
+        };
+        first_delay * (1 << self.count.min(2)) + ctx.link(node).round_trip
+    }
+}
+
+/// The state of one pass over all open runs.
+#[derive(Default)]
+struct Round<'a> {
+    /// The attempts as of the last round.
+    former: BTreeMap<(RunId, NodeId), Attempts>,
+    /// The runs that the leader must cancel.
+    revoked: Vec<RunId>,
+    /// The method, domain and host of each open target so far. Only the first run with these three is
+    /// offered.
+    busy: BTreeSet<(&'a MethodName, &'a MethodName, NodeId)>,
+    open_targets: u32,
+    has_gone_targets: bool,
+    rollouts: RolloutTurns<'a>,
 }
 
 /// A step that is due, with the number of former attempts.
@@ -195,161 +267,148 @@ impl Dispatcher {
     ) -> Option<RunCommand> {
         let now = ctx.now.time;
         self.next_round.take_if(|next| *next <= now)?;
-        let former = std::mem::take(&mut self.attempts);
+        let mut round = Round {
+            former: std::mem::take(&mut self.attempts),
+            ..Round::default()
+        };
         self.trees.retain(|id, _| {
             view.runs
                 .run(*id)
                 .is_some_and(|run| !run.summary().has_ended())
         });
-        let mut revoked = Vec::new();
-        let mut busy = BTreeSet::new();
-        let mut open_targets = 0;
-        let mut has_gone_targets = false;
-        let mut rollouts = RolloutTurns::default();
         for run in view.runs.open_runs() {
-            let summary = run.summary();
-            let spec = run.summary().spec();
-            let is_revoked =
-                view.is_revoked(run) && !ctx.settings.has_bug(InjectedBug::RevokedRunContinues);
-            if is_revoked && summary.cancellation.is_none() && view.leader == ctx.node {
-                revoked.push(summary.id);
-            }
-            let kills = summary
+            self.dispatch_run(run, &mut round, view, ctx);
+        }
+        self.finish_round(round, view, ctx)
+    }
+
+    /// Finds the next step of each open target of a run, and sends those that are due.
+    fn dispatch_run<'a>(
+        &mut self,
+        run: &'a Run,
+        round: &mut Round<'a>,
+        view: VoterView<'a>,
+        ctx: &mut Context<'_>,
+    ) {
+        let now = ctx.now.time;
+        let summary = run.summary();
+        let spec = run.summary().spec();
+        let is_revoked =
+            view.is_revoked(run) && !ctx.settings.has_bug(InjectedBug::RevokedRunContinues);
+        if is_revoked && summary.cancellation.is_none() && view.leader == ctx.node {
+            round.revoked.push(summary.id);
+        }
+        let kills = summary
+            .cancellation
+            .as_ref()
+            .map(|cancellation| cancellation.kills)
+            .or(is_revoked.then_some(false));
+        let gives_up = view.leader == ctx.node
+            && summary
                 .cancellation
                 .as_ref()
-                .map(|cancellation| cancellation.kills)
-                .or(is_revoked.then_some(false));
-            let gives_up = view.leader == ctx.node
-                && summary
-                    .cancellation
-                    .as_ref()
-                    .is_some_and(|cancellation| cancellation.is_forced);
-            let continued =
-                |token| kills.map_or(Step::Start { token }, |kills| Step::Stop { token, kills });
-            let mut free_slots = run.free_slots();
-            let mut due = BTreeMap::new();
-            let candidates = rollouts.candidates(run, view);
-            for (host, state) in run.open_targets() {
-                open_targets += 1;
-                if view.is_vacated(host) && !ctx.settings.has_bug(InjectedBug::InheritedRuns) {
-                    has_gone_targets = true;
-                    if view.leader == ctx.node {
-                        let report = RunReport {
-                            id: summary.id,
-                            nonce: summary.signed.request.nonce,
-                            progress: end_of_gone_target(state),
-                        };
-                        self.reports
-                            .entry((summary.id, host.clone()))
-                            .or_insert(report);
-                    }
-                    continue;
+                .is_some_and(|cancellation| cancellation.is_forced);
+        let continued =
+            |token| kills.map_or(Step::Start { token }, |kills| Step::Stop { token, kills });
+        let mut free_slots = run.free_slots();
+        let mut due = BTreeMap::new();
+        let candidates = round.rollouts.candidates(run, view);
+        for (host, state) in run.open_targets() {
+            round.open_targets += 1;
+            if view.is_vacated(host) && !ctx.settings.has_bug(InjectedBug::InheritedRuns) {
+                round.has_gone_targets = true;
+                if view.leader == ctx.node {
+                    self.report_for(run, host, end_of_gone_target(state));
                 }
-                let Some(node) = view
-                    .running_member(host)
-                    .filter(|node| !gives_up || view.is_reachable(*node))
-                else {
-                    if gives_up {
-                        let progress = Progress::ended(TargetResult::new(
-                            End::Interrupted,
-                            "the run was cancelled while the host was not reachable",
-                        ));
-                        let report = RunReport {
-                            id: summary.id,
-                            nonce: summary.signed.request.nonce,
-                            progress,
-                        };
-                        self.reports
-                            .entry((summary.id, host.clone()))
-                            .or_insert(report);
-                    }
-                    continue;
-                };
-                if view.is_too_new(node) {
-                    continue;
-                }
-                let is_next = busy.insert((&spec.method, &spec.domain, node));
-                let step = match state {
-                    TargetState::Waiting
-                        if is_next
-                            && free_slots > 0
-                            && kills.is_none()
-                            && candidates.contains(host) =>
-                    {
-                        Step::Offer
-                    }
-                    // A restore has stopped the run. Only the host knows whether it has started the
-                    // command after the backup.
-                    TargetState::Waiting if summary.cancellation.is_some() => STOP_WAITING,
-                    TargetState::Waiting | TargetState::Ended(_) => continue,
-                    TargetState::Taken { token } => continued(*token),
-                    TargetState::Running => continued(0),
-                };
-                // A command that has started needs no step at once.
-                let is_same = |known: &&Attempts| {
-                    known.step == step
-                        || (matches!(known.step, Step::Start { .. })
-                            && step == Step::Start { token: 0 })
-                };
-                let mut attempts = former
-                    .get(&(summary.id, node))
-                    .filter(is_same)
-                    .copied()
-                    .unwrap_or(Attempts {
-                        step,
-                        count: 0,
-                        sent_at: now,
-                        next: now,
-                    });
-                let link = ctx.link(node);
-                let is_repetition = attempts.count > 0 && attempts.next <= now;
-                // Each step contains the input of the command.
-                if is_repetition
-                    && link.may_carry(attempts.sent_at, now)
-                    && codec::encode(&summary.signed).len() > LARGE_BODY
-                {
-                    attempts.next = now + RETRY_DELAY;
-                }
-                if attempts.next <= now {
-                    due.insert(
-                        node,
-                        DueStep {
-                            host,
-                            step,
-                            attempts: attempts.count,
-                        },
-                    );
-                    let is_aboard = view.cluster_state.is_aboard(node);
-                    let runs_aboard =
-                        *state == TargetState::Running && kills.is_none() && is_aboard;
-                    let first_delay = if runs_aboard {
-                        RETRY_DELAY_ABOARD
-                    } else {
-                        RETRY_DELAY
-                    };
-                    let mut delay = first_delay * (1 << attempts.count.min(2)) + link.round_trip;
-                    // Only the home voter sends the offer. Any other must be ready for the moment
-                    // when the ship turns to it.
-                    let is_home_voter =
-                        is_aboard && view.sender_to(node, ctx.node) == Some(ctx.node);
-                    let fetches_aboard =
-                        step == Step::Offer && spec.file.is_some() && is_home_voter;
-                    if fetches_aboard && attempts.count >= MAX_EXCLUSIVE_OFFERS {
-                        delay = FETCHING_DELAY;
-                    }
-                    attempts = Attempts {
-                        step,
-                        count: attempts.count + 1,
-                        sent_at: now,
-                        next: now + delay,
-                    };
-                }
-                free_slots -=
-                    u32::from(step == Step::Offer && attempts.count <= MAX_EXCLUSIVE_OFFERS);
-                self.attempts.insert((summary.id, node), attempts);
+                continue;
             }
-            self.send_steps(run, &due, view, ctx);
+            let Some(node) = view
+                .running_member(host)
+                .filter(|node| !gives_up || view.is_reachable(*node))
+            else {
+                if gives_up {
+                    let progress = Progress::ended(TargetResult::new(
+                        End::Interrupted,
+                        "the run was cancelled while the host was not reachable",
+                    ));
+                    self.report_for(run, host, progress);
+                }
+                continue;
+            };
+            if view.is_too_new(node) {
+                continue;
+            }
+            let is_next = round.busy.insert((&spec.method, &spec.domain, node));
+            let step = match state {
+                TargetState::Waiting
+                    if is_next
+                        && free_slots > 0
+                        && kills.is_none()
+                        && candidates.contains(host) =>
+                {
+                    Step::Offer
+                }
+                // A restore has stopped the run. Only the host knows whether it has started the
+                // command after the backup.
+                TargetState::Waiting if summary.cancellation.is_some() => STOP_WAITING,
+                TargetState::Waiting | TargetState::Ended(_) => continue,
+                TargetState::Taken { token } => continued(*token),
+                TargetState::Running => continued(0),
+            };
+            let mut attempts = Attempts::resume(round.former.get(&(summary.id, node)), step, now);
+            attempts.postpone_if_in_flight(run, node, ctx);
+            if attempts.next <= now {
+                due.insert(
+                    node,
+                    DueStep {
+                        host,
+                        step,
+                        attempts: attempts.count,
+                    },
+                );
+                let keeps_running = *state == TargetState::Running && kills.is_none();
+                let fetches_file = step == Step::Offer && spec.file.is_some();
+                let delay = attempts.retry_delay(node, keeps_running, fetches_file, view, ctx);
+                attempts = Attempts {
+                    step,
+                    count: attempts.count + 1,
+                    sent_at: now,
+                    next: now + delay,
+                };
+            }
+            free_slots -= u32::from(step == Step::Offer && attempts.count <= MAX_EXCLUSIVE_OFFERS);
+            self.attempts.insert((summary.id, node), attempts);
         }
+        self.send_steps(run, &due, view, ctx);
+    }
+
+    /// Queues a report for a target that cannot send one, unless its own report is queued already.
+    fn report_for(&mut self, run: &Run, host: &NodeName, progress: Progress) {
+        let summary = run.summary();
+        let report = RunReport {
+            id: summary.id,
+            nonce: summary.signed.request.nonce,
+            progress,
+        };
+        self.reports
+            .entry((summary.id, host.clone()))
+            .or_insert(report);
+    }
+
+    /// Schedules the next round, and returns the command to propose.
+    fn finish_round(
+        &mut self,
+        round: Round<'_>,
+        view: VoterView<'_>,
+        ctx: &mut Context<'_>,
+    ) -> Option<RunCommand> {
+        let Round {
+            revoked,
+            open_targets,
+            has_gone_targets,
+            ..
+        } = round;
+        let now = ctx.now.time;
         self.pause_until = now + PAUSE_PER_TARGET * open_targets;
         let next_attempt = self.attempts.values().map(|attempts| attempts.next).min();
         if let Some(next) = next_attempt

@@ -27,7 +27,7 @@ use crate::time::Time;
 use crate::timers::Timer;
 use crate::wire::access::{EnrolledKey, PresentedSecret, Right};
 use crate::wire::codec;
-use crate::wire::host_selector::{HostDescription, SITE_LABEL};
+use crate::wire::host_selector::{HostDescription, HostSelector, SITE_LABEL};
 use crate::wire::run_order::{KnownHost, OutputChunk, QuestionError, RunQuestion, RunResponse};
 
 /// A question without an answer after this time has failed, if the link to the voter is fast.
@@ -273,7 +273,8 @@ pub(crate) fn answer_question(
     (asker, number): (NodeId, u64),
     question: RunQuestion,
     access: &Access<'_>,
-    (view, enrolled): (VoterView<'_>, impl FnOnce() -> Vec<EnrolledKey>),
+    view: VoterView<'_>,
+    enrolled: impl FnOnce() -> Vec<EnrolledKey>,
     ctx: &mut Context<'_>,
 ) -> Option<Detour> {
     let mut detour = None;
@@ -283,63 +284,19 @@ pub(crate) fn answer_question(
     } else {
         Right::Read
     };
-    let is_reachable = |host: &NodeName| {
-        view.running_member(host)
-            .is_some_and(|node| view.is_reachable(node))
-    };
     let answer = || {
         access
             .check(right, RUNS_STREAM)
             .map_err(|error| QuestionError::Denied(error.to_string()))?;
         Ok(Some(match question {
-            RunQuestion::Targets(selector) => {
-                let mut hosts = admitted_hosts(view, enrolled());
-                for (name, host) in &mut hosts {
-                    // A token can fix the site of a host, so its own word does not count.
-                    host.labels.retain(|label| !label.starts_with(SITE_LABEL));
-                    host.labels
-                        .extend(view.site_of(name).map(|site| format!("{SITE_LABEL}{site}")));
-                }
-                let names = selector.select(
-                    &hosts
-                        .iter()
-                        .map(|(name, host)| (name.clone(), host))
-                        .collect(),
-                );
-                RunResponse::Targets {
-                    names: names.map_err(QuestionError::Selector)?,
-                    admitted: hosts.len() as u32,
-                }
-            }
-            RunQuestion::Hosts { after } => {
-                let mut hosts = admitted_hosts(view, enrolled());
-                // With open admission, a host that is down is neither a member nor enrolled.
-                for name in view.cluster_state.absent_hosts().keys() {
-                    hosts.entry(name.clone()).or_insert_with(|| {
-                        view.runs.description(name).cloned().unwrap_or_default()
-                    });
-                }
-                let hosts = hosts
-                    .into_iter()
-                    .filter(|(name, _)| Some(name) > after.as_ref());
-                let hosts = hosts.map(|(name, description)| KnownHost {
-                    is_reachable: is_reachable(&name),
-                    name,
-                    description,
-                });
-                let mut bytes = 0;
-                let fits = |host: &KnownHost| {
-                    bytes += codec::encode(host).len();
-                    bytes <= MAX_LIST_BYTES
-                };
-                RunResponse::Hosts(hosts.take_while(fits).collect())
-            }
+            RunQuestion::Targets(selector) => select_targets(&selector, view, enrolled())?,
+            RunQuestion::Hosts { after } => list_hosts(after.as_ref(), view, enrolled()),
             RunQuestion::Unreachable(id) => {
                 let run = view.runs.run(id).ok_or(QuestionError::NoSuchTarget)?;
                 RunResponse::Unreachable(
                     run.targets()
                         .keys()
-                        .filter(|host| !is_reachable(host))
+                        .filter(|host| !is_reachable(view, host))
                         .cloned()
                         .collect(),
                 )
@@ -385,6 +342,63 @@ pub(crate) fn answer_question(
         send_response(asker, (asker, number), response, ctx);
     }
     detour
+}
+
+/// The admitted hosts that match a selector.
+fn select_targets(
+    selector: &HostSelector,
+    view: VoterView<'_>,
+    enrolled: Vec<EnrolledKey>,
+) -> Result<RunResponse, QuestionError> {
+    let mut hosts = admitted_hosts(view, enrolled);
+    for (name, host) in &mut hosts {
+        // A token can fix the site of a host, so its own word does not count.
+        host.labels.retain(|label| !label.starts_with(SITE_LABEL));
+        host.labels
+            .extend(view.site_of(name).map(|site| format!("{SITE_LABEL}{site}")));
+    }
+    let names = selector.select(
+        &hosts
+            .iter()
+            .map(|(name, host)| (name.clone(), host))
+            .collect(),
+    );
+    Ok(RunResponse::Targets {
+        names: names.map_err(QuestionError::Selector)?,
+        admitted: hosts.len() as u32,
+    })
+}
+
+/// One page of all known hosts, sorted by name.
+fn list_hosts(
+    after: Option<&NodeName>,
+    view: VoterView<'_>,
+    enrolled: Vec<EnrolledKey>,
+) -> RunResponse {
+    let mut hosts = admitted_hosts(view, enrolled);
+    // With open admission, a host that is down is neither a member nor enrolled.
+    for name in view.cluster_state.absent_hosts().keys() {
+        hosts
+            .entry(name.clone())
+            .or_insert_with(|| view.runs.description(name).cloned().unwrap_or_default());
+    }
+    let hosts = hosts.into_iter().filter(|(name, _)| Some(name) > after);
+    let hosts = hosts.map(|(name, description)| KnownHost {
+        is_reachable: is_reachable(view, &name),
+        name,
+        description,
+    });
+    let mut bytes = 0;
+    let fits = |host: &KnownHost| {
+        bytes += codec::encode(host).len();
+        bytes <= MAX_LIST_BYTES
+    };
+    RunResponse::Hosts(hosts.take_while(fits).collect())
+}
+
+fn is_reachable(view: VoterView<'_>, host: &NodeName) -> bool {
+    view.running_member(host)
+        .is_some_and(|node| view.is_reachable(node))
 }
 
 /// All hosts that were admitted, running or not.

@@ -14,7 +14,7 @@ use crate::message::{AdmissionMessage, ConfigsMessage, EventsMessage, Membership
 use crate::node_message::{NodeFrame, NodeMessage};
 use crate::storage::Identity;
 use crate::wire::control_operation::ControlOperation;
-use crate::wire::member_info::JoinRequest;
+use crate::wire::member_info::{JoinRequest, SignedJoin};
 
 impl Machine {
     /// Validates a frame and handles its message.
@@ -51,41 +51,10 @@ impl Machine {
             return Err(reason);
         }
         let NodeFrame { header, message } = frame;
-        // These messages come from or go to nodes that are not members yet.
+        // The listed messages come from or go to nodes that are not members yet.
         match message {
             NodeMessage::Admission(AdmissionMessage::Join(join)) => {
-                if let Some(log) = &self.event_log {
-                    self.peers.check_joiner(
-                        peer,
-                        source,
-                        &header,
-                        log.cluster_state(),
-                        &mut context!(self),
-                    )?;
-                }
-                let is_granted = self
-                    .control
-                    .as_ref()
-                    .and_then(|control| control.granted_node(peer, join.request.nonce))
-                    .is_some();
-                let can_propose = self.phase == Phase::Member
-                    && !self.condition_monitor.condition().degraded
-                    && !self.would_oust(&join.request);
-                let log = self.event_log.as_mut().filter(|_| can_propose);
-                if let Some(join) = self.admission.handle_join_request(
-                    peer,
-                    *join,
-                    is_granted,
-                    log,
-                    &mut context!(self),
-                ) {
-                    let origin = ProposalOrigin::Joiner {
-                        peer,
-                        nonce: join.request.nonce,
-                    };
-                    self.propose(ControlOperation::Join(join), origin);
-                }
-                return Ok(());
+                self.handle_join_frame(peer, source, &header, *join)
             }
             NodeMessage::Admission(AdmissionMessage::SnapshotChunkRequest { position, offset }) => {
                 let Some(log) = self
@@ -95,13 +64,13 @@ impl Machine {
                 else {
                     return Ok(());
                 };
-                return self.admission.handle_chunk_request(
+                self.admission.handle_chunk_request(
                     peer,
                     position,
                     offset,
                     log,
                     &mut context!(self),
-                );
+                )
             }
             NodeMessage::Admission(
                 AdmissionMessage::Granted { .. }
@@ -112,10 +81,59 @@ impl Machine {
                 | AdmissionMessage::SnapshotChunk { .. },
             ) => {
                 self.handle_admission_answer(peer, &header, message);
-                return Ok(());
+                Ok(())
             }
-            _ => {}
+            _ => self.route_by_sender(peer, source, header, message),
         }
+    }
+
+    /// Handles a request to join, and proposes it if it is new and this node can propose now.
+    fn handle_join_frame(
+        &mut self,
+        peer: PublicKey,
+        source: SocketAddr,
+        header: &Header,
+        join: SignedJoin,
+    ) -> Result<(), DropReason> {
+        if let Some(log) = &self.event_log {
+            self.peers.check_joiner(
+                peer,
+                source,
+                header,
+                log.cluster_state(),
+                &mut context!(self),
+            )?;
+        }
+        let is_granted = self
+            .control
+            .as_ref()
+            .and_then(|control| control.granted_node(peer, join.request.nonce))
+            .is_some();
+        let can_propose = self.phase == Phase::Member
+            && !self.condition_monitor.condition().degraded
+            && !self.would_oust(&join.request);
+        let log = self.event_log.as_mut().filter(|_| can_propose);
+        if let Some(join) =
+            self.admission
+                .handle_join_request(peer, join, is_granted, log, &mut context!(self))
+        {
+            let origin = ProposalOrigin::Joiner {
+                peer,
+                nonce: join.request.nonce,
+            };
+            self.propose(ControlOperation::Join(join), origin);
+        }
+        Ok(())
+    }
+
+    /// Identifies the sender of a frame, which decides how far this node trusts the message.
+    fn route_by_sender(
+        &mut self,
+        peer: PublicKey,
+        source: SocketAddr,
+        header: Header,
+        message: NodeMessage,
+    ) -> Result<(), DropReason> {
         let Some(log) = &self.event_log else {
             return self.handle_frame_without_cluster_state(peer, &header, message);
         };

@@ -20,6 +20,7 @@ use crate::machine::{Machine, Phase};
 use crate::message::MembershipMessage;
 use crate::node_message::NodeMessage;
 use crate::problem::{Problem, ProblemKind};
+use crate::storage::Identity;
 use crate::wire::command::VoterOverride;
 
 /// The maximum number of unreachable members that a node reports.
@@ -101,19 +102,7 @@ impl Machine {
             found.extend(self.admission.refusal_finding());
         }
         if self.phase != Phase::Member {
-            let message = match self
-                .identity
-                .as_ref()
-                .filter(|identity| identity.epoch.generation > 1 && self.phase == Phase::Resyncing)
-            {
-                Some(identity) => format!(
-                    "this host follows generation {} of the cluster, but no voter of that generation accepts it. If these run, it joined after the \
-                     backup from which the cluster was restored, or was restored itself: stop the daemon, and join with a new token. If the other voters are lost for good, see `hivemind recover --help`",
-                    identity.epoch.generation
-                ),
-                None => "this host has no contact with a member that confirms its membership; run `hivemind doctor`, and see its log".to_owned(),
-            };
-            found.push(Symptom::new(ProblemKind::NotAMember, "membership", message));
+            found.push(not_a_member(self.phase, self.identity.as_ref()));
         }
         found.extend(named(
             ProblemKind::Storage,
@@ -169,19 +158,7 @@ impl Machine {
             }
         }
         if let Some(host) = self.problems.unconfirmed_recovery(self.now.time) {
-            let message = format!(
-                "the cluster was recovered on {host}, but its recovery key did not sign that. If it is true, run `hivemind recover` there, which \
-                 prints the command for this host. If it was a mistake, evict {host}, move its data folder aside, and let it join again. If somebody \
-                 tests a backup, stop that test"
-            );
-            found.push(
-                Symptom::new(
-                    ProblemKind::UnconfirmedRecovery,
-                    "unconfirmed-recovery",
-                    message,
-                )
-                .about(ProblemSubject::Cluster),
-            );
+            found.push(unconfirmed_recovery(host));
         }
         let mut left_out = self.copies.unlisted_groups(&self.host_view());
         // Without a majority of the voters, no region has a leader either. But a stopped copy
@@ -206,46 +183,56 @@ impl Machine {
             self.copies.copy_problems(&self.host_view()),
         ));
         if let Some(state) = state {
-            found.extend(self.voter_problems(state));
-            found.extend(comparison_problems(
-                self.node(),
-                self.control.as_deref(),
-                &self.groups,
-                state,
-            ));
-            if self.phase == Phase::Member && !is_degraded {
-                found.extend(state_machine_problems(self.node(), &self.groups, state));
-            }
-            if let Some(leader) = self
-                .control
-                .as_deref()
-                .filter(|control| control.is_leader())
-            {
-                let missed_aboard = self.problems.missed_aboard(state, self.now.time);
-                found.extend(
-                    SilentHostList::new(state, leader, &missed_aboard, self.now)
-                        .symptoms_of_leader(),
-                );
-                found.extend(region_problems(state, leader.lost_regions()));
-            }
-            found.extend(named(
-                ProblemKind::Settings,
-                "site",
-                site_problems::disabled_feature(&self.settings, state),
-            ));
-            found.extend(
-                named(
-                    ProblemKind::Settings,
-                    "features",
-                    self.delayed_features(state),
-                )
-                .map(|one| one.about(ProblemSubject::Cluster)),
-            );
-            found.extend(self.member_problems(state, without_answer));
-            found.extend(self.refused_ships.findings(state));
-            found.extend(self.refused_joins.symptoms(self.now.time));
+            found.extend(self.cluster_problems(state, without_answer));
         }
         found.extend_from_slice(&self.problems.driver_symptoms);
+        found
+    }
+
+    /// The problems that only the cluster state reveals.
+    fn cluster_problems(
+        &self,
+        state: &ClusterState,
+        without_answer: &BTreeSet<NodeId>,
+    ) -> Vec<Symptom> {
+        let is_degraded = self.condition_monitor.condition().degraded;
+        let mut found = self.voter_problems(state);
+        found.extend(comparison_problems(
+            self.node(),
+            self.control.as_deref(),
+            &self.groups,
+            state,
+        ));
+        if self.phase == Phase::Member && !is_degraded {
+            found.extend(state_machine_problems(self.node(), &self.groups, state));
+        }
+        if let Some(leader) = self
+            .control
+            .as_deref()
+            .filter(|control| control.is_leader())
+        {
+            let missed_aboard = self.problems.missed_aboard(state, self.now.time);
+            found.extend(
+                SilentHostList::new(state, leader, &missed_aboard, self.now).symptoms_of_leader(),
+            );
+            found.extend(region_problems(state, leader.lost_regions()));
+        }
+        found.extend(named(
+            ProblemKind::Settings,
+            "site",
+            site_problems::disabled_feature(&self.settings, state),
+        ));
+        found.extend(
+            named(
+                ProblemKind::Settings,
+                "features",
+                self.delayed_features(state),
+            )
+            .map(|one| one.about(ProblemSubject::Cluster)),
+        );
+        found.extend(self.member_problems(state, without_answer));
+        found.extend(self.refused_ships.findings(state));
+        found.extend(self.refused_joins.symptoms(self.now.time));
         found
     }
 
@@ -491,6 +478,34 @@ impl Machine {
         problems.extend(named(ProblemKind::NotAdmitted, "not-admitted", refused));
         problems
     }
+}
+
+fn not_a_member(phase: Phase, identity: Option<&Identity>) -> Symptom {
+    let message = match identity
+        .filter(|identity| identity.epoch.generation > 1 && phase == Phase::Resyncing)
+    {
+        Some(identity) => format!(
+            "this host follows generation {} of the cluster, but no voter of that generation accepts it. If these run, it joined after the \
+             backup from which the cluster was restored, or was restored itself: stop the daemon, and join with a new token. If the other voters are lost for good, see `hivemind recover --help`",
+            identity.epoch.generation
+        ),
+        None => "this host has no contact with a member that confirms its membership; run `hivemind doctor`, and see its log".to_owned(),
+    };
+    Symptom::new(ProblemKind::NotAMember, "membership", message)
+}
+
+fn unconfirmed_recovery(host: &str) -> Symptom {
+    let message = format!(
+        "the cluster was recovered on {host}, but its recovery key did not sign that. If it is true, run `hivemind recover` there, which \
+         prints the command for this host. If it was a mistake, evict {host}, move its data folder aside, and let it join again. If somebody \
+         tests a backup, stop that test"
+    );
+    Symptom::new(
+        ProblemKind::UnconfirmedRecovery,
+        "unconfirmed-recovery",
+        message,
+    )
+    .about(ProblemSubject::Cluster)
 }
 
 /// Messages that describe one problem of this host.

@@ -70,6 +70,39 @@ pub struct Startup {
     pub seed: u64,
 }
 
+impl Startup {
+    fn validate(&self) -> Result<(), StartError> {
+        let identity = self.recovered.identity.as_ref();
+        if let Some(identity) = identity
+            && identity.name != self.name
+        {
+            return Err(StartError::OtherName {
+                found: identity.name.clone(),
+                expected: self.name.clone(),
+            });
+        }
+        let can_join = !self.seeds.is_empty() || self.awaits_seeds;
+        if identity.is_none() && self.bootstrap.is_none() && !can_join {
+            return Err(StartError::NoSeeds);
+        }
+        let is_in_region = self
+            .roles
+            .iter()
+            .any(|role| RegionName::of_role(&role.spec().name).is_some());
+        let is_aboard = self
+            .settings
+            .location()
+            .is_some_and(|location| location.is_behind_nat);
+        let is_behind_nat = is_aboard || self.addresses.is_empty();
+        let must_be_reachable =
+            self.voter_eligible || self.bootstrap.is_some() || (is_in_region && !is_aboard);
+        if is_behind_nat && must_be_reachable {
+            return Err(StartError::VoterBehindNat);
+        }
+        Ok(())
+    }
+}
+
 /// The identity of a new cluster. The driver chooses both values at random.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct ClusterBootstrap {
@@ -108,12 +141,38 @@ pub enum StartError {
 /// The id of the node that bootstraps a cluster.
 const FIRST: NodeId = NodeId::new(1, 1);
 
+/// The member that bootstraps a cluster.
+fn first_member(profile: &NodeProfile, key: PublicKey, settings: &Settings) -> MemberInfo {
+    MemberInfo {
+        node: FIRST,
+        name: profile.name.clone(),
+        key,
+        addresses: profile.addresses.clone(),
+        address_seq: 0,
+        first_joined: Default::default(),
+        roles: profile.roles.clone(),
+        voter_eligible: profile.voter_eligible,
+        features: declared_features(
+            settings,
+            settings
+                .features
+                .iter()
+                .any(|feature| feature.as_str() == SITES),
+        ),
+        is_drained: false,
+        drain_reason: None,
+        grants: Grants::everything(),
+        joined: Index(0),
+    }
+}
+
 impl Machine {
     /// Creates a machine. Then carry out its first effects ([`Machine::poll_effect`]).
     ///
     /// # Errors
     /// [`StartError`]: the data on disk or the arguments do not allow a start.
     pub fn new(startup: Startup, now: Now) -> Result<Machine, StartError> {
+        startup.validate()?;
         let Startup {
             name,
             addresses,
@@ -135,19 +194,6 @@ impl Machine {
             own_config,
             cache,
         } = recovered;
-        if let Some(found) = identity
-            .as_ref()
-            .map(|identity| identity.name.clone())
-            .filter(|found| *found != name)
-        {
-            return Err(StartError::OtherName {
-                found,
-                expected: name,
-            });
-        }
-        if identity.is_none() && bootstrap.is_none() && seeds.is_empty() && !awaits_seeds {
-            return Err(StartError::NoSeeds);
-        }
         let mut rng = Rng::new(seed);
         let last_boot = identity
             .as_ref()
@@ -156,17 +202,6 @@ impl Machine {
         let reserved = identity
             .as_ref()
             .map_or(Seq(0), |identity| identity.reserved_seq);
-        let is_in_region = roles
-            .iter()
-            .any(|role| RegionName::of_role(&role.spec().name).is_some());
-        let is_aboard = settings
-            .location()
-            .is_some_and(|location| location.is_behind_nat);
-        let is_behind_nat = is_aboard || addresses.is_empty();
-        if is_behind_nat && (voter_eligible || bootstrap.is_some() || (is_in_region && !is_aboard))
-        {
-            return Err(StartError::VoterBehindNat);
-        }
         let is_subscriber = roles.iter().any(|role| !role.spec().subscribes.is_empty());
         let roles = InstalledRoles::new(roles);
         let mut machine = Machine {
@@ -213,8 +248,7 @@ impl Machine {
             requests: Default::default(),
             confirmations: Default::default(),
             surveys: Default::default(),
-            requested_verifications: 0,
-            finished_verifications: 0,
+            log_scrubs: Default::default(),
             runs: Default::default(),
             awaits_founders: false,
             views: Default::default(),
@@ -339,27 +373,7 @@ impl Machine {
             recovered_by: None,
         };
         self.identity = Some(identity.clone());
-        let first = MemberInfo {
-            node: FIRST,
-            name: self.profile.name.clone(),
-            key: self.keys.public(),
-            addresses: self.profile.addresses.clone(),
-            address_seq: 0,
-            first_joined: Default::default(),
-            roles: self.profile.roles.clone(),
-            voter_eligible: self.profile.voter_eligible,
-            features: declared_features(
-                &self.settings,
-                self.settings
-                    .features
-                    .iter()
-                    .any(|feature| feature.as_str() == SITES),
-            ),
-            is_drained: false,
-            drain_reason: None,
-            grants: Grants::everything(),
-            joined: Index(0),
-        };
+        let first = first_member(&self.profile, self.keys.public(), &self.settings);
         let mut control = ControlPlane::bootstrap_with(
             bootstrap.cluster,
             bootstrap.tag,

@@ -35,7 +35,7 @@ use crate::ids::{BootNonce, Epoch, GroupId, PublicKey, Seq};
 use crate::keys::Keys;
 use crate::machine::Machine;
 use crate::raft::{SnapshotEncoder, SnapshotError, StateMachine as _, bootstrap_log};
-use crate::storage::{Identity, Write};
+use crate::storage::{Identity, RecoveredRaftLog, Write};
 use crate::time::Timestamp;
 use crate::wire::certificate_authority::{CertificateBytes, NextCa};
 use crate::wire::codec;
@@ -469,9 +469,9 @@ impl DecodedBackup {
     /// voters of regions are not lost with those of the control plane, so regions go on. The new
     /// node sets their copies in the backup aside, in case these voters are lost too.
     ///
-    ///  `voter` describes the new node; its ids and indices are replaced. `new_ca` is the lost CA
-    ///  and the one that replaces it, whose key the new node has. `groups` are the groups that the
-    ///  node installs, and `keys` verifies signatures.
+    /// `voter` describes the new node; its ids and indices are replaced. `new_ca` is the lost CA
+    /// and the one that replaces it, whose key the new node has. `groups` are the groups that the
+    /// node installs, and `keys` verifies signatures.
     ///
     /// # Errors
     /// [`RestoreError`].
@@ -550,42 +550,45 @@ impl DecodedBackup {
             copies.push(write);
         }
         for group in groups {
-            let log = group.restored_log(
-                node,
-                self.snapshots.get(&group.id()).map(|snapshot| &**snapshot),
-                steps,
-            );
-            logs.insert(
-                group.id(),
-                log.map_err(|error| RestoreError::Snapshot {
-                    group: group.id(),
-                    error,
-                })?,
-            );
+            let id = group.id();
+            let snapshot = self.snapshots.get(&id).map(|snapshot| &**snapshot);
+            let log = group
+                .restored_log(node, snapshot, steps)
+                .map_err(|error| RestoreError::Snapshot { group: id, error })?;
+            logs.insert(id, log);
         }
-        let boot = BootNonce::default();
         let joined = Identity {
             cluster,
             epoch,
             node,
             name,
             raft_groups: BTreeSet::new(),
-            boot,
+            boot: BootNonce::default(),
             reserved_seq: Seq(0),
             recovery_key,
             recovery_notice: Some(notice_of_voter(epoch, now)),
             recovered_by: None,
         };
-        let complete = Identity {
-            raft_groups: logs.keys().copied().collect(),
-            ..joined.clone()
-        };
-        let log_writes = logs.iter().flat_map(|(&group, log)| log.writes(group));
-        Ok([Write::Identity(joined)]
-            .into_iter()
-            .chain(log_writes)
-            .chain(copies)
-            .chain([Write::Identity(complete)])
-            .collect())
+        Ok(restore_writes(joined, &logs, copies))
     }
+}
+
+/// Orders the writes of a restore. The identity names the Raft groups only after their logs are on
+/// disk, so that an interrupted restore does not look like a voter that has lost them.
+fn restore_writes(
+    joined: Identity,
+    logs: &BTreeMap<GroupId, RecoveredRaftLog>,
+    copies: Vec<Write>,
+) -> Vec<Write> {
+    let complete = Identity {
+        raft_groups: logs.keys().copied().collect(),
+        ..joined.clone()
+    };
+    let log_writes = logs.iter().flat_map(|(&group, log)| log.writes(group));
+    [Write::Identity(joined)]
+        .into_iter()
+        .chain(log_writes)
+        .chain(copies)
+        .chain([Write::Identity(complete)])
+        .collect()
 }

@@ -21,7 +21,51 @@ impl Machine {
         if !is_departure {
             self.remember_operator_change(position.index, &event);
         }
-        match &event {
+        self.dispatch_event(own, &event);
+        if let Some(log) = &self.event_log {
+            self.membership
+                .set_voters(log.cluster_state().voters().collect());
+            self.membership
+                .connect_from_behind_nat(log.cluster_state(), &mut context!(self));
+            self.sites.handle_event(
+                position.index,
+                &event,
+                is_departure,
+                log.cluster_state(),
+                own,
+            );
+            self.configs.handle_event(
+                &event,
+                &cluster_context(log, &self.membership),
+                &mut context!(self),
+            );
+        }
+        self.update_raft_members();
+        self.views.changed.position = true;
+        self.notify_roles(
+            None,
+            RoleEvent::Event(logged.change_of_view().as_ref().unwrap_or(&event)),
+        );
+        let event = Arc::new(event);
+        self.effects.push(Effect::Applied {
+            position,
+            logged,
+            event: Arc::clone(&event),
+        });
+        self.on_own_membership_event(own, &event);
+        self.answer_granted_joins();
+        if let Event::Joined { member, .. } = &*event {
+            for early in self.early_frames.take(&member.key, self.now.time) {
+                if let Err(reason) = self.handle_frame(early.peer, early.source, early.frame) {
+                    context!(self).report_dropped(early.peer, reason);
+                }
+            }
+        }
+    }
+
+    /// Notes what an event changes in the view, and tells the subsystems that handle only its kind.
+    fn dispatch_event(&mut self, own: NodeId, event: &Event) {
+        match event {
             Event::Joined {
                 member,
                 supersedes,
@@ -140,45 +184,6 @@ impl Machine {
             | Event::CaChanged(_)
             | Event::AbsentHostEvicted { .. }
             | Event::AdmissionChanged(_) => {}
-        }
-        if let Some(log) = &self.event_log {
-            self.membership
-                .set_voters(log.cluster_state().voters().collect());
-            self.membership
-                .connect_from_behind_nat(log.cluster_state(), &mut context!(self));
-            self.sites.handle_event(
-                position.index,
-                &event,
-                is_departure,
-                log.cluster_state(),
-                own,
-            );
-            self.configs.handle_event(
-                &event,
-                &cluster_context(log, &self.membership),
-                &mut context!(self),
-            );
-        }
-        self.update_raft_members();
-        self.views.changed.position = true;
-        self.notify_roles(
-            None,
-            RoleEvent::Event(logged.change_of_view().as_ref().unwrap_or(&event)),
-        );
-        let event = Arc::new(event);
-        self.effects.push(Effect::Applied {
-            position,
-            logged,
-            event: Arc::clone(&event),
-        });
-        self.on_own_membership_event(own, &event);
-        self.answer_granted_joins();
-        if let Event::Joined { member, .. } = &*event {
-            for early in self.early_frames.take(&member.key, self.now.time) {
-                if let Err(reason) = self.handle_frame(early.peer, early.source, early.frame) {
-                    context!(self).report_dropped(early.peer, reason);
-                }
-            }
         }
     }
 

@@ -14,6 +14,15 @@ use crate::regions::GLOBAL;
 use crate::wire::feature;
 use crate::wire::recovery::Recovery;
 
+/// Counts the scrubs of the logs on disk, which the driver runs with each requested comparison.
+#[derive(Debug, Default)]
+pub(crate) struct LogScrubs {
+    /// How often operators have asked this node to compare a copy.
+    requested: u64,
+    /// For how many of these requests the driver has checked the logs.
+    pub(crate) finished: u64,
+}
+
 /// What a node knows about the comparison of a group's copies. `None` if it has no copy, or if the
 /// group is not compared.
 pub fn comparison(machine: &Machine, group: GroupId) -> Option<ComparisonStatus> {
@@ -26,7 +35,7 @@ pub fn comparison(machine: &Machine, group: GroupId) -> Option<ComparisonStatus>
 /// How often operators have asked a node to compare a copy. Its driver then checks the logs on disk
 /// too.
 pub fn requested_verifications(machine: &Machine) -> u64 {
-    machine.requested_verifications
+    machine.log_scrubs.requested
 }
 
 /// Whether a recovery continues the cluster with an outvoted copy of this node. A driver refuses
@@ -100,14 +109,13 @@ impl Machine {
                     "a request to compare copies from a node that is not a voter",
                 ));
             }
-            self.requested_verifications += 1;
+            self.log_scrubs.requested += 1;
         }
         match message {
             // The machine answers, because the worker of a replica may be busy.
             ComparisonMessage::StatusWanted { survey } => {
                 if let Some(mut status) = comparison(self, group) {
-                    status.is_checking |=
-                        self.finished_verifications < self.requested_verifications;
+                    status.is_checking |= self.log_scrubs.finished < self.log_scrubs.requested;
                     status.is_damaged |= self.problems.has_damaged_logs;
                     ComparisonMessage::Status {
                         survey,

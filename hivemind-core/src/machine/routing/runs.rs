@@ -158,6 +158,37 @@ impl Machine {
         }
     }
 
+    /// On a voter: answers the request of a member, or forwards it to the home voter of its target.
+    fn serve_run_request(
+        &mut self,
+        from: NodeId,
+        number: u64,
+        question: RunQuestion,
+        credential: Option<PresentedSecret>,
+    ) {
+        let Some(view) = voter_view!(self) else {
+            return;
+        };
+        let mut rules = AccessRules::of(view.cluster_state).for_region(RegionName::GLOBAL);
+        rules.set_time(self.now.wall);
+        let Some(access) = rules.access(from, credential.as_ref()) else {
+            return;
+        };
+        let enrolled = || {
+            self.control
+                .iter()
+                .filter_map(|control| control.enrolled_keys())
+                .flatten()
+                .collect()
+        };
+        let mut ctx = context!(self);
+        if let Some(detour) =
+            answer_question((from, number), question, &access, view, enrolled, &mut ctx)
+        {
+            self.runs.questions.pass_on(detour, credential, &mut ctx);
+        }
+    }
+
     /// # Errors
     /// The reason why the message was dropped.
     pub(crate) fn handle_runs_message(
@@ -204,33 +235,7 @@ impl Machine {
                 number,
                 question,
                 credential,
-            } => {
-                let mut rules = AccessRules::of(cluster_state).for_region(RegionName::GLOBAL);
-                rules.set_time(self.now.wall);
-                if let Some((view, access)) =
-                    voter_view!(self).zip(rules.access(from, credential.as_ref()))
-                {
-                    let enrolled = || {
-                        self.control
-                            .iter()
-                            .filter_map(|control| control.enrolled_keys())
-                            .flatten()
-                            .collect()
-                    };
-                    let detour = answer_question(
-                        (from, number),
-                        question,
-                        &access,
-                        (view, enrolled),
-                        &mut context!(self),
-                    );
-                    if let Some(detour) = detour {
-                        self.runs
-                            .questions
-                            .pass_on(detour, credential, &mut context!(self));
-                    }
-                }
-            }
+            } => self.serve_run_request(from, number, question, credential),
             RunsMessage::ReadOutput {
                 asker,
                 number,
