@@ -1,8 +1,14 @@
 //! Keeps a wrong clock from deleting the records of a region.
 //!
-//! The leader notes each jump of the log clock, in the first entry with the new time. That time
-//! counts for the age of records only after a confirmation. Both are commands, so all voters remove
-//! the same records.
+//! Streams drop records by age, and age is measured with the *log clock*: the time that the leader
+//! puts into each entry. A leader whose wall clock is a year ahead would expire them all at once.
+//!
+//! So the leader notes each large jump in the first entry with the new time. The skipped time
+//! counts for the age of records only after a second entry has confirmed the date. Until then,
+//! [`JumpStatus`] says whether records are being kept because of it.
+//!
+//! The note and the confirmation are both commands in the log, so all voters remove the same
+//! records, whatever their own clocks say.
 
 use hivemind_records::StreamName;
 use hivemind_records::internal::{Ages, KnownDate, MAX_CLOCK_STEP_MS, Operation, wire};

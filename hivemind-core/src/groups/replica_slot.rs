@@ -1,4 +1,9 @@
-//! The replica of a group for one type of data.
+//! Implements [`Replica`] for one type of data.
+//!
+//! The slot exists on every node that knows the group, and holds a [`RaftGroup`] only while the
+//! node runs a replica. It passes each input to that group or to one of the policies around it,
+//! such as [`Admission`], [`Repairs`] and [`Versions`]. These own their state, and borrow the group
+//! per call.
 
 use std::any::Any;
 use std::collections::{BTreeSet, VecDeque};

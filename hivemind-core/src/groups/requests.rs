@@ -1,4 +1,22 @@
-//! Passes the requests to one group between the driver, the channel and the replica of this node.
+//! Routes the requests to one group between the driver, the channel and the replica of this node.
+//!
+//! Any member can use a group, but only voters and learners have its data, and their replicas may
+//! be partitioned or stalled. So each query must find a node that can answer it:
+//!
+//! | this node | a query goes |
+//! |---|---|
+//! | has a replica that hears the leader, and is not stalled | to that replica; to the leader if it is about a wait queue |
+//! | has no such replica | through the channel to another voter |
+//! | gets no answer from other voters | to its own replica after all, unless it is linearizable |
+//!
+//! # Linearizable queries
+//!
+//! They use Raft's ReadIndex (Ongaro's thesis, section 6.4), here called a *confirmation*. A query
+//! waits in `unconfirmed`, and moves to `confirming` when the next confirmation starts. The replica
+//! gets it when it has applied the index that the leader returned.
+//!
+//! Many queries share one confirmation. That is safe because none joins a confirmation that has
+//! already started: its index might precede a write that was acknowledged before the query began.
 
 use std::collections::VecDeque;
 use std::time::Duration;

@@ -1,4 +1,17 @@
-//! Keeps the voters of a group the same as those of the control plane.
+//! Moves the voters of a group towards those that the control plane has chosen.
+//!
+//! The control plane is another Raft group, so its choice is only a goal: a group changes its
+//! configuration through its own log. At each tick, its leader takes at most one of these steps:
+//!
+//! 1. It removes a learner that is no longer wanted.
+//! 2. It adds a wanted node as a learner.
+//! 3. If it must leave itself, it transfers leadership to a voter that stays, if there is one.
+//! 4. It promotes the learners that have caught up, and removes surplus voters, in one change.
+//!
+//! # Why it is safe
+//!
+//! No step starts while another change is in progress, and step 4 needs a reachable majority of the
+//! new voters. The steps keep no state, so a new leader simply continues from the configuration.
 
 use std::collections::BTreeSet;
 

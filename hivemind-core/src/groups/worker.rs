@@ -1,10 +1,20 @@
-//! Lends a replica to a worker for all that uses its data, so that a slow command, query or file
-//! cannot delay failure detection.
+//! Lends a replica to a worker thread for everything that uses its data.
 //!
-//! The machine itself steps Raft and checks proposals. If there are entries to apply, queries to
-//! answer or snapshots to tend, it passes the replica to [`Workers::start`]. Further inputs wait
-//! until it is back, so a replica never has two owners, and handles its inputs in their order.
-//! Meanwhile, the machine knows its last [`ReplicaStatus`].
+//! One thread runs failure detection and all Raft groups of a node. If it also applied commands and
+//! read files, one slow query would make the whole node look dead. So the machine only steps Raft
+//! and checks proposals. To apply entries, answer queries or work on snapshots, it moves the whole
+//! replica into a [`Task`], and passes that to [`Workers::start`].
+//!
+//! | the replica is | a new input | the machine reads |
+//! |---|---|---|
+//! | with the machine | is handled at the next [`LentReplica::process`] | the replica |
+//! | with a worker | waits in a queue | its last [`ReplicaStatus`] |
+//!
+//! # Why it is safe
+//!
+//! A replica never has two owners, and handles its inputs in their order. A worker sends nothing
+//! itself: the task collects messages and timers, and the machine takes them when the task is back.
+//! For Raft, that is only a delay. A full queue drops only inputs that their senders retry.
 
 use std::cell::OnceCell;
 use std::collections::VecDeque;

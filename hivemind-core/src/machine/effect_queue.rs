@@ -1,4 +1,12 @@
 //! The queue of what the driver must do, and what the machine does once its writes are durable.
+//!
+//! The machine never waits for the disk, but many steps must not happen before a write is durable.
+//! For example, a voter must store its vote before it responds. So each batch of writes gets a
+//! [`WriteId`] and a continuation, [`AfterWrite`], which runs when the driver reports that id.
+//!
+//! The node may give up its id or its logs while a write is under way. A late continuation must not
+//! act on their successors. So it either names the id of the node, or is
+//! [cancelled](EffectQueue::cancel_raft_starts) when the logs are dropped.
 
 use std::collections::{BTreeMap, VecDeque};
 

@@ -79,8 +79,8 @@ impl Attempts {
         }
     }
 
-    /// Delays a retry while a slow link may still carry the last attempt. Each step contains the input
-    /// of the command, so it can be large.
+    /// Delays a retry while a slow link may still carry the last attempt. Each step contains the
+    /// input of the command, so it can be large.
     fn postpone_if_in_flight(&mut self, run: &Run, node: NodeId, ctx: &Context<'_>) {
         let now = ctx.now.time;
         let is_retry_due = self.count > 0 && self.next <= now;
@@ -124,8 +124,8 @@ struct Round<'a> {
     former: BTreeMap<(RunId, NodeId), Attempts>,
     /// The runs that the leader must cancel.
     revoked: Vec<RunId>,
-    /// The method, domain and host of each open target so far. Only the first run with these three is
-    /// offered.
+    /// The method, domain and host of each open target so far. Only the first run with these three
+    /// is offered.
     busy: BTreeSet<(&'a MethodName, &'a MethodName, NodeId)>,
     open_targets: u32,
     has_gone_targets: bool,

@@ -1,5 +1,8 @@
 //! Recognizes a batch that is in the log twice. This is a part of the replicated state.
 //!
+//! A node that gets no outcome retries its batch, perhaps at a new leader, and Raft may commit both
+//! attempts. This filter plays the part of client sessions (Ongaro's thesis, section 6.3).
+//!
 //! Each batch names the earlier ones that its sender may still repeat. So the filter has a few
 //! outcomes for each sender, at any rate.
 //!
