@@ -84,6 +84,7 @@ use self::installed_lifecycle::InstalledLifecycle;
 use self::leader_moves::LeaderPreferences;
 pub(crate) use self::opaque_copy::{OpaqueCopy, OpaqueLog, SavedCopy};
 pub use self::overview::GroupStatus;
+pub(crate) use self::overview::Leadership;
 use self::overview::Overview;
 use self::region_lifecycle::RegionLifecycle;
 pub(crate) use self::region_lifecycle::RegionPart;

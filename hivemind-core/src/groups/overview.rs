@@ -36,6 +36,14 @@ pub struct GroupStatus {
     pub error: Option<String>,
 }
 
+/// The leader, the term and the voters of a group, as one of its voters or learners knows them.
+#[derive(Clone, Copy)]
+pub(crate) struct Leadership<'a> {
+    pub(crate) term: u64,
+    pub(crate) leader: Option<NodeId>,
+    pub(crate) configuration: &'a Configuration,
+}
+
 /// Reads the status that each replica had when its worker last returned it.
 #[derive(Clone, Copy)]
 pub(crate) struct Overview<'a> {
@@ -66,6 +74,24 @@ impl<'a> Overview<'a> {
                     .collect(),
                 error: group.failure.as_ref().map(|failure| failure.error.clone()),
             }
+        })
+    }
+
+    /// Each group with its name, and with its leadership if this node is a voter or learner.
+    pub(crate) fn leaderships(
+        self,
+    ) -> impl Iterator<Item = (GroupId, &'a str, Option<Leadership<'a>>)> {
+        self.groups.iter().map(|(&id, group)| {
+            let status = &group.replica.status;
+            let leadership = match &status.configuration {
+                Some(configuration) if status.is_voter_or_learner => Some(Leadership {
+                    term: status.term,
+                    leader: status.leader,
+                    configuration,
+                }),
+                Some(_) | None => None,
+            };
+            (id, group.name.as_str(), leadership)
         })
     }
 

@@ -110,6 +110,7 @@ use self::frames::peer_table::PeerTable;
 use self::health::clock_monitor::ClockMonitor;
 use self::health::completeness::Completeness;
 use self::health::condition_monitor::ConditionMonitor;
+use self::health::leadership_log::LeadershipLog;
 use self::health::problem_monitor::ProblemMonitor;
 use self::health::steady_clock::SteadyClock;
 use self::recovery::operator_changes::OperatorChanges;
@@ -190,6 +191,7 @@ pub struct Machine {
     completeness: Completeness,
     feature_rollout: FeatureRollout,
     problems: ProblemMonitor,
+    leadership_log: LeadershipLog,
     clocks: ClockMonitor,
     steady_clock: SteadyClock,
     operator_changes: OperatorChanges,
@@ -494,6 +496,7 @@ impl Machine {
                 return effect;
             }
             self.groups.process(&mut context!(self));
+            self.log_group_leadership();
             self.process_outputs();
         }
     }
@@ -671,6 +674,10 @@ impl Machine {
                     .handle_timer(state, &mut self.effects, &mut context!(self));
             }
             Timer::CheckCondition { round } => {
+                // Also logs what the rate limit has held back.
+                self.log_control_leadership();
+                self.log_group_leadership();
+                self.leadership_log.forget_removed(&self.groups);
                 self.update_condition();
                 self.check_problems();
                 self.continue_condition_checks(round);
@@ -736,6 +743,23 @@ impl Machine {
             Timer::RunSteps => self.dispatch_runs(),
             Timer::RunReports => self.runs.relay.flush(&mut context!(self)),
             Timer::RunQuestion { number } => self.expire_question(number),
+        }
+    }
+
+    fn log_control_leadership(&mut self) {
+        let control = self.control.as_deref();
+        self.leadership_log
+            .observe_control(control, &self.profile.name, self.now.time);
+    }
+
+    fn log_group_leadership(&mut self) {
+        if let Some(log) = &self.event_log {
+            self.leadership_log.observe_groups(
+                &self.groups,
+                log.cluster_state(),
+                &self.profile.name,
+                self.now.time,
+            );
         }
     }
 

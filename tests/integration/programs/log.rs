@@ -1,4 +1,4 @@
-//! The daemon's log: no secrets, request ids, rate limit, priorities and JSON format.
+//! The daemon's log: no secrets, request ids, rate limit, priorities, JSON format and elections.
 
 use std::io::{Read as _, Write as _};
 use std::net::TcpStream;
@@ -8,9 +8,11 @@ use std::path::Path;
 use data_encoding::{BASE64_MIME_PERMISSIVE, BASE64_NOPAD, BASE64URL_NOPAD, HEXLOWER, HEXUPPER};
 use hivemind_test_support::host::{Host, free_port};
 use hivemind_test_support::process::Process;
-use hivemind_test_support::wait::TIMEOUT;
+use hivemind_test_support::wait::{TIMEOUT, until};
 use rustix::process::Signal;
 use serde_json::Value;
+
+use crate::damaged_copies::{three_voters, wait_for_three_voters};
 
 /// The number of characters of an encoded secret that count as a leak.
 const LEAK_LENGTH: usize = 16;
@@ -403,4 +405,69 @@ fn only_the_journal_gets_the_priority_of_each_line() {
     voter.write_settings("wrong = 1");
     let mut failed = voter.spawn_daemon(&[("JOURNAL_STREAM", &journal)]);
     assert!(failed.wait_for_log("wrong").starts_with("<3>"));
+}
+
+/// The value of a field in a line of the text format.
+fn field<'a>(line: &'a str, name: &str) -> Option<&'a str> {
+    line.split(' ')
+        .find_map(|word| word.strip_prefix(name)?.strip_prefix('='))
+}
+
+fn term(line: &str) -> u64 {
+    field(line, "term").unwrap().parse().unwrap()
+}
+
+/// Waits until a voter has logged a matching line about a group. Returns one with the highest term.
+fn wait_for_group_line(
+    voters: &[(Host, Process)],
+    group: &str,
+    matches: impl Fn(&str) -> bool,
+) -> String {
+    let logs = || {
+        voters
+            .iter()
+            .map(|(host, _)| host.log())
+            .collect::<String>()
+    };
+    until(logs, || {
+        logs()
+            .lines()
+            .filter(|line| line.contains("a Raft group has "))
+            .filter(|line| field(line, "group") == Some(group) && matches(line))
+            .max_by_key(|line| term(line))
+            .map(str::to_owned)
+    })
+}
+
+#[test]
+fn the_default_log_tells_who_led_before_and_after_a_failover() {
+    let mut voters = three_voters();
+    for group in ["@control", "global"] {
+        wait_for_group_line(&voters, group, |line| {
+            field(line, "voters") == Some("eu1,eu2,eu3")
+        });
+        let before = wait_for_group_line(&voters, group, |line| field(line, "leader").is_some());
+        let old = field(&before, "leader").unwrap();
+        let index = ["eu1", "eu2", "eu3"]
+            .iter()
+            .position(|name| *name == old)
+            .unwrap();
+        let (host, daemon) = voters.remove(index);
+        daemon.kill();
+
+        wait_for_group_line(&voters, group, |line| {
+            line.contains("no known leader")
+                && field(line, "previous_leader") == Some(old)
+                && term(line) >= term(&before)
+        });
+        wait_for_group_line(&voters, group, |line| {
+            field(line, "leader").is_some_and(|new| new != old && new.starts_with("eu"))
+                && field(line, "previous_leader") == Some(old)
+                && term(line) > term(&before)
+        });
+
+        let daemon = host.start_daemon();
+        wait_for_three_voters(&host);
+        voters.insert(index, (host, daemon));
+    }
 }

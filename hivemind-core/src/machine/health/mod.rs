@@ -5,6 +5,7 @@ mod comparison_problems;
 pub(super) mod completeness;
 pub(super) mod condition_monitor;
 pub(super) mod leader_heartbeat;
+pub(super) mod leadership_log;
 mod missed_ca;
 mod outages;
 pub(crate) mod problem_exchange;

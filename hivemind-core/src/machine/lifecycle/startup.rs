@@ -241,6 +241,7 @@ impl Machine {
             withheld_states: Default::default(),
             feature_rollout: Default::default(),
             problems: Default::default(),
+            leadership_log: Default::default(),
             clocks: Default::default(),
             steady_clock: SteadyClock::restore(&cache, now),
             operator_changes: Default::default(),

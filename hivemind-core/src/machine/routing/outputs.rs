@@ -238,6 +238,7 @@ impl Machine {
                 }
             }
             ControlPlaneOutput::Committed { events } => {
+                self.log_control_leadership();
                 let is_leader = self
                     .control
                     .as_ref()
@@ -260,6 +261,7 @@ impl Machine {
                 self.on_leader_heartbeat(heartbeat, None);
             }
             ControlPlaneOutput::LeaderChanged { leader, term: _ } => {
+                self.log_control_leadership();
                 self.update_condition();
                 if leader.is_some() {
                     self.requests.on_leader_elected(self.now.time);
