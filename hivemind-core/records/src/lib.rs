@@ -61,7 +61,6 @@ pub mod internal {
     pub use crate::handlers::consul_switch::CONSUL_SWITCH_TABLE;
     pub use crate::handlers::problem_hooks::{PROBLEM_HOOK_CONSUMERS, PROBLEM_HOOK_KEYS};
     pub use crate::model::clock_jumps::{KnownDate, MAX_CLOCK_STEP_MS};
-    pub use crate::model::effect_hash::EffectHash;
     pub use crate::model::instance_filter::InstanceFilter;
     pub use crate::model::{
         ALL_KEYS, EXCEPTION, Piece, PieceSize, mark_of, marked_path, reads_in_pieces,
@@ -92,6 +91,7 @@ pub mod internal {
         Readiness, Refusal, Reply, Request, Rules, Written, wire,
     };
     pub use crate::state::digest::{Agreement, ContentDigest, Difference};
+    pub use hivemind_types::internal::EffectHash;
 
     /// A struct for each request to a region.
     pub mod requests {

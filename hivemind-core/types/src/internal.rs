@@ -8,6 +8,22 @@ pub use crate::diagnosis::{
 };
 pub use crate::port_trials::{HostTrials, PortState, PortTrials};
 pub use crate::released::operations::check_encoding;
+pub use crate::replication::chunk::Piece;
+pub use crate::replication::content_digest::{Agreement, ContentDigest, Difference, StreamDigest};
+pub use crate::replication::effect_hash::EffectHash;
+pub use crate::replication::files::{
+    DISK_RESERVE, File, FileError, FileId, FileReader, FileWriter, Files, Job, NewFile, Pass,
+    ReadError, Sizes, pace_writer,
+};
+pub use crate::replication::free_space::{decode_room, encode_room};
+pub use crate::replication::known_date::{KnownDate, MAX_CLOCK_STEP_MS};
+pub use crate::replication::outcome::GroupOutcome;
+pub use crate::replication::range_sums::{RangeSums, hash_of, hash_of_all};
+pub use crate::replication::revision::{Revision, RevisionExt};
+pub use crate::replication::revision_set::{RevisionSet, RevisionSetExt};
+pub use crate::replication::stream_name::{
+    PIECES_TABLE, SESSIONS_TABLE, StreamName, StreamNameError, built_in_name,
+};
 pub use crate::ship_interest::{ShipInterest, UsedPart};
 pub use crate::wire::rollout::drained_label;
 

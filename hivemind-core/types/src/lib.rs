@@ -21,6 +21,7 @@ pub mod printable;
 pub mod problem;
 mod quantity_text;
 mod released;
+mod replication;
 pub mod rng;
 pub mod role;
 pub mod settings;

@@ -6,7 +6,7 @@ use std::time::Duration;
 use hivemind_types::time::Time;
 
 use super::{FileJobs, Outcome, start_job};
-use crate::model::StreamName;
+use crate::model::{RevisionSetExt as _, StreamName};
 use crate::request::Rules;
 use crate::storage::{Evidence, FileError, ReadError};
 use crate::stream::map::StreamMap;

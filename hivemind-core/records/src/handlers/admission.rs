@@ -1,6 +1,7 @@
 //! What the leader checks before it appends a command: the rights of its sender, and the room in
 //! the region.
 
+use hivemind_types::internal::GroupOutcome;
 use hivemind_types::wire::grants::Right;
 use hivemind_types::wire::run::RunFile;
 
@@ -9,12 +10,12 @@ use super::stream_access::check_stream_access;
 use super::{audit, consul_switch, losses, problem_hooks, protection, run_parcels, transaction};
 use crate::file_jobs::FileJobs;
 use crate::model::{
-    ConsumerScan, MAX_BODY_BYTES, PIECES_TABLE, RUNS_STREAM, Revision, SESSIONS_TABLE, StreamName,
+    ConsumerScan, MAX_BODY_BYTES, PIECES_TABLE, RUNS_STREAM, Revision, RevisionSetExt as _,
+    SESSIONS_TABLE, StreamName,
 };
 use crate::request::access::{Access, AccessError};
 use crate::request::error::Fault;
 use crate::request::limits::{MAX_AUTHOR_BYTES, author_of_reader};
-use crate::request::outcome::GroupOutcome;
 use crate::request::retry::RequestStep;
 use crate::request::transaction::Transaction;
 use crate::request::{NeededRight, Operation, Refusal, Rules, wire};

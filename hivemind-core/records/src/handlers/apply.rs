@@ -7,8 +7,8 @@ use hivemind_types::wire::run::RunId;
 use super::{losses, queued_writes, run_parcels, transaction};
 use crate::file_jobs::FileJobs;
 use crate::model::{
-    MAX_ANSWER_BYTES, RUNS_STREAM, RegionTopic, Revision, RevisionSet, Run, StreamConfig,
-    StreamName,
+    MAX_ANSWER_BYTES, RUNS_STREAM, RegionTopic, Revision, RevisionExt as _, RevisionSet, Run,
+    StreamConfig, StreamName,
 };
 use crate::request::error::Fault;
 use crate::request::operations::{

@@ -3,7 +3,7 @@
 use hivemind_types::time::Timestamp;
 
 use crate::file_jobs::FileJobs;
-use crate::model::{Entry, Revision, RevisionSet, SESSIONS_TABLE, StreamName};
+use crate::model::{Entry, Revision, RevisionSet, RevisionSetExt as _, SESSIONS_TABLE, StreamName};
 use crate::request::error::Fault;
 use crate::request::session::Session;
 use crate::request::{LostRecords, Refusal};

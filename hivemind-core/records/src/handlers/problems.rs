@@ -9,7 +9,7 @@ use hivemind_types::time::Timestamp;
 
 use super::room::Room;
 use crate::file_jobs::{FileJobs, Obstacle};
-use crate::model::{Record, StreamName};
+use crate::model::{Record, RevisionSetExt as _, StreamName};
 use crate::request::reply_parts::Loss;
 use crate::state::data::RegionData;
 use crate::state::streams::MAX_CONSUMER_BYTES;

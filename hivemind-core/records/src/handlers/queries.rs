@@ -9,7 +9,7 @@ use super::{audit, browse, entries, host_events, problem_hooks, run_parcels, tra
 use crate::model::instance_filter::InstanceFilter;
 use crate::model::{
     ConsumerScan, MAX_ANSWER_BYTES, Piece, REGISTRY, ReadStart, Record, RegionTopic, Revision,
-    StreamName, Subject, SubjectFilter,
+    RevisionExt as _, RevisionSetExt as _, StreamName, Subject, SubjectFilter,
 };
 use crate::request::access::Access;
 use crate::request::error::Fault;

@@ -4,7 +4,7 @@ use hivemind_types::ids::NodeName;
 use hivemind_types::time::Timestamp;
 
 use super::stream_access::{check_stream_access, is_built_in_table};
-use crate::model::{MAX_BODY_BYTES, Piece, StreamName};
+use crate::model::{MAX_BODY_BYTES, Piece, RevisionExt as _, StreamName};
 use crate::request::access::Access;
 use crate::request::error::Fault;
 use crate::request::queue::{QueuedBatch, QueuedEvent};

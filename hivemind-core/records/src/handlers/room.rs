@@ -11,12 +11,12 @@
 
 use crate::file_jobs::FileJobs;
 use crate::model::{NewRecord, StreamName, record_size};
-use crate::request::outcome::GroupOutcome;
 use crate::request::{Refusal, Rules};
 use crate::state::parcels;
 use crate::state::streams::Streams;
 use crate::storage::DISK_RESERVE;
 use crate::stream::Stream;
+use hivemind_types::internal::GroupOutcome;
 
 /// The maximum number of streams that a problem names.
 const MAX_REPORTED_STREAMS: usize = 4;

@@ -7,7 +7,7 @@ use std::sync::Arc;
 use serde::{Deserialize, Serialize};
 use thiserror::Error;
 
-use super::record::{Record, Revision};
+use super::{Record, Revision};
 
 /// Identifies a session. The node that creates it draws the bytes. As text, it is a UUID.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]

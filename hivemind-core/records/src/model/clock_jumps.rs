@@ -7,36 +7,16 @@
 //! *lead* over the date. That much of the jumps has never passed, so it stays here also after a
 //! confirmation.
 
+pub use hivemind_types::internal::{KnownDate, MAX_CLOCK_STEP_MS};
 use hivemind_types::time::Timestamp;
 use serde::{Deserialize, Serialize};
 
-/// A clock has jumped if it moves by more than this at once: a day, in milliseconds.
-pub const MAX_CLOCK_STEP_MS: u64 = 86_400_000;
 /// A lead of up to this many milliseconds comes from delays and from small differences between
 /// clocks.
 const MAX_DATE_ERROR_MS: u64 = 60_000;
 /// The maximum number of jumps. Beyond it, the two oldest become one, which only keeps records
 /// longer.
 const MAX_JUMPS: usize = 32;
-
-/// A date, and the jumps for which it is evidence.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct KnownDate {
-    /// What a clock shows now.
-    pub date: Timestamp,
-    /// That clock has not jumped since it showed this time. It proves nothing about earlier jumps.
-    pub steady_since: Timestamp,
-}
-
-impl KnownDate {
-    /// A date that an operator has checked. It is evidence for all jumps.
-    pub fn certain(date: Timestamp) -> Self {
-        KnownDate {
-            date,
-            steady_since: Timestamp(0),
-        }
-    }
-}
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 struct Jump {

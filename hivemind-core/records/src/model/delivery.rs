@@ -5,8 +5,8 @@ use std::time::Duration;
 use hivemind_types::time::Timestamp;
 use serde::{Deserialize, Serialize};
 
+use super::Revision;
 use super::names::Subject;
-use super::record::Revision;
 
 /// A record that a reader got.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]

@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use hivemind_types::time::Time;
 
-use super::record::Revision;
+use super::Revision;
 
 /// The clocks of nodes may run too fast by less than this part of the time: one in 50.
 const CLOCK_ERROR: u32 = 50;

@@ -1,4 +1,4 @@
-//! The names of streams and consumers, and the subjects of records.
+//! The names of built-in streams, and the subjects of records.
 
 use smol_str::SmolStr;
 use thiserror::Error;
@@ -17,12 +17,6 @@ pub const EVENTS: &str = "events";
 /// The stream with a record for each run, and for each target that has ended. The grants on it also
 /// decide who may send and see runs.
 pub const RUNS_STREAM: &str = "runs";
-
-/// The table with a key for each session. No stream of a user can have this name.
-pub const SESSIONS_TABLE: &str = ".sessions";
-
-/// The table with the pieces of [parcels](crate::state::parcels).
-pub(crate) const PIECES_TABLE: &str = ".pieces";
 
 /// The folder whose keys protect paths. No other key has an empty part, so none of an earlier
 /// version is in it.
@@ -73,80 +67,7 @@ pub(crate) const SHORT_BYTES: usize = 512;
 /// 2,000 times.
 const MAX_TOPIC_DEPTH: usize = 40;
 
-hivemind_types::encoded_as_text!(StreamName::decode, Subject::new, SubjectFilter::new);
-
-/// The name of a stream or a consumer: 1 to 64 characters of `a-z`, `0-9`, `-` and `_`.
-#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub struct StreamName(SmolStr);
-
-/// Why a text is not a valid [`StreamName`]. The caller is at fault.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Error)]
-pub enum StreamNameError {
-    /// The name is empty or too long.
-    #[error(
-        "a name of a stream or consumer has 1 to {} characters, not {length}",
-        StreamName::MAX_LEN
-    )]
-    Length {
-        /// The length of the text in bytes.
-        length: usize,
-    },
-    /// The name contains a character that is not allowed.
-    #[error(
-        "a name of a stream or consumer has only the characters a-z, 0-9, '-' and '_', not {found:?}"
-    )]
-    Character {
-        /// The first such character.
-        found: char,
-    },
-}
-
-impl StreamName {
-    /// The maximum length in bytes.
-    pub const MAX_LEN: usize = 64;
-
-    /// Checks a name.
-    ///
-    /// # Errors
-    /// [`StreamNameError`] names the rule that the name breaks.
-    pub fn new(name: &str) -> Result<Self, StreamNameError> {
-        if name.is_empty() || name.len() > Self::MAX_LEN {
-            return Err(StreamNameError::Length { length: name.len() });
-        }
-        match name
-            .chars()
-            .find(|c| !matches!(c, 'a'..='z' | '0'..='9' | '-' | '_'))
-        {
-            Some(found) => Err(StreamNameError::Character { found }),
-            None => Ok(StreamName(name.into())),
-        }
-    }
-
-    /// A name that this crate defines.
-    pub(crate) const fn built_in(name: &'static str) -> Self {
-        StreamName(SmolStr::new_static(name))
-    }
-
-    /// The name of the table of sessions.
-    pub fn sessions() -> Self {
-        StreamName(SESSIONS_TABLE.into())
-    }
-
-    fn decode(name: &str) -> Result<Self, StreamNameError> {
-        if [SESSIONS_TABLE, PIECES_TABLE].contains(&name) {
-            Ok(StreamName(name.into()))
-        } else {
-            StreamName::new(name)
-        }
-    }
-
-    /// The name as text.
-    pub fn as_str(&self) -> &str {
-        &self.0
-    }
-}
-
-hivemind_types::checked_text!(StreamName, StreamNameError);
+hivemind_types::encoded_as_text!(Subject::new, SubjectFilter::new);
 
 /// The subject of a record: a list of tokens, separated by `.` in a log (`ship1.event.nginx`), and
 /// by `/` in a table (`settings/colour`).
@@ -489,6 +410,7 @@ hivemind_types::checked_text!(SubjectFilter);
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::model::{StreamName, StreamNameError};
 
     fn selects(filter: &str, subject: &str) -> bool {
         let filter = SubjectFilter::new(filter).expect("a valid filter");

@@ -3,13 +3,15 @@
 
 use std::time::Duration;
 
-use bytes::Bytes;
 use hivemind_types::cluster_state::ClusterState;
 use hivemind_types::ids::NodeId;
+use hivemind_types::internal::Piece;
 use hivemind_types::wire::feature::V0_1_3;
-use serde::{Deserialize, Serialize};
 
 use super::limits::MAX_BODY_BYTES;
+
+// A region stores each piece as the body of one record.
+const _: () = assert!(Piece::MAX_BYTES == MAX_BODY_BYTES as u64);
 
 /// The time for which a single piece should occupy its link. With more, it would overflow the queue
 /// of a router, and a cut would waste more.
@@ -33,53 +35,6 @@ const MAX_FACTOR: u64 = 4;
 /// its ship.
 pub fn reads_in_pieces(node: NodeId, region: &str, state: &ClusterState) -> bool {
     state.is_aboard(node) && state.has_feature(V0_1_3) && state.local_region(region, node).is_none()
-}
-
-/// A part of something large.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Piece {
-    /// The size of the whole in bytes.
-    pub size: u64,
-    /// The number of bytes before this piece.
-    pub offset: u64,
-    /// Without any, the piece only asks how much has arrived.
-    pub bytes: Bytes,
-}
-
-impl Piece {
-    /// The size of the largest piece.
-    pub const MAX_BYTES: u64 = MAX_BODY_BYTES as u64;
-    /// Only the last piece may be smaller.
-    pub const MIN_BYTES: u64 = 1 << 10;
-    /// The size for a link whose speed is unknown. It takes a second at 128 kbit/s.
-    pub const DEFAULT_BYTES: u64 = 16 << 10;
-
-    /// Up to `max` bytes from an offset on.
-    pub fn of(whole: &Bytes, offset: u64, max: u64) -> Self {
-        let size = whole.len() as u64;
-        let offset = offset.min(size);
-        let end = size.min(offset + max.min(Piece::MAX_BYTES));
-        Piece {
-            size,
-            offset,
-            bytes: whole.slice(offset as usize..end as usize),
-        }
-    }
-
-    /// The offset of the next piece.
-    pub fn end(&self) -> u64 {
-        self.offset.saturating_add(self.bytes.len() as u64)
-    }
-
-    /// Whether it keeps the limits of a piece, and the whole has at most `max_size` bytes.
-    pub fn is_valid(&self, max_size: u64) -> bool {
-        let length = self.bytes.len() as u64;
-        let may_be_short = length == 0 || self.end() == self.size;
-        self.size <= max_size
-            && self.end() <= self.size
-            && length <= Piece::MAX_BYTES
-            && (length >= Piece::MIN_BYTES || may_be_short)
-    }
 }
 
 /// Fits the bytes that a transfer has under way to its link. It measures time, so transfers that

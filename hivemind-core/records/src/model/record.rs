@@ -1,50 +1,13 @@
 //! Records and their revisions.
 
-use std::fmt;
 use std::sync::Arc;
 
 use bytes::Bytes;
 use hivemind_types::time::Timestamp;
 use serde::{Deserialize, Serialize};
 
+use super::Revision;
 use super::names::Subject;
-
-/// The number of a record in its region. Revisions only grow, so they also order records of
-/// different streams. 0 stands for no record.
-#[derive(
-    Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize,
-)]
-pub struct Revision(pub u64);
-
-impl Revision {
-    /// As [`NewRecord::expected`]: the subject must have a record, with any revision.
-    pub const ANY: Revision = Revision(u64::MAX);
-
-    /// Whether the revision of a subject's newest record is the expected one.
-    pub fn matches(self, expected: Revision) -> bool {
-        if expected == Revision::ANY {
-            self != Revision(0)
-        } else {
-            self == expected
-        }
-    }
-
-    pub(crate) const MAX: Revision = Revision(u64::MAX);
-
-    pub(crate) fn next(self) -> Revision {
-        Revision(self.0.saturating_add(1))
-    }
-
-    pub(crate) fn previous(self) -> Revision {
-        Revision(self.0.saturating_sub(1))
-    }
-}
-
-impl fmt::Display for Revision {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{}", self.0)
-    }
-}
 
 /// The memory that a record needs besides its subject and body, in bytes. Approximate, but the same
 /// on all voters.

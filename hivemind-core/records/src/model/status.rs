@@ -3,8 +3,7 @@
 use serde::{Deserialize, Serialize};
 
 use super::config::{ConsumerConfig, StreamConfig};
-use super::names::{StreamName, SubjectFilter};
-use super::record::Revision;
+use super::{Revision, StreamName, SubjectFilter};
 
 /// The state of a stream.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]

@@ -3,8 +3,7 @@
 use hivemind_types::wire::run::RunId;
 
 use super::config::StreamConfig;
-use super::effect_hash::EffectHash;
-use super::names::{RUNS_STREAM, StreamName, Subject, SubjectFilter};
+use super::{EffectHash, RUNS_STREAM, StreamName, Subject, SubjectFilter};
 
 /// A part of a region that can change alone.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]

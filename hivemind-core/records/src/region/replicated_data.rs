@@ -8,13 +8,13 @@ use hivemind_types::time::Timestamp;
 use serde::de::DeserializeOwned;
 
 use super::file_backed::FileBacked;
-use crate::model::effect_hash::EffectHash;
+use crate::model::EffectHash;
 use crate::request::access::{Access, AccessRules};
 use crate::state::run_table::RunTable;
 use crate::storage::ReadError;
 
 pub use super::command_context::CommandContext;
-pub use crate::request::outcome::GroupOutcome;
+pub use hivemind_types::internal::GroupOutcome;
 
 /// Data that a group replicates. Clones must be cheap, because a snapshot is encoded from a clone.
 pub trait ReplicatedData: Clone + Send + 'static {

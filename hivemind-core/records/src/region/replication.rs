@@ -2,7 +2,7 @@
 
 use bytes::Bytes;
 use hivemind_types::error::SnapshotError;
-use hivemind_types::internal::Symptom;
+use hivemind_types::internal::{GroupOutcome, Symptom};
 use hivemind_types::time::Timestamp;
 
 use super::file_backed::FileBacked;
@@ -13,7 +13,6 @@ use crate::handlers::queries::{self, Reader};
 use crate::handlers::{apply_batch, problems, results, upkeep};
 use crate::model::{ReadStart, RegionTopic, Revision};
 use crate::request::access::{Access, AccessRules};
-use crate::request::outcome::GroupOutcome;
 use crate::request::released::query::RegionQuery;
 use crate::request::{Operation, Query, released, wire};
 use crate::state::snapshot;
@@ -45,8 +44,7 @@ impl ReplicatedData for RegionState {
     type EncodeProgress = snapshot::Progress;
 
     fn apply(&mut self, command: &[u8], time: Timestamp) -> Vec<u8> {
-        self.try_apply(command, time)
-            .unwrap_or_else(ReadError::raise)
+        self.try_apply(command, time).unwrap_or_else(raise)
     }
 
     fn try_apply(&mut self, command: &[u8], time: Timestamp) -> Result<Vec<u8>, ReadError> {
@@ -72,8 +70,7 @@ impl ReplicatedData for RegionState {
     }
 
     fn complete_result(&self, result: &[u8]) -> Option<Vec<u8>> {
-        self.try_complete_result(result)
-            .unwrap_or_else(ReadError::raise)
+        self.try_complete_result(result).unwrap_or_else(raise)
     }
 
     fn try_complete_result(&self, result: &[u8]) -> Result<Option<Vec<u8>>, ReadError> {
@@ -131,7 +128,7 @@ impl ReplicatedData for RegionState {
         access: &Access<'_>,
     ) -> Option<Vec<u8>> {
         self.try_answer(query, may_wait, access)
-            .unwrap_or_else(ReadError::raise)
+            .unwrap_or_else(raise)
     }
 
     fn try_answer(
@@ -149,8 +146,7 @@ impl ReplicatedData for RegionState {
     }
 
     fn answer_later(&self, query: &[u8], access: &Access<'_>) -> Option<Vec<u8>> {
-        self.try_answer_later(query, access)
-            .unwrap_or_else(ReadError::raise)
+        self.try_answer_later(query, access).unwrap_or_else(raise)
     }
 
     fn try_answer_later(
@@ -250,7 +246,7 @@ impl ReplicatedData for RegionState {
         budget: usize,
         bytes: &mut Vec<u8>,
     ) -> bool {
-        snapshot::encode_part(&self.data, progress, budget, bytes).unwrap_or_else(ReadError::raise)
+        snapshot::encode_part(&self.data, progress, budget, bytes).unwrap_or_else(raise)
     }
 
     fn decode(bytes: &[u8]) -> Result<Self, SnapshotError> {
@@ -267,4 +263,9 @@ impl ReplicatedData for RegionState {
     fn file_backed_mut(&mut self) -> Option<&mut dyn FileBacked> {
         Some(self)
     }
+}
+
+/// For the released calls that cannot return an error. A node uses their `try_` forms.
+fn raise<T>(error: ReadError) -> T {
+    std::panic::resume_unwind(Box::new(error.to_string()))
 }

@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use super::file_backed::FileBacked as _;
 use super::state::RegionState;
-use crate::model::{SESSIONS_TABLE, StreamName};
+use crate::model::{RevisionSetExt as _, SESSIONS_TABLE, StreamName};
 use crate::storage::{FileReader, Files};
 
 /// Opens and reads all files of a region, and replaces the damaged ones. Records that cannot be

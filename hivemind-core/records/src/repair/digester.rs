@@ -80,11 +80,9 @@ impl Digester {
     pub fn progress(&self) -> (u64, u64) {
         (self.read_bytes.min(self.all_bytes), self.all_bytes)
     }
-}
 
-impl ContentDigest {
     /// Reads the whole region at once. It waits for the disk.
-    pub fn of(region: &RegionState) -> Self {
+    pub fn digest_now(region: &RegionState) -> ContentDigest {
         let mut scan = RegionScan::new(region.data.clone());
         scan.advance(u64::MAX);
         scan.digest().expect("the budget has no limit").clone()

@@ -1,6 +1,6 @@
 //! Keeps a copy from using the records in which it differs from other voters.
 
-use crate::model::Revision;
+use crate::model::{Revision, RevisionSetExt as _};
 use crate::region::state::RegionState;
 use crate::state::digest::Difference;
 

@@ -2,7 +2,7 @@
 
 use crate::file_jobs::FileJobs;
 use crate::handlers::voters::{Content, MAX_PAGE_BYTES};
-use crate::model::RevisionSet;
+use crate::model::{RevisionSet, RevisionSetExt as _};
 use crate::storage::Sizes;
 use crate::stream::map::StreamMap;
 use crate::stream::{RecordPage, Stream};

@@ -9,7 +9,7 @@ use hivemind_types::time::Time;
 
 use super::pages::wanted_records;
 use crate::handlers::voters::{Asked, Question};
-use crate::model::{Revision, RevisionSet, StreamName};
+use crate::model::{Revision, RevisionExt as _, RevisionSet, RevisionSetExt as _, StreamName};
 use crate::stream::map::StreamMap;
 
 /// A voter that does not say how it is within this time is silent.

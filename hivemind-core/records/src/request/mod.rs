@@ -12,7 +12,6 @@ mod features;
 pub(crate) mod key_rights;
 pub(crate) mod limits;
 pub(crate) mod operations;
-pub(crate) mod outcome;
 pub(crate) mod protection;
 pub(crate) mod queries;
 pub(crate) mod queue;

@@ -25,9 +25,10 @@ use super::turns::{Ticket, Turn, Wanted};
 use crate::model::{
     ConsumerScan, ConsumerStatus, FailedRecord, RUNS_STREAM, ReadStart, ReaderSecret, Record,
     Revision, RunSummary, SessionId, StreamName, StreamStatus, Subject, SubjectFilter,
+    built_in_name,
 };
 
-static RUNS: StreamName = StreamName::built_in(RUNS_STREAM);
+static RUNS: StreamName = built_in_name(RUNS_STREAM);
 
 /// Whether a node asks again if one voter has refused a query from its own copy.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -9,13 +9,12 @@
 //! choose ids that are not digests. They can crowd one table, but only with the limited number of
 //! batches.
 
+use crate::model::EffectHash;
 use std::num::NonZeroU32;
 use std::sync::Arc;
 
 use imbl::Vector;
 use serde::{Serialize, Serializer};
-
-use crate::model::effect_hash::EffectHash;
 
 /// The number of tables. With a million entries, each has about 16 KiB.
 const TABLES: usize = 1_024;

@@ -13,11 +13,13 @@ use bytes::Bytes;
 use hivemind_types::time::Timestamp;
 
 use super::streams::Streams;
-use crate::model::{NewRecord, PIECES_TABLE, Piece, Revision, StreamConfig, StreamName, Subject};
+use crate::model::{
+    NewRecord, PIECES_TABLE, Piece, Revision, StreamConfig, StreamName, Subject, built_in_name,
+};
 use crate::request::error::Fault;
 use crate::stream::map::StreamMap;
 
-pub(crate) static TABLE: StreamName = StreamName::built_in(PIECES_TABLE);
+pub(crate) static TABLE: StreamName = built_in_name(PIECES_TABLE);
 const WITHOUT_HISTORY: StreamConfig = StreamConfig {
     is_table: true,
     max_age_ms: None,

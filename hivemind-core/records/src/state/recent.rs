@@ -3,7 +3,7 @@
 use serde::{Deserialize, Serialize, Serializer};
 
 use super::id_queue::IdQueue;
-use crate::model::effect_hash::EffectHash;
+use crate::model::EffectHash;
 
 /// What an entry counts without its bytes. It decides when entries go, so it is the same in all
 /// versions. An entry takes less memory.

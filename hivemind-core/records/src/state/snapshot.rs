@@ -165,7 +165,7 @@ pub(crate) fn encode_part(
             }
             last = record.revision;
         }
-        number = number + 1;
+        number += 1;
         last = Revision(0);
     }
     Ok(true)

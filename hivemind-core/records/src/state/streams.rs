@@ -11,10 +11,9 @@ use serde::Serialize;
 
 use super::revisions::Revisions;
 use crate::model::clock_jumps::ClockJumps;
-use crate::model::effect_hash::EffectHash;
 use crate::model::{
-    EVENTS, MAX_STREAMS, REGISTRY, RegionTopic, Revision, SESSIONS_TABLE, StreamConfig, StreamName,
-    Subject,
+    EVENTS, EffectHash, MAX_STREAMS, REGISTRY, RegionTopic, Revision, RevisionExt as _,
+    SESSIONS_TABLE, StreamConfig, StreamName, Subject,
 };
 use crate::request::error::Fault;
 use crate::request::{Refusal, Rules};

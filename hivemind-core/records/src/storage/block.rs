@@ -9,10 +9,9 @@
 //!
 //! In a file, a [trailer](super::binding) with a CRC-32 follows each place.
 
+use super::{File, FileError};
 use bytes::Bytes;
 use serde::{Deserialize, Serialize};
-
-use super::files::{File, FileError};
 
 const HERE: u8 = 0;
 const ELSEWHERE: u8 = 1;

@@ -9,9 +9,9 @@ use hivemind_types::keys::Hasher;
 
 use super::binding::Binding;
 use super::block::{Place, ReadMode};
-use super::files::{File, FileError, FileId, FileReader, Pass};
 use super::parts::{Part, origin_of};
 use super::sorted_writer::Encoder;
+use super::{File, FileError, FileId, FileReader, Pass};
 
 #[derive(Clone)]
 struct Original {

@@ -8,7 +8,7 @@ use hivemind_types::keys::Hasher;
 
 use super::binding::Binding;
 use super::block::{Block, CHECKSUM_BYTES, Place, ReadMode};
-use super::files::{File, FileError};
+use super::{File, FileError};
 
 /// The top block, the index blocks and the leaves.
 const LEVELS: u8 = 3;

@@ -4,14 +4,13 @@
     reason = "it stands for the disk, which a machine shares with its jobs"
 )]
 
+use super::{File, FileError, FileId, Files, Job, NewFile, Sizes};
 use std::collections::{BTreeMap, VecDeque};
 use std::fmt;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use bytes::Bytes;
-
-use super::files::{File, FileError, FileId, Files, Job, NewFile, Sizes};
 
 /// Files with [`Sizes::TINY`]. Jobs run only when the owner says so. Clones are the same disk.
 #[derive(Clone, Default)]
@@ -207,7 +206,10 @@ impl Files for MemoryFiles {
     }
 
     fn create(&self) -> Result<Box<dyn NewFile>, FileError> {
-        Ok(Box::new((self.clone(), Vec::new())))
+        Ok(Box::new(NewMemoryFile {
+            disk: self.clone(),
+            bytes: Vec::new(),
+        }))
     }
 
     fn remove_unused(&self) {
@@ -282,10 +284,15 @@ impl File for MemoryFile {
     }
 }
 
-impl NewFile for (MemoryFiles, Vec<u8>) {
+struct NewMemoryFile {
+    disk: MemoryFiles,
+    bytes: Vec<u8>,
+}
+
+impl NewFile for NewMemoryFile {
     fn append(&mut self, bytes: &[u8]) -> Result<(), FileError> {
-        self.1.extend_from_slice(bytes);
-        if self.0.room() < self.1.len() as i64 {
+        self.bytes.extend_from_slice(bytes);
+        if self.disk.room() < self.bytes.len() as i64 {
             Err(FileError::Failed("the disk is full".into()))
         } else {
             Ok(())
@@ -293,7 +300,7 @@ impl NewFile for (MemoryFiles, Vec<u8>) {
     }
 
     fn finish(self: Box<Self>, id: FileId) -> Result<Arc<dyn File>, FileError> {
-        let (disk, bytes) = *self;
+        let NewMemoryFile { disk, bytes } = *self;
         let mut content = lock(&disk.0);
         let clock = Arc::clone(&content.clock);
         let file = Arc::clone(content.files.entry(id).or_insert_with(|| {

@@ -8,8 +8,8 @@ use std::collections::BTreeMap;
 
 use bytes::Bytes;
 
+use super::FileError;
 use super::block::{Block, Place, ReadMode, is_intact};
-use super::files::FileError;
 use super::sorted_file::{Loaded, SortedFile, end_of};
 
 /// A disk fails in units of this size.
@@ -225,7 +225,7 @@ fn for_each_block(file: &SortedFile, mut take: impl FnMut(Place, &Block)) {
             }
             // The file is cut somewhere in this page.
             Err(FileError::Damaged(_)) => max_length = length / 2,
-            Err(FileError::Failed(_)) => {
+            Err(_) => {
                 failed_reads += 1;
                 offset += length;
                 window.clear();

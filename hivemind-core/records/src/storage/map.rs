@@ -16,13 +16,13 @@ pub(crate) use self::damaged::fill_gaps;
 use super::binding::{Binding, Layout};
 use super::block::{Block, BlockBuilder, Entry, ReadMode};
 use super::clean_copy::clean_copy;
-use super::files::{FileError, Files, Sizes};
 use super::key_filter::KeyHash;
 use super::merge::{Merge, choose_merge};
 use super::parts::{Part, PartHead, Position, Scan};
 use super::rescue::Rescue;
 use super::sorted_file::Body;
 use super::sorted_writer::SortedWriter;
+use super::{FileError, Files, Sizes};
 
 pub(crate) trait Key: Ord + Clone + Send + Sync + 'static {
     /// Whether new keys are usually higher than all others.

@@ -1,9 +1,9 @@
 //! When the files of a map are merged, and how the new file replaces them.
 
 use super::binding::{Binding, Layout};
-use super::files::{FileError, Files, Sizes};
 use super::parts::{Part, Scan, origin_of};
 use super::sorted_writer::SortedWriter;
+use super::{FileError, Files, Sizes};
 
 /// The maximum number of files in one merge.
 const MAX_MERGED: usize = 64;
@@ -26,8 +26,8 @@ pub(super) fn choose_merge<'a>(parts: &'a [Part], is_ascending: bool, sizes: Siz
         let mut entries = 0_u64;
         for (count, part) in (1..=MAX_MERGED).zip(parts.iter().rev()) {
             let is_similar = part.bytes() <= bytes * ratio;
-            bytes = bytes + part.bytes();
-            entries = entries + u64::from(part.len);
+            bytes += part.bytes();
+            entries += u64::from(part.len);
             if bytes > max_bytes || entries >= u32::MAX.into() {
                 break;
             }

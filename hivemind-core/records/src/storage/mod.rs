@@ -19,7 +19,6 @@ mod binding;
 mod block;
 mod clean_copy;
 mod confirmation;
-mod files;
 #[cfg(any(test, feature = "testing"))]
 mod fixture;
 mod key_filter;
@@ -32,12 +31,12 @@ mod sorted_file;
 mod sorted_writer;
 
 pub(crate) use binding::{FileIdentity, Layout};
-pub use files::{
+#[cfg(any(test, feature = "testing"))]
+pub use fixture::MemoryFiles;
+pub use hivemind_types::internal::{
     DISK_RESERVE, File, FileError, FileId, FileReader, FileWriter, Files, Job, NewFile, Pass,
     ReadError, Sizes,
 };
-#[cfg(any(test, feature = "testing"))]
-pub use fixture::MemoryFiles;
 #[cfg(test)]
 pub(crate) use map::Flush;
 pub(crate) use map::{AnyMap, Key, Map, MapHead, Value, fill_gaps};

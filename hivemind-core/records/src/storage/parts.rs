@@ -12,9 +12,9 @@ use serde::{Deserialize, Serialize};
 
 use super::binding::{Binding, FileIdentity, Layout};
 use super::block::{Entry, ReadMode};
-use super::files::{File, FileError, FileId, Files};
 use super::key_filter::KeyHash;
 use super::sorted_file::{Cursor, FileHead, SortedFile};
+use super::{File, FileError, FileId, Files};
 
 /// What a manifest has about a [`Part`].
 #[derive(Debug, Serialize, Deserialize)]

@@ -3,11 +3,11 @@
 use std::ops::Bound::{self, Excluded, Included};
 
 use super::binding::Binding;
-use super::files::{FileError, Files};
 use super::leaf_search::Leaves;
 use super::merge::Merge;
 use super::parts::{Part, origin_of};
 use super::sorted_writer::SortedWriter;
+use super::{FileError, Files};
 
 /// A range of encoded keys.
 pub(crate) type KeyRange = (Bound<Vec<u8>>, Bound<Vec<u8>>);

@@ -20,8 +20,8 @@ use serde::{Deserialize, Serialize};
 use super::binding::{Binding, Layout};
 use super::block::{Block, Entry, Place, ReadMode};
 use super::confirmation::confirm;
-use super::files::{File, FileError, FileId};
 use super::key_filter::KeyHash;
+use super::{File, FileError, FileId};
 
 /// An index block stays in memory only if it has at most this many bytes for each entry below it.
 /// It repeats some of the keys.

@@ -3,13 +3,14 @@
 use std::sync::Arc;
 
 use bytes::Bytes;
+use hivemind_types::internal::pace_writer;
 
 use super::binding::Binding;
 use super::block::{BlockBuilder, Entry, Place};
-use super::files::{File, FileError, FileReader, FileWriter, Files};
 use super::key_filter::{KeyHash, write_filter};
 use super::parts::Part;
 use super::sorted_file::{FileHead, SortedFile};
+use super::{File, FileError, FileReader, FileWriter, Files};
 
 /// A block with keys above this size grows until it has about [`LONG_KEYS_PER_BLOCK`].
 const LONG_KEY_BYTES: usize = 600;
@@ -189,7 +190,7 @@ impl SortedWriter {
         self.encoder.add(key, value, body);
         if self.encoder.output.len() >= FileReader::CHUNK_BYTES {
             self.file.append(&self.encoder.output)?;
-            self.file.pace()?;
+            pace_writer(&mut self.file)?;
             self.encoder.output.clear();
         }
         Ok(())

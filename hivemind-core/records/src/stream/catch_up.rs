@@ -13,7 +13,7 @@ use super::history::{History, Replaced};
 use super::lifetimes::Lifetimes;
 use super::refill::RecordPage;
 use super::stored::StoredRecord;
-use crate::model::{Revision, RevisionSet};
+use crate::model::{Revision, RevisionExt as _, RevisionSet, RevisionSetExt as _};
 use crate::request::error::unless_lost;
 use crate::storage::{Map, ReadError};
 

@@ -18,10 +18,10 @@ use super::pending::{Pending, PendingRecords, PendingState, record_size};
 use super::record_chunk::SharedRecord;
 use super::record_map::Records;
 use super::stored::StoredRecord;
-use crate::model::effect_hash::EffectHash;
 use crate::model::{
-    ConsumerConfig, ConsumerScan, ConsumerStatus, Delivery, FailedRecord, ReaderSecret, Record,
-    Revision, RevisionSet, SHORT_BYTES, Settlement, StreamName, SubjectFilter,
+    ConsumerConfig, ConsumerScan, ConsumerStatus, Delivery, EffectHash, FailedRecord, ReaderSecret,
+    Record, Revision, RevisionExt as _, RevisionSet, RevisionSetExt as _, SHORT_BYTES, Settlement,
+    StreamName, SubjectFilter,
 };
 use crate::request::error::unless_lost;
 use crate::storage::ReadError;
@@ -288,7 +288,7 @@ impl Consumer {
                 }
                 Settlement::Returned => self.pending.change(revision, |pending| {
                     if pending.is_delivered() {
-                        pending.attempts = pending.attempts - 1;
+                        pending.attempts -= 1;
                         pending.state = PendingState::Waiting;
                     }
                 }),
@@ -467,9 +467,9 @@ impl Consumer {
                 } else {
                     (1, state.clone())
                 };
-                free = free - attempts as usize;
-                tracked = tracked + 1;
-                bytes = bytes + record_size(&record.subject);
+                free -= attempts as usize;
+                tracked += 1;
+                bytes += record_size(&record.subject);
                 delivered_bytes += u64::from(attempts) * stored.size();
                 changed.push((
                     record.revision,

@@ -2,28 +2,20 @@
 
 use std::ops::Bound::{Excluded, Unbounded};
 
+use hivemind_types::internal::StreamDigest;
 use hivemind_types::time::Timestamp;
-use serde::{Deserialize, Serialize};
+use serde::Serialize;
 
 use super::Stream;
 use super::stored::Newest;
-use crate::model::{Attributes, RangeSums, Record, Revision, RevisionSet, hash_of, hash_of_all};
+use crate::model::{
+    Attributes, RangeSums, Record, Revision, RevisionExt as _, RevisionSetExt as _, hash_of,
+    hash_of_all,
+};
 use crate::storage::{Key, Map, ReadError, Value};
 
 /// Reading and hashing an entry takes about as long as this many further bytes.
 const ENTRY_COST: u64 = 512;
-
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) struct StreamDigest {
-    /// All that is not in the maps: settings, counters, consumers and locks.
-    pub(crate) head: u64,
-    /// Without the lost records, which only some voters may have.
-    pub(crate) records: RangeSums,
-    /// The revisions whose records could not be read.
-    pub(crate) unread: RevisionSet,
-    /// The sum over the other maps. `None`: one could not be read.
-    pub(crate) indexes: Option<u64>,
-}
 
 /// Covers what never changes in a record, so not its [end](Stream::last_end_of).
 pub(super) fn hash_of_record(record: &Record, attributes: Attributes) -> u64 {

@@ -1,8 +1,7 @@
 //! Hashes what commands change in a stream, for the running digest that voters compare.
 
 use super::Stream;
-use crate::model::effect_hash::EffectHash;
-use crate::model::{Attributes, Record, StreamConfig};
+use crate::model::{Attributes, EffectHash, Record, StreamConfig};
 
 /// The hash of a record as it is stored.
 pub(super) fn hash_of(record: &Record, attributes: Attributes) -> EffectHash {

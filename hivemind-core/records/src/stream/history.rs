@@ -8,7 +8,7 @@ use std::ops::Bound::{self, Excluded, Included, Unbounded};
 
 use serde::{Deserialize, Serialize};
 
-use crate::model::{Revision, Subject};
+use crate::model::{Revision, RevisionExt as _, Subject};
 use crate::storage::{AnyMap, FileError, Key, Map};
 
 /// A record in the history. A deletion is its own replacement.

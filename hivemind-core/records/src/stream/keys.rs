@@ -11,7 +11,8 @@ use serde::{Deserialize, Serialize};
 use super::Stream;
 use super::stored::Newest;
 use crate::model::{
-    Attributes, Entry, PROTECTED, Record, Revision, SessionId, Subject, SubjectError,
+    Attributes, Entry, PROTECTED, Record, Revision, RevisionExt as _, SessionId, Subject,
+    SubjectError,
 };
 use crate::request::error::unless_lost;
 use crate::storage::ReadError;

@@ -7,7 +7,10 @@ use hivemind_types::wire::grants::Right;
 use imbl::OrdMap;
 
 use super::Stream;
-use crate::model::{PIECES_TABLE, REGISTRY, RevisionSet, SESSIONS_TABLE, StreamName, StreamStatus};
+use crate::model::{
+    PIECES_TABLE, REGISTRY, RevisionSet, RevisionSetExt as _, SESSIONS_TABLE, StreamName,
+    StreamStatus,
+};
 use crate::request::Refusal;
 use crate::request::access::{Access, AccessError};
 use crate::request::key_rights::{KeyRights, guard, path_to_grant};

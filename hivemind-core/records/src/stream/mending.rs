@@ -17,7 +17,9 @@ use super::Stream;
 use super::history::Replaced;
 use super::record_map::revisions_of;
 use super::stored::{Newest, StoredRecord};
-use crate::model::{Attributes, Revision, RevisionSet, Subject};
+use crate::model::{
+    Attributes, Revision, RevisionExt as _, RevisionSet, RevisionSetExt as _, Subject,
+};
 use crate::storage::{
     AnyMap, Evidence, FileError, FileReader, Files, Key, KeyRange, Layout, Merge, Part, ReadError,
     Rescue, fill_gaps,

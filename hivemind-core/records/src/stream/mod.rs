@@ -34,10 +34,10 @@ use self::record_chunk::RecordChunk;
 use self::record_map::Records;
 use self::stored::{Newest, StoredRecord};
 use crate::model::clock_jumps::ClockJumps;
-use crate::model::effect_hash::EffectHash;
 use crate::model::{
-    Attributes, DEFAULT_VERSIONS, Entry, MAX_BODY_BYTES, NewRecord, PROTECTED, ReadStart, Record,
-    Revision, RevisionSet, StreamConfig, StreamName, StreamStatus, Subject, SubjectFilter,
+    Attributes, DEFAULT_VERSIONS, EffectHash, Entry, MAX_BODY_BYTES, NewRecord, PROTECTED,
+    ReadStart, Record, Revision, RevisionExt as _, RevisionSet, StreamConfig, StreamName,
+    StreamStatus, Subject, SubjectFilter,
 };
 use crate::request::Refusal;
 use crate::request::error::{Fault, unless_lost};
@@ -46,7 +46,7 @@ use crate::request::subject_limits::check_short;
 use crate::storage::{FileError, Map, ReadError};
 
 pub(crate) use catch_up::{Correction, EndPage, RemovalPage};
-pub(crate) use digest::{StreamDigest, StreamScan};
+pub(crate) use digest::StreamScan;
 pub(crate) use keys::KeyState;
 pub(crate) use manifest::{LocalState, StreamManifest};
 pub(crate) use mending::{Mending, MendingError};

@@ -12,8 +12,7 @@ use hivemind_types::wire::imbl_serde;
 use imbl::{OrdMap, OrdSet};
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
-use crate::model::effect_hash::EffectHash;
-use crate::model::{Revision, Subject};
+use crate::model::{EffectHash, Revision, Subject};
 
 /// The approximate size of a pending or failed record without its subject, in bytes.
 const RECORD_BYTES: u64 = 128;

@@ -3,7 +3,7 @@
 use std::ops::Bound::{Excluded, Included};
 
 use super::stored::StoredRecord;
-use crate::model::{Revision, RevisionSet};
+use crate::model::{Revision, RevisionExt as _, RevisionSet, RevisionSetExt as _};
 use crate::storage::{Key, Map, Part, ReadError};
 
 /// A record takes about this many bytes less in a file than its size for the limits.

@@ -7,7 +7,9 @@ use serde::{Deserialize, Serialize};
 
 use super::Stream;
 use super::stored::StoredRecord;
-use crate::model::{Attributes, Record, Revision, RevisionSet};
+use crate::model::{
+    Attributes, Record, Revision, RevisionExt as _, RevisionSet, RevisionSetExt as _,
+};
 use crate::storage::FileError;
 
 /// The first of the records that another voter has asked for.

@@ -12,7 +12,9 @@ use super::Stream;
 use super::history::Replaced;
 use super::record_map::Missing;
 use super::stored::{Newest, StoredRecord};
-use crate::model::{Entry, PROTECTED, Record, Revision, RevisionSet, Subject};
+use crate::model::{
+    Entry, PROTECTED, Record, Revision, RevisionExt as _, RevisionSet, RevisionSetExt as _, Subject,
+};
 use crate::storage::{FileError, ReadError};
 
 impl Stream {

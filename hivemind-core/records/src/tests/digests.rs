@@ -5,11 +5,11 @@ use hivemind_types::rng::Rng;
 use super::repairs::{voters, work};
 use super::*;
 use crate::internal::{Agreement, ContentDigest, Difference, Digester, distrust_records};
-use crate::model::RangeSums;
+use crate::model::{RangeSums, RevisionSetExt as _};
 use crate::state::digest::RegionScan;
 
 fn compare(one: &RegionState, other: &RegionState) -> Agreement {
-    ContentDigest::of(one).compare(&ContentDigest::of(other))
+    Digester::digest_now(one).compare(&Digester::digest_now(other))
 }
 
 fn difference(one: &RegionState, other: &RegionState) -> Difference {
@@ -25,7 +25,7 @@ fn a_digest_depends_neither_on_files_nor_on_its_steps_nor_on_later_writes() {
     let [mut one, mut other] = voters();
     work(&mut [&mut one, &mut other], 150, &mut rng);
     other.reload();
-    let expected = ContentDigest::of(&other.region);
+    let expected = Digester::digest_now(&other.region);
     assert!(expected.is_complete());
 
     let mut scan = RegionScan::new(one.region.data.clone());
@@ -172,8 +172,10 @@ fn a_copy_refuses_only_the_records_that_differ_and_keeps_them() {
 
     let mut wrong_elsewhere = right.clone();
     assert!(wrong_elsewhere.falsify_record(&name("kv"), Revision(9)));
-    assert!(ContentDigest::of(&right).agrees_on(&ContentDigest::of(&wrong_elsewhere), &found));
-    assert!(!ContentDigest::of(&right).agrees_on(&ContentDigest::of(&wrong.region), &found));
+    assert!(
+        Digester::digest_now(&right).agrees_on(&Digester::digest_now(&wrong_elsewhere), &found)
+    );
+    assert!(!Digester::digest_now(&right).agrees_on(&Digester::digest_now(&wrong.region), &found));
 }
 
 #[test]
@@ -201,10 +203,9 @@ fn ranges_are_few_and_stay_narrow_across_a_jump_of_the_revisions() {
 fn the_encoding_of_content_in_a_digest_is_that_of_its_version() {
     let [mut test] = voters();
     work(&mut [&mut test], 40, &mut Rng::new(4));
-    let format =
-        hivemind_types::testing::Format::new("content-digest", crate::state::digest::VERSION);
+    let format = hivemind_types::testing::Format::new("content-digest", ContentDigest::VERSION);
     format
         .with::<ContentDigest>("Digest")
-        .with_bytes("sample", codec::encode(&ContentDigest::of(&test.region)))
+        .with_bytes("sample", codec::encode(&Digester::digest_now(&test.region)))
         .assert_unchanged();
 }

@@ -10,6 +10,7 @@ use hivemind_types::time::Time;
 use proptest::prelude::*;
 
 use super::*;
+use crate::model::RevisionExt as _;
 use crate::storage::{AnyMap, FileError, FileId, Flush, Map, Merge, ReadError, Sizes};
 use crate::stream::stored::Newest;
 

@@ -293,8 +293,8 @@ impl TestRegion {
             (self.region.bytes(), consumer_bytes(&self.region))
         );
         assert_eq!(
-            internal::ContentDigest::of(&region),
-            internal::ContentDigest::of(&self.region)
+            internal::Digester::digest_now(&region),
+            internal::Digester::digest_now(&self.region)
         );
         self.region = region;
     }

@@ -718,6 +718,6 @@ proptest! {
     fn a_reloaded_region_gives_the_same_answers_and_keeps_its_promises(steps in proptest::collection::vec(step(), 1..100), filter in ">|a|b eu") {
         let mut comparison = Comparison::new(&filter);
         steps.into_iter().for_each(|step| comparison.run(step));
-        assert_eq!(internal::ContentDigest::of(&comparison.reloaded.region), internal::ContentDigest::of(&comparison.plain.region));
+        assert_eq!(internal::Digester::digest_now(&comparison.reloaded.region), internal::Digester::digest_now(&comparison.plain.region));
     }
 }

@@ -10,7 +10,7 @@ use hivemind_types::time::Time;
 
 use super::*;
 use crate::internal::{
-    ContentDigest, Proof, SnapshotSource, has_dropped_records, has_other_history, set_proof,
+    Digester, Proof, SnapshotSource, has_dropped_records, has_other_history, set_proof,
 };
 use crate::repair::{Answer, CatchUp, CatchUpStep, Plan, Question, Repair, Situation};
 use crate::storage::{FileId, FileReader, Part};
@@ -199,8 +199,8 @@ fn assert_same(one: &mut TestRegion, other: &mut TestRegion, rng: &mut Rng) {
     assert!(one.verify());
     one.restart();
     assert_eq!(
-        ContentDigest::of(&one.region),
-        ContentDigest::of(&other.region)
+        Digester::digest_now(&one.region),
+        Digester::digest_now(&other.region)
     );
     assert!(one.encoded() == other.encoded());
     work(&mut [one, other], 80, rng);

@@ -5,6 +5,7 @@ use crate::later::{
     Condition, Entries, EntryQuery, Failure, Session, SessionCommand, SessionId, Step, Transaction,
     Value,
 };
+use crate::model::RevisionExt as _;
 
 const ONE: SessionId = SessionId([1; 16]);
 const OTHER: SessionId = SessionId([2; 16]);

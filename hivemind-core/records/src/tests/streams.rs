@@ -459,7 +459,7 @@ fn long_answers_continue_where_they_ended() {
             panic!("no answer")
         };
         from = ReadStart::After(through);
-        count = count + records.len();
+        count += records.len();
         if !has_more {
             break;
         }

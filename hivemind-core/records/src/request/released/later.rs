@@ -9,6 +9,7 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use hivemind_types::ids::NodeName;
+pub use hivemind_types::internal::{decode_room, encode_room};
 use hivemind_types::time::Timestamp;
 use hivemind_types::wire::codec;
 use serde::de::DeserializeOwned;
@@ -33,7 +34,7 @@ pub use crate::request::transaction::{
 };
 
 pub(super) const MARKER: u8 = 200;
-const ROOM_MARKER: u8 = 201;
+// `encode_room` uses the marker 201.
 pub(super) const OUTCOME_MARKER: u8 = 202;
 const REPEATED_MARKER: u8 = 203;
 
@@ -313,16 +314,6 @@ pub fn decode_result(bytes: &[u8]) -> Option<(RegionResult, Vec<Arc<Record>>)> {
 /// says why.
 pub fn decode_outcome(bytes: &[u8]) -> Option<(StreamName, Outcome)> {
     codec::decode::<_, MAX_REPLY_BYTES>(bytes.strip_prefix(&[OUTCOME_MARKER])?).ok()
-}
-
-/// Tells the leader how much [room](crate::store::Files::room) a voter has.
-pub fn encode_room(bytes: i64) -> Vec<u8> {
-    codec::encode(&(ROOM_MARKER, bytes))
-}
-
-/// The reverse of [`encode_room`].
-pub fn decode_room(query: &[u8]) -> Option<i64> {
-    codec::decode::<i64, MAX_COMMAND_BYTES>(query.strip_prefix(&[ROOM_MARKER])?).ok()
 }
 
 pub(crate) fn decode<T: DeserializeOwned>(bytes: &[u8]) -> Option<T> {

@@ -4,12 +4,12 @@ use std::fmt::{self, Debug};
 use std::sync::Arc;
 
 use bytes::Bytes;
-use hivemind_types::ids::Digest256;
-use hivemind_types::keys::Hasher;
 use serde::{Deserialize, Serialize};
 use thiserror::Error;
 
-use crate::model::Revision;
+use super::revision::Revision;
+use crate::ids::Digest256;
+use crate::keys::Hasher;
 
 /// Names a file by its content.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
@@ -77,13 +77,6 @@ pub enum ReadError {
         /// The last revision of the range.
         last: Revision,
     },
-}
-
-impl ReadError {
-    /// For the released calls that cannot return an error. A node uses their `try_` forms.
-    pub(crate) fn raise<T>(self) -> T {
-        std::panic::resume_unwind(Box::new(self.to_string()))
-    }
 }
 
 /// Work that may take seconds.
@@ -277,11 +270,6 @@ impl FileWriter {
         self.file.append(bytes)
     }
 
-    /// See [`NewFile::pace`].
-    pub(super) fn pace(&mut self) -> Result<(), FileError> {
-        self.file.pace()
-    }
-
     /// Makes the file durable. If it is a copy, `original` is the name that it must have.
     ///
     /// # Errors
@@ -296,6 +284,14 @@ impl FileWriter {
             |original| Err(FileError::Damaged(original)),
         )
     }
+}
+
+/// Calls [`NewFile::pace`]. It is not a method, because [`FileWriter`] is in the public API.
+///
+/// # Errors
+/// [`FileError::Failed`].
+pub fn pace_writer(writer: &mut FileWriter) -> Result<(), FileError> {
+    writer.file.pace()
 }
 
 /// Reads a whole file, and compares it with its name.

@@ -1,8 +1,9 @@
 //! What becomes of a proposal.
 
 use bytes::Bytes;
-use hivemind_types::ids::Index;
 use serde::{Deserialize, Serialize};
+
+use crate::ids::Index;
 
 /// The outcome of a proposal to a group other than the control plane's.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]

@@ -1,7 +1,8 @@
 //! A fast hash of what a command has changed. It finds accidents, and does not resist an attacker.
 
-use hivemind_types::wire::codec;
 use serde::Serialize;
+
+use crate::wire::codec;
 
 /// An odd number, so that the multiplication loses no bit.
 const MULTIPLIER: u64 = 0x9E37_79B9_7F4A_7C15;
@@ -18,17 +19,20 @@ impl EffectHash {
     pub const VERSION: u8 = 1;
 
     /// Begins with a number that tells this effect from others, such as a revision.
+    #[inline]
     pub fn new(place: u64) -> Self {
         EffectHash(MULTIPLIER).number(place)
     }
 
     /// Adds a number.
+    #[inline]
     pub fn number(self, number: u64) -> Self {
         let product = (self.0 ^ number).wrapping_mul(MULTIPLIER);
         EffectHash(product ^ (product >> 32))
     }
 
     /// Adds bytes and their length.
+    #[inline]
     pub fn bytes(self, bytes: &[u8]) -> Self {
         /// From this length on, the processor computes a CRC faster.
         const LONG: usize = 128;
@@ -48,16 +52,19 @@ impl EffectHash {
     }
 
     /// Adds the encoding of a value. That allocates, so it is not for each record.
-    pub(crate) fn value(self, value: &impl Serialize) -> Self {
+    pub fn value(self, value: &impl Serialize) -> Self {
         self.bytes(&codec::encode(value))
     }
 
-    pub(crate) fn finish(self) -> u64 {
+    /// The hash of all that was added.
+    #[inline]
+    pub fn finish(self) -> u64 {
         self.0
     }
 
     /// Adds the hash to a wrapping sum. The difference of two such sums covers the effects between
     /// them.
+    #[inline]
     pub fn add_to(self, sum: &mut u64) {
         *sum = sum.wrapping_add(self.0);
     }

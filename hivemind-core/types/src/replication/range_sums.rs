@@ -7,28 +7,29 @@
 use std::collections::BTreeMap;
 use std::ops::RangeInclusive;
 
-use hivemind_types::keys::hash;
-use hivemind_types::wire::codec;
 use serde::{Deserialize, Serialize};
 
-use super::record::Revision;
+use super::revision::Revision;
+use crate::keys::hash;
+use crate::wire::codec;
 
 /// With this shift, two ranges cover all revisions.
 const MAX_SHIFT: u8 = 63;
 
 /// The first 64 bits of the SHA-256 of an encoded value.
-pub(crate) fn hash_of(value: &impl Serialize) -> u64 {
+pub fn hash_of(value: &impl Serialize) -> u64 {
     let digest = hash(&[&codec::encode(value)]);
     u64::from_le_bytes(*digest.0.first_chunk().expect("a digest has 32 bytes"))
 }
 
 /// Like [`hash_of`] for a list, which is never encoded as a whole.
-pub(crate) fn hash_of_all(values: impl Iterator<Item = impl Serialize>) -> u64 {
+pub fn hash_of_all(values: impl Iterator<Item = impl Serialize>) -> u64 {
     values.fold(0, |before, value| hash_of(&(before, value)))
 }
 
+/// The sum of the hashes of the records in each range of revisions.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) struct RangeSums {
+pub struct RangeSums {
     /// The number of a range is a revision without this many low bits.
     shift: u8,
     /// The ranges that have records, by their numbers.
@@ -37,7 +38,7 @@ pub(crate) struct RangeSums {
 
 impl RangeSums {
     /// Adds the hash of a record. The ranges are the narrowest of which `max_ranges` suffice.
-    pub(crate) fn add(&mut self, revision: Revision, hash: u64, max_ranges: usize) {
+    pub fn add(&mut self, revision: Revision, hash: u64, max_ranges: usize) {
         self.add_to_range(revision.0 >> self.shift, hash);
         while self.sums.len() > max_ranges && self.shift < MAX_SHIFT {
             *self = self.widened(self.shift + 1);
@@ -61,7 +62,7 @@ impl RangeSums {
     }
 
     /// The ranges in which the two have different records. Some may come twice.
-    pub(crate) fn differences(&self, other: &RangeSums) -> Vec<RangeInclusive<Revision>> {
+    pub fn differences(&self, other: &RangeSums) -> Vec<RangeInclusive<Revision>> {
         let shift = self.shift.max(other.shift).min(MAX_SHIFT);
         let own = self.widened(shift).sums;
         let other = other.widened(shift).sums;

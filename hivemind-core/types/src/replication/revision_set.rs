@@ -5,7 +5,7 @@ use std::ops::RangeInclusive;
 
 use serde::{Deserialize, Serialize};
 
-use super::record::Revision;
+use super::revision::Revision;
 
 /// The number of ranges that the text of a set lists.
 const MAX_SHOWN: usize = 8;
@@ -45,16 +45,13 @@ impl From<RevisionSet> for Steps {
 }
 
 impl RevisionSet {
-    pub(crate) fn of(range: RangeInclusive<Revision>) -> Self {
-        std::iter::once(range).collect()
-    }
-
     /// Whether the set has no revision.
     pub fn is_empty(&self) -> bool {
         self.ranges.is_empty()
     }
 
     /// Whether the set has this revision.
+    #[inline]
     pub fn contains(&self, revision: Revision) -> bool {
         self.overlaps(revision..=revision)
     }
@@ -65,25 +62,69 @@ impl RevisionSet {
             .iter()
             .map(|(first, last)| Revision(*first)..=Revision(*last))
     }
+}
 
-    pub(crate) fn overlaps(&self, range: RangeInclusive<Revision>) -> bool {
+/// The operations of a [`RevisionSet`] that are not in the public API.
+pub trait RevisionSetExt {
+    /// The set of one range.
+    fn of(range: RangeInclusive<Revision>) -> Self;
+
+    /// Whether the set has a revision in this range.
+    fn overlaps(&self, range: RangeInclusive<Revision>) -> bool;
+
+    /// The first range that does not end before a revision.
+    fn range_from(&self, revision: Revision) -> Option<RangeInclusive<Revision>>;
+
+    /// The lowest member that is at least `revision`.
+    fn first_from(&self, revision: Revision) -> Option<Revision>;
+
+    /// The highest member that is at most `revision`.
+    fn last_through(&self, revision: Revision) -> Option<Revision>;
+
+    /// Adds a range. This is fast at the end of the set.
+    fn insert(&mut self, range: RangeInclusive<Revision>);
+
+    /// Adds all revisions of `other`.
+    fn add(&mut self, other: &RevisionSet);
+
+    /// The revisions that are not in `other`.
+    fn without(&self, other: &RevisionSet) -> RevisionSet;
+
+    /// The revisions that are also in `other`.
+    fn intersection(&self, other: &RevisionSet) -> RevisionSet;
+
+    /// The revisions that are in this range.
+    fn within(&self, range: RangeInclusive<Revision>) -> RevisionSet;
+
+    /// Whether `other` has all revisions of this set.
+    fn is_subset(&self, other: &RevisionSet) -> bool;
+}
+
+impl RevisionSetExt for RevisionSet {
+    fn of(range: RangeInclusive<Revision>) -> Self {
+        std::iter::once(range).collect()
+    }
+
+    #[inline]
+    fn overlaps(&self, range: RangeInclusive<Revision>) -> bool {
         self.first_from(*range.start())
             .is_some_and(|first| first <= *range.end())
     }
 
-    /// The first range that does not end before a revision.
-    pub(crate) fn range_from(&self, revision: Revision) -> Option<RangeInclusive<Revision>> {
+    #[inline]
+    fn range_from(&self, revision: Revision) -> Option<RangeInclusive<Revision>> {
         let (first, last) = self
             .ranges
             .get(self.ranges.partition_point(|(_, last)| *last < revision.0))?;
         Some(Revision(*first)..=Revision(*last))
     }
 
-    pub(crate) fn first_from(&self, revision: Revision) -> Option<Revision> {
+    #[inline]
+    fn first_from(&self, revision: Revision) -> Option<Revision> {
         Some(revision.max(*self.range_from(revision)?.start()))
     }
 
-    pub(crate) fn last_through(&self, revision: Revision) -> Option<Revision> {
+    fn last_through(&self, revision: Revision) -> Option<Revision> {
         let place = self
             .ranges
             .partition_point(|(first, _)| *first <= revision.0)
@@ -91,8 +132,7 @@ impl RevisionSet {
         Some(revision.min(Revision(self.ranges[place].1)))
     }
 
-    /// Fast at the end of the set.
-    pub(crate) fn insert(&mut self, range: RangeInclusive<Revision>) {
+    fn insert(&mut self, range: RangeInclusive<Revision>) {
         if range.is_empty() {
             return;
         }
@@ -111,13 +151,13 @@ impl RevisionSet {
         self.ranges.splice(start..end, [joined]);
     }
 
-    pub(crate) fn add(&mut self, other: &RevisionSet) {
+    fn add(&mut self, other: &RevisionSet) {
         for range in other.ranges() {
             self.insert(range);
         }
     }
 
-    pub(crate) fn without(&self, other: &RevisionSet) -> RevisionSet {
+    fn without(&self, other: &RevisionSet) -> RevisionSet {
         let mut ranges = Vec::new();
         for &(first, last) in &self.ranges {
             let mut rest = Some(first);
@@ -137,18 +177,18 @@ impl RevisionSet {
         RevisionSet { ranges }
     }
 
-    pub(crate) fn intersection(&self, other: &RevisionSet) -> RevisionSet {
+    fn intersection(&self, other: &RevisionSet) -> RevisionSet {
         let only_own = self.without(other);
         self.without(&only_own)
     }
 
-    pub(crate) fn within(&self, range: RangeInclusive<Revision>) -> RevisionSet {
+    fn within(&self, range: RangeInclusive<Revision>) -> RevisionSet {
         self.ranges()
             .map(|one| *one.start().max(range.start())..=*one.end().min(range.end()))
             .collect()
     }
 
-    pub(crate) fn is_subset(&self, other: &RevisionSet) -> bool {
+    fn is_subset(&self, other: &RevisionSet) -> bool {
         self.without(other).is_empty()
     }
 }
