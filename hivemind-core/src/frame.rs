@@ -1,6 +1,8 @@
 //! Frames: a version byte, a header with information about the sender, and a message.
 
 use bytes::Bytes;
+pub(crate) use hivemind_raft::BULK_BYTES;
+pub use hivemind_raft::{Channel, DATAGRAM_LIMIT, STREAM_LIMIT};
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
@@ -11,42 +13,9 @@ use crate::wire::codec;
 
 /// The protocol version of this build.
 pub const VERSION: u8 = crate::wire::PROTOCOL_VERSION;
-/// The maximum size of a frame in a datagram. With the overhead of QUIC it fits the initial MTU of
-/// 1,200 bytes.
-pub const DATAGRAM_LIMIT: usize = 1_150;
-/// The maximum size of a frame on a stream.
-pub const STREAM_LIMIT: usize = 4 << 20;
 
 /// The initial buffer size. Most frames fit, including typical SWIM packets.
 const TYPICAL_FRAME_SIZE: usize = 128;
-
-/// The kind of transport for a frame.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub enum Channel {
-    /// A QUIC datagram: unordered and unreliable. At most [`DATAGRAM_LIMIT`] bytes.
-    Datagram,
-    /// The long-lived QUIC stream between two nodes: ordered and reliable. At most [`STREAM_LIMIT`]
-    /// bytes.
-    Ordered,
-    /// A separate QUIC stream with low priority. The frames of one connection keep their order. At
-    /// most [`STREAM_LIMIT`] bytes.
-    Bulk,
-}
-
-/// Content above this size in bytes takes [`Channel::Bulk`]. A link of 512 kbit/s needs half a
-/// second for it.
-pub(crate) const BULK_BYTES: usize = 32 << 10;
-
-impl Channel {
-    /// The stream for content of this size.
-    pub(crate) fn for_size(bytes: usize) -> Channel {
-        if bytes > BULK_BYTES {
-            Channel::Bulk
-        } else {
-            Channel::Ordered
-        }
-    }
-}
 
 /// A counter that the leader increments regularly while it has a quorum. All nodes pass on the
 /// greatest value that they know. If it stops growing, the cluster has no leader.

@@ -6,6 +6,7 @@ mod control_outcome;
 mod copies;
 mod node_message;
 mod own_membership;
+mod raft_environment;
 mod released;
 mod sites;
 mod transmit;
@@ -59,6 +60,10 @@ pub use hivemind_types::{ids, problem, role, settings, view, wire};
 /// version.
 #[doc(hidden)]
 pub mod internal {
+    pub use hivemind_raft::{
+        CONTROL_PLANE_NAME, EntryFault, EntryId, LogLoss, VoterChange, changes_voters,
+        lose_entries_above,
+    };
     pub use hivemind_types::internal::{
         Diagnosis, MORE_PROBLEMS, ProblemList, ProblemSeverity, ProblemSubject, QUORUM_PROBLEM,
         Symptom, SymptomReport, problem_tolerance,
@@ -97,9 +102,4 @@ pub mod internal {
     pub use crate::node_message::comparison::{
         ComparisonFinding, ComparisonStatus, CopyChoice, Verdict, VersionStatus,
     };
-    pub use crate::raft::entry_panic::CONTROL_PLANE_NAME;
-    pub use crate::raft::log_loss::{
-        EntryId, LogLoss, VoterChange, changes_voters, lose_entries_above,
-    };
-    pub use crate::raft::replay::EntryFault;
 }

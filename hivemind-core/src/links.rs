@@ -3,6 +3,7 @@
 
 use std::time::Duration;
 
+pub(crate) use hivemind_raft::Link;
 use hivemind_records::internal::Piece;
 use imbl::OrdMap;
 
@@ -16,12 +17,6 @@ use crate::wire::timing::Timing;
 
 /// The maximum number of links to remember.
 const MAX_LINKS: usize = 16_384;
-/// A transfer counts as running for this long after a report of progress: more than two intervals
-/// of these reports.
-const PROGRESS_LIFETIME: Duration = Duration::from_millis(500);
-/// Progress prolongs a wait by at most this time. It may come from other frames, or from a peer
-/// that sends slowly on purpose.
-const MAX_EXTENSION: Duration = Duration::from_secs(120);
 /// A body above this size, in bytes, would delay the small messages of a slow link.
 pub(crate) const LARGE_BODY: usize = 8 << 10;
 
@@ -85,37 +80,6 @@ pub(crate) fn neighborhood_patience(settings: &Settings) -> Duration {
 /// The time between two searches of the leader for sites that are cut off.
 pub(crate) fn review_interval(settings: &Settings) -> Duration {
     settings.membership.keepalive_interval / 2
-}
-
-/// The way to one member. Without a report, it is fast and idle.
-#[derive(Clone, Copy, Debug, Default)]
-pub(crate) struct Link {
-    pub(crate) round_trip: Duration,
-    /// When an incomplete frame last made progress, in either direction.
-    pub(crate) progress_at: Option<Time>,
-}
-
-impl Link {
-    /// When an answer is overdue that was requested at `since`, and may take `patience` on a fast
-    /// link.
-    pub(crate) fn overdue_at(self, since: Time, patience: Duration) -> Time {
-        let busy_until = self.progress_at.map_or(since, |at| at + PROGRESS_LIFETIME);
-        // The exchange takes one round trip, and the repair of a lost packet two more.
-        busy_until.clamp(since, since + MAX_EXTENSION) + patience + self.round_trip * 3
-    }
-
-    /// Whether a frame that was sent at this time may still be on its way. Never true for a fast,
-    /// idle link.
-    pub(crate) fn may_carry(self, sent_at: Time, now: Time) -> bool {
-        now < self.overdue_at(sent_at, Duration::ZERO)
-    }
-
-    /// Whether a transfer is running. That needs acknowledgements, so packets pass in both
-    /// directions.
-    pub(crate) fn is_busy(self, now: Time) -> bool {
-        self.progress_at
-            .is_some_and(|at| now.since(at) < PROGRESS_LIFETIME + self.round_trip * 2)
-    }
 }
 
 /// The links to all peers. Cheap to clone.

@@ -4,15 +4,16 @@
 use std::sync::Arc;
 
 use bytes::Bytes;
+pub use hivemind_raft::{GroupMessage, GroupRequest, SnapshotChunk, SnapshotChunkRequest};
 pub use hivemind_records::replicated_data::GroupOutcome;
 use serde::{Deserialize, Serialize};
 
 use crate::cluster_state::ClusterState;
-use crate::ids::{BootNonce, Digest256, Index, NeighborhoodId, NodeId, Position, ProposalId};
+use crate::ids::{BootNonce, Index, NeighborhoodId, NodeId, Position};
 use crate::problem::{MemberProblem, Problem};
 pub use crate::released::message::{ControlMessage, Message};
 use crate::wire::access::PresentedSecret;
-use crate::wire::command::{Proposal, Refusal};
+use crate::wire::command::Refusal;
 use crate::wire::event::{Checkpoint, LogEvent};
 use crate::wire::host_config::{
     CompactConfigVersion, ConfigVersion, HeldConfig, LeafHashes, LeafSelection,
@@ -260,152 +261,6 @@ pub struct FailureReport {
     /// Members that missed the last pings. The leader starts to probe them, but they do not have to
     /// leave yet.
     pub suspected: Vec<NodeId>,
-}
-
-/// Messages of a Raft group. `C` is what nodes propose, and `O` is the outcome.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub enum GroupMessage<C, O> {
-    /// A raft-rs message between voters and learners, encoded as protobuf.
-    Raft(Bytes),
-    /// Forwards a proposal towards the leader.
-    Forward(Proposal<C>),
-    /// The outcome of a proposal.
-    Outcome {
-        /// The id of the proposal.
-        id: ProposalId,
-        /// The outcome for the node that proposed it.
-        outcome: O,
-    },
-    /// Asks a voter which index a linearizable read must wait for.
-    ReadIndex {
-        /// The id that the reader chose for the read.
-        id: ProposalId,
-    },
-    /// The answer to [`GroupMessage::ReadIndex`].
-    ReadIndexResponse {
-        /// The id of the read.
-        id: ProposalId,
-        /// The event index that the reader must have applied. `None`: the group cannot tell now.
-        index: Option<Index>,
-        /// The Raft index that a voter must have applied. Not every committed entry produces an
-        /// event.
-        raft_index: u64,
-    },
-    /// A chunk of a Raft snapshot, from the leader. The first chunk is sent without a request.
-    SnapshotChunk(SnapshotChunk),
-    /// Requests the next chunk of a Raft snapshot from the leader.
-    SnapshotChunkRequest(SnapshotChunkRequest),
-    /// Tells a node that requested a vote that it is no longer a voter or learner.
-    NotInGroup {
-        /// The last Raft entry that the sender has applied.
-        raft_index: u64,
-    },
-    /// Asks a voter about the data of the group.
-    Query {
-        /// The id that the sender chose for the query.
-        id: ProposalId,
-        /// The query.
-        query: GroupRequest,
-        /// Whether the answer must include everything that was committed before the query.
-        is_linearizable: bool,
-    },
-    /// The answer to [`GroupMessage::Query`].
-    Answer {
-        /// The id of the query.
-        id: ProposalId,
-        /// The answer. `None`: the voter cannot answer now.
-        answer: Option<Bytes>,
-    },
-}
-
-impl<C, O> GroupMessage<C, O> {
-    /// Converts the command or the outcome.
-    pub(crate) fn map<D, P>(
-        self,
-        convert: impl FnOnce(C) -> D,
-        convert_outcome: impl FnOnce(O) -> P,
-    ) -> GroupMessage<D, P> {
-        match self {
-            Self::Forward(Proposal { id, time, command }) => GroupMessage::Forward(Proposal {
-                id,
-                time,
-                command: convert(command),
-            }),
-            Self::Raft(content) => GroupMessage::Raft(content),
-            Self::Outcome { id, outcome } => GroupMessage::Outcome {
-                id,
-                outcome: convert_outcome(outcome),
-            },
-            Self::ReadIndex { id } => GroupMessage::ReadIndex { id },
-            Self::ReadIndexResponse {
-                id,
-                index,
-                raft_index,
-            } => GroupMessage::ReadIndexResponse {
-                id,
-                index,
-                raft_index,
-            },
-            Self::SnapshotChunk(content) => GroupMessage::SnapshotChunk(content),
-            Self::SnapshotChunkRequest(content) => GroupMessage::SnapshotChunkRequest(content),
-            Self::NotInGroup { raft_index } => GroupMessage::NotInGroup { raft_index },
-            Self::Query {
-                id,
-                query,
-                is_linearizable,
-            } => GroupMessage::Query {
-                id,
-                query,
-                is_linearizable,
-            },
-            Self::Answer { id, answer } => GroupMessage::Answer { id, answer },
-        }
-    }
-}
-
-/// A command or query for the data of a group other than the control plane's.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct GroupRequest {
-    /// The command or query, which only the group's data understands.
-    pub body: Bytes,
-    /// The credential of the client for which the node sends it. `None`: the request has the rights
-    /// of the node. In the log it is always `None`.
-    pub credential: Option<PresentedSecret>,
-}
-
-impl<T: Into<Bytes>> From<T> for GroupRequest {
-    /// A request with the rights of the node.
-    fn from(body: T) -> Self {
-        GroupRequest {
-            body: body.into(),
-            credential: None,
-        }
-    }
-}
-
-/// A chunk of a Raft snapshot.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct SnapshotChunk {
-    /// In the first chunk: the raft-rs message as protobuf, without the snapshot's data. Otherwise
-    /// empty.
-    pub head: Bytes,
-    /// The hash of the whole snapshot's data.
-    pub digest: Digest256,
-    /// The size of the whole snapshot's data in bytes.
-    pub total: u64,
-    /// The offset of this chunk in bytes.
-    pub offset: u64,
-    /// The bytes of the chunk.
-    pub bytes: Bytes,
-}
-
-/// Requests the next chunk of a Raft snapshot.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct SnapshotChunkRequest {
-    /// The hash that identifies the snapshot.
-    pub digest: Digest256,
-    /// The offset of the next chunk in bytes.
-    pub offset: u64,
 }
 
 /// Consecutive events, with signatures of voters that prove them.

@@ -6,6 +6,7 @@ use std::net::SocketAddr;
 use std::time::Duration;
 
 use bytes::Bytes;
+pub use hivemind_raft::{RaftEntry, RaftSnapshot, RaftWrite, RecoveredRaftLog};
 pub use hivemind_records::store::{
     DISK_RESERVE, File, FileError, FileId, FileReader, FileWriter, Files, Job, NewFile, ReadError,
     Sizes,
@@ -69,28 +70,6 @@ impl Identity {
     }
 }
 
-/// One entry of a Raft log.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct RaftEntry {
-    /// The index in the Raft log. It is not an event index.
-    pub index: u64,
-    /// The term of the entry.
-    pub term: u64,
-    /// The `eraftpb::Entry`, encoded as protobuf.
-    pub bytes: Bytes,
-}
-
-/// A snapshot of the state that a Raft group replicates.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct RaftSnapshot {
-    /// The index of the last Raft entry that it includes.
-    pub index: u64,
-    /// The term of that entry.
-    pub term: u64,
-    /// The `eraftpb::Snapshot`, encoded as protobuf.
-    pub bytes: Bytes,
-}
-
 /// One write. The writes of a batch become durable in their order. Writes to the cache may be lost.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Write {
@@ -120,6 +99,14 @@ pub enum Write {
 }
 
 impl Write {
+    /// Addresses the writes of a Raft group to its log.
+    pub(crate) fn of_group(group: GroupId, writes: Vec<RaftWrite>) -> Vec<Write> {
+        writes
+            .into_iter()
+            .map(|write| Write::Raft { group, write })
+            .collect()
+    }
+
     /// Whether it changes the log of a Raft group other than the control plane's.
     pub fn is_of_group(&self) -> bool {
         matches!(self, Write::Raft { group, .. } if *group != GroupId::CONTROL && group.slot_number().is_none())
@@ -160,93 +147,19 @@ impl Lane {
     }
 }
 
-/// A change of the log of one Raft group.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub enum RaftWrite {
-    /// Appends entries, and replaces existing ones from the first new index on.
-    Append {
-        /// The new `eraftpb::HardState`, encoded as protobuf, if it changed.
-        hard_state: Option<Bytes>,
-        /// The entries, without gaps.
-        entries: Vec<RaftEntry>,
-    },
-    /// Replaces the snapshot. It is durable before log entries that it covers are removed.
-    Snapshot(RaftSnapshot),
-    /// Removes entries that a snapshot covers.
-    Compact {
-        /// The first index that is kept.
-        below: u64,
-    },
-    /// Removes all entries and snapshots.
-    Clear {
-        /// The `eraftpb::HardState` that remains, encoded as protobuf. `None`: nothing remains.
-        hard_state: Option<Bytes>,
-    },
-}
-
-/// The log of a Raft group as found on disk.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct RecoveredRaftLog {
-    /// The snapshot, if there is one.
-    pub snapshot: Option<RaftSnapshot>,
-    /// The `eraftpb::HardState`, encoded as protobuf.
-    pub hard_state: Option<Bytes>,
-    /// The entries, without gaps.
-    pub entries: Vec<RaftEntry>,
-}
-
-impl RecoveredRaftLog {
-    /// The writes that replace the log of a group by this one, whose snapshot is after all former
-    /// entries. After a crash between two of them, the log is valid.
-    pub(crate) fn writes(&self, group: GroupId) -> Vec<Write> {
-        let snapshot = self.snapshot.clone().map(RaftWrite::Snapshot);
-        let hard_state = RaftWrite::Append {
-            hard_state: self.hard_state.clone(),
-            entries: self.entries.clone(),
-        };
-        let compaction = self.snapshot.as_ref().map(|snapshot| RaftWrite::Compact {
-            below: snapshot.index + 1,
-        });
-        let writes = snapshot.into_iter().chain([hard_state]).chain(compaction);
-        writes.map(|write| Write::Raft { group, write }).collect()
-    }
-
-    /// Applies a write, as a disk in memory does.
-    pub fn apply(&mut self, write: RaftWrite) {
-        match write {
-            RaftWrite::Append {
-                hard_state,
-                entries,
-            } => {
-                if hard_state.is_some() {
-                    self.hard_state = hard_state;
-                }
-                let Some(first) = entries.first().map(|entry| entry.index) else {
-                    return;
-                };
-                self.entries
-                    .truncate(self.entries.partition_point(|entry| entry.index < first));
-                // A snapshot from the leader may be ahead of the whole log. The remaining entries
-                // must be consecutive.
-                if self
-                    .entries
-                    .last()
-                    .is_some_and(|last| last.index + 1 != first)
-                {
-                    self.entries.clear();
-                }
-                self.entries.extend(entries);
-            }
-            RaftWrite::Snapshot(snapshot) => self.snapshot = Some(snapshot),
-            RaftWrite::Compact { below } => self.entries.retain(|entry| entry.index >= below),
-            RaftWrite::Clear { hard_state } => {
-                *self = RecoveredRaftLog {
-                    hard_state,
-                    ..RecoveredRaftLog::default()
-                }
-            }
-        }
-    }
+/// The writes that replace the log of a group by `log`, whose snapshot is after all former
+/// entries. After a crash between two of them, the log is valid.
+pub(crate) fn replace_log(group: GroupId, log: &RecoveredRaftLog) -> Vec<Write> {
+    let snapshot = log.snapshot.clone().map(RaftWrite::Snapshot);
+    let hard_state = RaftWrite::Append {
+        hard_state: log.hard_state.clone(),
+        entries: log.entries.clone(),
+    };
+    let compaction = log.snapshot.as_ref().map(|snapshot| RaftWrite::Compact {
+        below: snapshot.index + 1,
+    });
+    let writes = snapshot.into_iter().chain([hard_state]).chain(compaction);
+    writes.map(|write| Write::Raft { group, write }).collect()
 }
 
 /// What a node finds on disk at its start.

@@ -243,7 +243,12 @@ fn inner_crates_of_node() -> Vec<String> {
 /// and `client`. Only the programs need the tool, and the tool does not need the server.
 fn find_forbidden_dependencies(files: &[File]) -> Vec<Finding> {
     let inner_crates = inner_crates_of_node();
-    let mut not_for_roles = vec!["hivemind-core", "hivemind-records", "hivemind-node"];
+    let mut not_for_roles = vec![
+        "hivemind-core",
+        "hivemind-raft",
+        "hivemind-records",
+        "hivemind-node",
+    ];
     not_for_roles.extend(inner_crates.iter().map(String::as_str));
     let check = |file: &File| {
         let forbidden: &[&str] = match file.path.as_str() {
@@ -302,8 +307,21 @@ fn find_outside(files: &[File], word: &str, allowed_path: &str) -> Vec<Finding> 
         .collect()
 }
 
+/// A Raft group replicates any state, and knows neither members nor records, even in its tests.
+fn find_knowledge_in_raft(files: &[File]) -> Vec<Finding> {
+    let is_bad = |line: &str| {
+        line.starts_with("hivemind-") && !line.starts_with("hivemind-types")
+            || rust_source::has_word(line, "cluster_state")
+    };
+    files
+        .iter()
+        .filter(|file| file.path.starts_with("hivemind-core/raft/"))
+        .flat_map(|file| file.lines(&file.text, "Raft may not use", is_bad))
+        .collect()
+}
+
 fn find_raw_nodes(files: &[File]) -> Vec<Finding> {
-    find_outside(files, "RawNode", "hivemind-core/src/raft/raft_node/mod.rs")
+    find_outside(files, "RawNode", "hivemind-core/raft/src/raft_node/mod.rs")
 }
 
 fn find_bincode(files: &[File]) -> Vec<Finding> {
@@ -511,13 +529,30 @@ fn the_daemon_passes_nothing_of_the_server_on() {
 }
 
 #[test]
+fn raft_knows_neither_members_nor_records() {
+    let manifest = "hivemind-core/raft/Cargo.toml";
+    assert_rule_detects(
+        find_knowledge_in_raft,
+        &[
+            (manifest, "hivemind-records.workspace = true\n"),
+            (
+                "hivemind-core/raft/src/a.rs",
+                "use hivemind_types::cluster_state::ClusterState;\n",
+            ),
+        ],
+        &[(manifest, "hivemind-types.workspace = true\n")],
+    );
+    assert_no_findings(find_knowledge_in_raft);
+}
+
+#[test]
 fn only_one_file_uses_the_raft_node() {
     assert_rule_detects(
         find_raw_nodes,
         &[("hivemind-core/src/control/mod.rs", "use raft::RawNode;\n")],
         &[
             (
-                "hivemind-core/src/raft/raft_node/mod.rs",
+                "hivemind-core/raft/src/raft_node/mod.rs",
                 "use raft::RawNode;\n",
             ),
             (

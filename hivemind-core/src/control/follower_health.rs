@@ -7,6 +7,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
+use hivemind_raft::Progress;
+
 use super::ControlGroup;
 use crate::context::{Context, Report};
 use crate::frame::Channel;
@@ -14,7 +16,6 @@ use crate::ids::NodeId;
 use crate::injected_bug::InjectedBug;
 use crate::message::MembershipMessage;
 use crate::node_message::NodeMessage;
-use crate::raft::Progress;
 use crate::settings::ControlSettings;
 use crate::time::Time;
 

@@ -4,6 +4,8 @@
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::time::Duration;
 
+use hivemind_raft::PendingTimer;
+
 use super::ControlGroup;
 use super::blocked_proposals::BlockedProposals;
 use super::downtimes::Downtimes;
@@ -27,7 +29,6 @@ use crate::injected_bug::InjectedBug;
 use crate::links::neighborhood_patience;
 use crate::message::MembershipMessage;
 use crate::node_message::NodeMessage;
-use crate::raft::pending_timer::PendingTimer;
 use crate::time::Time;
 use crate::timers::Timer;
 use crate::wire::command::Proposal;
@@ -332,14 +333,12 @@ impl Leader {
 
     fn arm_heartbeat_timer(&mut self, ctx: &mut Context<'_>) {
         let interval = ctx.settings.control.leader_heartbeat_interval;
-        self.heartbeat_timer
-            .arm_periodic(interval, Timer::LeaderHeartbeat, ctx);
+        ctx.arm_periodic(&mut self.heartbeat_timer, interval, Timer::LeaderHeartbeat);
     }
 
     fn arm_review_timer(&mut self, ctx: &mut Context<'_>) {
         let round = ctx.settings.raft.tick * REVIEW_TICKS;
-        self.review_timer
-            .arm_periodic(round, Timer::Housekeeping, ctx);
+        ctx.arm_periodic(&mut self.review_timer, round, Timer::Housekeeping);
     }
 
     pub(super) fn handle_review_timer(&mut self, group: &mut ControlGroup, ctx: &mut Context<'_>) {

@@ -4,11 +4,12 @@
 //! another voter is the leader or the transfer has failed. During a transfer the leader accepts no
 //! proposals.
 
+use hivemind_raft::StateMachine;
+
 use super::ControlGroup;
 use crate::context::Context;
 use crate::control_outcome::{ControlOutcome, ControlRefusal};
 use crate::ids::{NodeId, ProposalId};
-use crate::raft::StateMachine;
 use crate::time::Time;
 
 /// The requested transfer, if there is one.

@@ -65,6 +65,10 @@ use imbl::OrdMap;
 pub use crate::released::control_plane::ControlOutput;
 pub(crate) use feature_rollout::{FeatureRollout, needs_operator};
 pub use follower_health::VoterProblem;
+use hivemind_raft::{
+    Configuration, GroupOutput, LogLoss, RaftGroup, RecoverError, SnapshotEncoder,
+    StateMachine as _,
+};
 use leader::Leader;
 pub(crate) use output::Output;
 pub use prebuilt_state::PrebuiltState;
@@ -78,12 +82,8 @@ use crate::ids::{ClusterId, Epoch, GroupId, Index, NodeId, ProposalId, PublicKey
 use crate::message::{FailureReport, MAX_REPORTED_MEMBERS};
 use crate::node_message::ControlGroupMessage;
 use crate::node_message::comparison::{ComparisonMessage, ComparisonStatus};
-use crate::raft::configuration::Configuration;
-use crate::raft::{
-    GroupOutput, LogLoss, RaftGroup, RecoverError, SnapshotEncoder, StateMachine as _,
-};
 use crate::settings::ControlSettings;
-use crate::storage::RecoveredRaftLog;
+use crate::storage::{RecoveredRaftLog, Write};
 use crate::time::{Now, Time, Timestamp};
 use crate::timers::Timer;
 use crate::wire::access::{AdmissionPolicy, EnrolledKey, EnrollmentInfo, Label, Token};
@@ -311,6 +311,7 @@ impl ControlPlane {
     fn handle_group_output(&mut self, output: GroupOutput<ReplicatedState>, ctx: &mut Context<'_>) {
         match output {
             GroupOutput::Persist { number, writes } => {
+                let writes = Write::of_group(GroupId::CONTROL, writes);
                 self.outputs.push_back(Output::Persist { number, writes })
             }
             GroupOutput::Proposed { proposal, deadline } => {
@@ -399,7 +400,7 @@ impl ControlPlane {
 
     /// Call this once the cluster has the feature `v0-1-3`.
     pub(crate) fn enable_comparison(&mut self) {
-        self.group.has_digests = true;
+        self.group.features_mut().has_digests = true;
     }
 
     /// See [`RaftGroup::handle_comparison`].

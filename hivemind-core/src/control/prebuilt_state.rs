@@ -1,10 +1,11 @@
 //! Creates the replicated state of a cluster with many members at once, for simulations and
 //! benchmarks.
 
+use hivemind_raft::bootstrap_log;
+
 use super::state::ReplicatedState;
 use crate::cluster_state::{ClusterState, NeighborhoodLimits};
 use crate::ids::{ClusterId, Epoch, Index, NeighborhoodId, NodeId};
-use crate::raft::bootstrap_log;
 use crate::storage::RecoveredRaftLog;
 use crate::wire::access::AdmissionPolicy;
 use crate::wire::event::{Event, VotingStatus};

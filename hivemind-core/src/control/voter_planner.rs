@@ -16,10 +16,11 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use hivemind_raft::{VotingChange, has_majority};
+
 use super::state::ReplicatedState;
 use super::vote_spread::{VoteMove, VoteSpread};
 use crate::ids::NodeId;
-use crate::raft::configuration::{VotingChange, has_majority};
 use crate::time::{Time, Timestamp};
 use crate::wire::command::VoterOverride;
 use crate::wire::event::VotingStatus;

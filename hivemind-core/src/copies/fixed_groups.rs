@@ -18,7 +18,7 @@ use super::set_aside::RegionLabel;
 use super::{HostAccess, HostView, LogReplacement, NewLog, Output, RegionCopies};
 use crate::cluster_state::ClusterState;
 use crate::ids::GroupId;
-use crate::storage::{RaftWrite, Write};
+use crate::storage::{RaftWrite, Write, replace_log};
 use crate::wire::control_operation::ControlOperation;
 use crate::wire::feature;
 use crate::wire::region::{MAX_REGION_VOTERS, RegionInfo, RegionName};
@@ -100,7 +100,7 @@ impl RegionCopies {
             group,
             write: RaftWrite::Clear { hard_state: None },
         }];
-        writes.extend(log.writes(group));
+        writes.extend(replace_log(group, &log));
         writes.push(Write::Identity(identity.clone()));
         self.replicas.writing.insert(group);
         self.outputs.push_back(Output::ReplaceLog {

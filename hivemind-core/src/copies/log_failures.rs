@@ -11,11 +11,12 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use hivemind_raft::LogLoss;
+
 use super::{HostAccess, LogReplacement, NewLog, Output, RegionCopies};
 use crate::groups::RegionPart;
 use crate::ids::GroupId;
-use crate::raft::LogLoss;
-use crate::storage::RecoveredRaftLog;
+use crate::storage::{RecoveredRaftLog, replace_log};
 
 #[derive(Debug, Default)]
 pub(super) struct LogFailures {
@@ -141,7 +142,7 @@ impl RegionCopies {
                     self.clear_region_log(replacement.group, ballot.clone(), Vec::new())
                 }
                 NewLog::Continued { log, .. } | NewLog::Moved { log, .. } => {
-                    let writes = log.writes(replacement.group);
+                    let writes = replace_log(replacement.group, log);
                     self.outputs.push_back(Output::ReplaceLog {
                         writes,
                         replacement,

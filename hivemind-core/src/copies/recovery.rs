@@ -4,6 +4,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use bytes::Bytes;
+use hivemind_raft::{SnapshotEncoder, end_of_log};
 
 use super::choice::{CopyInfo, HostCopies, RegionRecoveryError, check_content, choose, newest};
 use super::handover::is_awaited;
@@ -14,9 +15,8 @@ use crate::groups::{OpaqueCopy, RegionCopy, snapshot_time};
 use crate::ids::{GroupId, NodeId};
 use crate::keys::Keys;
 use crate::own_membership::Phase;
-use crate::raft::{LogEnd, SnapshotEncoder};
 use crate::regions::{GLOBAL, Region};
-use crate::storage::{RecoveredRaftLog, Write};
+use crate::storage::{RecoveredRaftLog, Write, replace_log};
 use crate::time::Timestamp;
 use crate::wire::control_operation::ControlOperation;
 use crate::wire::region::{RegionInfo, RegionName};
@@ -57,7 +57,7 @@ impl RegionCopies {
             ..CopyInfo::new(label.map(|label| label.name), group, end)
         };
         if let Some(log) = self.recovered_logs.get(&group) {
-            return LogEnd::of(log, snapshot_time).map(replica);
+            return end_of_log(log, snapshot_time).map(replica);
         }
         let RegionCopy { end, has_leader } =
             host.groups
@@ -282,8 +282,7 @@ impl RegionCopies {
             return;
         };
         identity.raft_groups.insert(group);
-        let writes = log
-            .writes(group)
+        let writes = replace_log(group, &log)
             .into_iter()
             .chain([Write::Identity(identity.clone())])
             .collect();

@@ -5,17 +5,17 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use bytes::Bytes;
+use hivemind_raft::{SnapshotEncoder, end_of_log};
 
 use super::fixed_copies::region_of_fixed_group;
 use super::handover::is_awaited;
 use super::set_aside::{CopyLabel, NO_HISTORY, Place, SetAsideCopy};
 use super::{HostAccess, HostView, Output, RegionCopies};
 use crate::cluster_state::ClusterState;
-use crate::groups::{FrozenCopy, LogEnd, OpaqueCopy, probe, snapshot_time};
+use crate::groups::{FrozenCopy, OpaqueCopy, probe, snapshot_time};
 use crate::ids::{GroupId, RequestId};
 use crate::injected_bug::InjectedBug;
 use crate::own_membership::Phase;
-use crate::raft::SnapshotEncoder;
 use crate::regions::{GLOBAL, Region};
 use crate::storage::{RaftWrite, Write};
 use crate::time::Timestamp;
@@ -72,7 +72,7 @@ impl RegionCopies {
             Some(_) if !identity.raft_groups.contains(&group) => return None,
             // The program may be missing, or may be a version that cannot apply the log.
             Some(log) if group.is_state_machine() => (
-                LogEnd::of(log, snapshot_time)?,
+                end_of_log(log, snapshot_time)?,
                 OpaqueCopy::of_log(log)?.into_frozen(),
             ),
             Some(log) => Region::group(group, "")

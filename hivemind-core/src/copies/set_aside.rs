@@ -13,6 +13,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use bytes::Bytes;
+use hivemind_raft::end_of_backup;
 use hivemind_records::store::{Files, ReadError};
 use serde::{Deserialize, Serialize};
 
@@ -334,7 +335,7 @@ pub(crate) fn copy_of_backup(
         return Region::group(group, "").copy_of_snapshot(snapshot);
     }
     let copy = OpaqueCopy::of_backup(snapshot)?;
-    Ok((LogEnd::of_backup(copy.time()), copy.into_frozen()))
+    Ok((end_of_backup(copy.time()), copy.into_frozen()))
 }
 
 fn write_slot(slot: GroupId, bytes: Bytes) -> Write {

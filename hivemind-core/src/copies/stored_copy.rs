@@ -1,12 +1,12 @@
 //! The copies of Raft groups in the data folder of a stopped node.
 
 use bytes::Bytes;
+use hivemind_raft::{StateMachine, StoredLog, end_of_backup};
 
 use super::set_aside::decode_slot;
 use crate::groups::{OpaqueCopy, OpaqueLog, replay_of_copy, replay_of_log};
 use crate::ids::GroupId;
-use crate::raft::replay::{CopyEnd, Replay, StoredLog};
-use crate::raft::{LogEnd, StateMachine};
+use crate::raft::replay::{CopyEnd, Replay};
 use crate::storage::RecoveredRaftLog;
 use crate::wire::region::RegionName;
 
@@ -89,7 +89,7 @@ impl FoundLog {
             let replay = Box::new(StoredLog::of_commands(
                 state,
                 &[],
-                LogEnd::of_backup(label.end.time),
+                end_of_backup(label.end.time),
             ));
             copies.push(StoredCopy {
                 id: label.info().id(),

@@ -4,6 +4,7 @@
 use std::cell::LazyCell;
 
 use bytes::Bytes;
+use hivemind_raft::{NotApplied, RaftGroup, StateMachine as _};
 
 use super::channel::{
     Batch, BatchInquiry, BatchOutcome, ChannelMessage as _, Form, Item, ItemWriter,
@@ -15,7 +16,6 @@ use super::{Access, AccessRules, ReplicatedData};
 use crate::context::Context;
 use crate::ids::{GroupId, Index, NodeId, ProposalId};
 use crate::message::GroupOutcome;
-use crate::raft::{NotApplied, RaftGroup, StateMachine as _};
 use crate::wire::command::Proposal;
 
 /// The leader is busy if the batches that wait for its log have this many bytes.
@@ -125,7 +125,7 @@ impl Admission {
                     }
                     refusals.push((
                         place,
-                        version_refusal(required, state.version(), group.has_digests),
+                        version_refusal(required, state.version(), group.features().has_digests),
                     ));
                     continue;
                 }

@@ -4,6 +4,7 @@
 //! counts for the age of records only after a confirmation. Both are commands, so all voters remove
 //! the same records.
 
+use hivemind_raft::{RaftGroup, StateMachine};
 use hivemind_records::StreamName;
 use hivemind_records::internal::{Ages, KnownDate, MAX_CLOCK_STEP_MS, Operation, wire};
 
@@ -11,7 +12,6 @@ use super::replicated_state::ReplicatedState;
 use super::{AccessRules, ReplicatedData};
 use crate::context::Context;
 use crate::ids::ProposalId;
-use crate::raft::{RaftGroup, StateMachine};
 use crate::time::{Now, Timestamp};
 use crate::wire::command::Proposal;
 

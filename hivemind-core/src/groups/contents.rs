@@ -3,6 +3,7 @@
 use std::any::Any;
 use std::collections::BTreeMap;
 
+use hivemind_raft::{Configuration, LogEnd, SnapshotEncoder};
 use serde::{Deserialize, Serialize};
 
 use super::group::Group;
@@ -10,8 +11,6 @@ use super::{FrozenCopy, ReplicatedData};
 use crate::context::Context;
 use crate::ids::{GroupId, Index};
 use crate::keys::Keys;
-use crate::raft::configuration::Configuration;
-use crate::raft::{LogEnd, SnapshotEncoder};
 use crate::settings::Settings;
 use crate::time::{Time, Timestamp};
 

@@ -13,15 +13,16 @@ use std::cmp::Ordering;
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
+use hivemind_raft::{Configuration, LocalStorage as _, RaftGroup, StateMachine};
 use hivemind_records::store::{DISK_RESERVE, Files};
 
 use super::AccessRules;
+use super::ReplicatedData;
+use super::replicated_state::ReplicatedState;
 use crate::context::Context;
 use crate::ids::{GroupId, NodeId};
 use crate::injected_bug::InjectedBug;
 use crate::node_message::PeerMessage;
-use crate::raft::configuration::Configuration;
-use crate::raft::{RaftGroup, StateMachine};
 use crate::time::Time;
 use crate::wire::feature::{RECORDS_3, SITES};
 
@@ -104,7 +105,7 @@ fn may_report_shortage(rules: &AccessRules, ctx: &Context<'_>) -> bool {
         && !ctx.settings.has_bug(InjectedBug::ShortVoterStopsWrites)
 }
 
-fn other_voters<S: StateMachine>(group: &RaftGroup<S>) -> BTreeSet<NodeId> {
+fn other_voters<D: ReplicatedData>(group: &RaftGroup<ReplicatedState<D>>) -> BTreeSet<NodeId> {
     let mut voters = group
         .state()
         .map(|state| state.configuration().incoming)
@@ -126,16 +127,16 @@ impl DiskRoom {
 
     /// Notes the room of this node. A leader that cannot write its files has none, whatever the
     /// cause.
-    pub(super) fn measure<S: StateMachine>(
+    pub(super) fn measure<D: ReplicatedData>(
         &mut self,
-        group: &RaftGroup<S>,
+        group: &RaftGroup<ReplicatedState<D>>,
         files: Option<&dyn Files>,
         is_disk_full: bool,
     ) {
         let has_failed = group.is_leader()
             && group
                 .state()
-                .and_then(S::file_backed)
+                .and_then(ReplicatedState::file_backed)
                 .is_some_and(|data| data.failure().is_some());
         self.own = if is_disk_full || has_failed {
             Room::FULL
@@ -145,10 +146,10 @@ impl DiskRoom {
     }
 
     /// Sends the reports that are due, and forgets old ones. Call this at each tick.
-    pub(super) fn report<S: StateMachine>(
+    pub(super) fn report<D: ReplicatedData>(
         &mut self,
         id: GroupId,
-        group: &RaftGroup<S>,
+        group: &RaftGroup<ReplicatedState<D>>,
         rules: &AccessRules,
         ctx: &mut Context<'_>,
     ) {
@@ -214,9 +215,9 @@ impl DiskRoom {
     }
 
     /// Whether this leader has just run short of room, and another voter may take over in a moment.
-    pub(super) fn awaits_successor<S: StateMachine>(
+    pub(super) fn awaits_successor<D: ReplicatedData>(
         &self,
-        group: &RaftGroup<S>,
+        group: &RaftGroup<ReplicatedState<D>>,
         rules: &AccessRules,
         ctx: &Context<'_>,
     ) -> bool {
@@ -231,7 +232,11 @@ impl DiskRoom {
             .any(|voter| self.room_of(*voter).should_replace(self.own))
     }
 
-    fn has_just_changed<S: StateMachine>(&self, group: &RaftGroup<S>, ctx: &Context<'_>) -> bool {
+    fn has_just_changed<D: ReplicatedData>(
+        &self,
+        group: &RaftGroup<ReplicatedState<D>>,
+        ctx: &Context<'_>,
+    ) -> bool {
         let present = Situation {
             leader: group.leader(),
             level: self.own.level(),
@@ -240,9 +245,9 @@ impl DiskRoom {
     }
 
     /// The room of the other voters that this leader needs for a majority, in bytes.
-    pub(super) fn room_of_others<S: StateMachine>(
+    pub(super) fn room_of_others<D: ReplicatedData>(
         &self,
-        group: &RaftGroup<S>,
+        group: &RaftGroup<ReplicatedState<D>>,
         ctx: &Context<'_>,
     ) -> i64 {
         let least = self
@@ -258,7 +263,7 @@ impl DiskRoom {
         if least == Room::NO_DISK || ctx.settings.has_bug(InjectedBug::ShortVoterStopsWrites) {
             return least.0;
         }
-        let Some(configuration) = group.state().map(S::configuration) else {
+        let Some(configuration) = group.state().map(ReplicatedState::configuration) else {
             return least.0;
         };
         let mut running = group.reachable_nodes(ctx);

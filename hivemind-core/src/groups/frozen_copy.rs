@@ -1,20 +1,22 @@
 //! The data of a replica that does not run any more.
 
 use bytes::Bytes;
+use hivemind_raft::{
+    LogEnd, RaftGroup, RecoverError, SnapshotEncoder, StateMachine, StoredLog, bootstrap_log,
+};
 use hivemind_records::RegionState;
 use hivemind_records::store::{FileId, ReadError};
+use hivemind_types::error::SnapshotError;
 
 use super::ReplicatedData;
 use super::channel::Batch;
+use super::record_storage::RegionLog;
 use super::replicated_state::{ReplicatedState, files_of_snapshot};
 use crate::caught_panic::catch_panic;
 use crate::frame::STREAM_LIMIT;
 use crate::ids::{GroupId, NodeId};
 use crate::keys::Keys;
-use crate::raft::replay::{Replay, StoredLog};
-use crate::raft::{
-    LogEnd, RaftGroup, RecoverError, SnapshotEncoder, SnapshotError, StateMachine, bootstrap_log,
-};
+use crate::raft::replay::Replay;
 use crate::storage::RecoveredRaftLog;
 use crate::wire::codec;
 use crate::wire::command::Proposal;
@@ -66,15 +68,15 @@ pub(crate) fn files_of_copy(group: GroupId, bytes: &[u8]) -> Result<Vec<FileId>,
 
 /// Decodes the log of a region, for the backup of a stopped node.
 pub(crate) fn replay_of_log(log: &RecoveredRaftLog) -> Result<Box<dyn Replay>, RecoverError> {
-    Ok(Box::new(StoredLog::<ReplicatedState<RegionState>>::decode(
-        log,
-    )?))
+    Ok(Box::new(RegionLog(StoredLog::decode(log)?)))
 }
 
 /// Like [`replay_of_log`], for an [encoded](FrozenCopy::encode) copy.
 pub(crate) fn replay_of_copy(bytes: &[u8], end: LogEnd) -> Result<Box<dyn Replay>, SnapshotError> {
     let Frozen { state, tail } = Frozen::<RegionState>::decode(bytes)?;
-    Ok(Box::new(StoredLog::of_commands(state, &tail, end)))
+    Ok(Box::new(RegionLog(StoredLog::of_commands(
+        state, &tail, end,
+    ))))
 }
 
 impl<D: ReplicatedData> Frozen<D> {

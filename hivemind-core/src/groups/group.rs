@@ -3,6 +3,8 @@
 
 use std::collections::{BTreeSet, VecDeque};
 
+use hivemind_raft::message_validation::is_from_leader;
+use hivemind_raft::{GroupPanic, LogLoss, RecoverError, way_out};
 use hivemind_records::GLOBAL;
 use hivemind_types::internal::{ProblemSubject, Symptom};
 use imbl::{OrdMap, OrdSet};
@@ -19,9 +21,6 @@ use crate::ids::{GroupId, NodeId};
 use crate::injected_bug::InjectedBug;
 use crate::message::GroupMessage;
 use crate::problem::ProblemKind;
-use crate::raft::entry_panic::{GroupPanic, way_out};
-use crate::raft::message_validation::is_from_leader;
-use crate::raft::{LogLoss, RecoverError};
 use crate::settings::Settings;
 use crate::storage::RecoveredRaftLog;
 use crate::time::{Now, Time};

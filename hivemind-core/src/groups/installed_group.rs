@@ -2,7 +2,9 @@
 
 use std::sync::Arc;
 
+use hivemind_raft::{LogEnd, end_of_log};
 use hivemind_records::store::Files;
+use hivemind_types::error::SnapshotError;
 
 use super::group::Group;
 use super::replica::Replica;
@@ -10,7 +12,6 @@ use super::replica_slot::ReplicaSlot;
 use super::{FrozenCopy, ReplicatedData, snapshot_time};
 use crate::context::Context;
 use crate::ids::{GroupId, NodeId};
-use crate::raft::{LogEnd, SnapshotError};
 use crate::storage::RecoveredRaftLog;
 use crate::wire::region::RegionName;
 
@@ -121,6 +122,6 @@ impl InstalledGroup {
     ) -> Option<(LogEnd, Box<dyn FrozenCopy>)> {
         let mut group = Group::new(self);
         group.recover(node, log, seed, ctx);
-        LogEnd::of(log, snapshot_time).zip(group.replica.wait().freeze())
+        end_of_log(log, snapshot_time).zip(group.replica.wait().freeze())
     }
 }

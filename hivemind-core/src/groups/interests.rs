@@ -8,6 +8,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
+use hivemind_raft::{READER_ENTRIES, RaftGroup};
+
 use super::ReplicatedData;
 use super::channel::{Batch, Item};
 use super::replicated_state::ReplicatedState;
@@ -15,7 +17,6 @@ use crate::context::Context;
 use crate::frame::Channel;
 use crate::ids::{GroupId, NodeId};
 use crate::node_message::{Interest, NodeMessage};
-use crate::raft::{READER_ENTRIES, RaftGroup};
 use crate::time::Time;
 
 /// A key stays announced for this time after a query began to wait for it. A watcher asks several
@@ -90,7 +91,7 @@ impl Interests {
         // A program sees its own state change without any query. So its followers stay silent, and
         // get everything at once.
         if !id.has_records()
-            || !group.has_digests
+            || !group.features().has_digests
             || group.is_leader()
             || !group.is_voter_or_learner()
         {

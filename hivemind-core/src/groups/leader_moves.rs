@@ -8,14 +8,16 @@ use std::cmp::Ordering;
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
+use hivemind_raft::{RaftGroup, StateMachine};
 use hivemind_records::GLOBAL;
 
+use super::ReplicatedData;
 use super::replica::ReplicaStatus;
+use super::replicated_state::ReplicatedState;
 use crate::cluster_state::ClusterState;
 use crate::context::Context;
 use crate::ids::{GroupId, NodeId};
 use crate::node_message::PeerMessage;
-use crate::raft::{RaftGroup, StateMachine};
 use crate::time::Time;
 use crate::wire::region::RegionName;
 
@@ -171,8 +173,8 @@ fn is_fit_to_lead(status: &ReplicaStatus, ctx: &Context<'_>) -> bool {
 
 /// Starts a transfer, if this node is the leader and `target` is a voter that can take over at
 /// once.
-pub(super) fn transfer<S: StateMachine>(
-    group: &mut RaftGroup<S>,
+pub(super) fn transfer<D: ReplicatedData>(
+    group: &mut RaftGroup<ReplicatedState<D>>,
     target: NodeId,
     ctx: &Context<'_>,
 ) {

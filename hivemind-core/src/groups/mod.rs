@@ -45,6 +45,7 @@ mod opaque_state;
 mod orderly_stop;
 mod overview;
 pub(crate) mod program;
+mod record_storage;
 mod region_lifecycle;
 mod repairs;
 mod replica;

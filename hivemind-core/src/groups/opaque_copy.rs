@@ -8,15 +8,18 @@ use std::ops::RangeInclusive;
 use std::sync::Arc;
 
 use bytes::Bytes;
+use hivemind_raft::{
+    LogEnd, RecoverError, ReplayError, SnapshotEncoder, StateMachine, StoredLog, log_of_commands,
+};
 use hivemind_records::store::Files;
+use hivemind_types::error::SnapshotError;
 
 use super::frozen_copy::{Frozen, FrozenCopy};
 use super::opaque_state::OpaqueState;
 use super::replicated_state::ReplicatedState;
 use crate::ids::NodeId;
 use crate::keys::Keys;
-use crate::raft::replay::{CopyEnd, Replay, ReplayError, Replayed, StoredLog, log_of_commands};
-use crate::raft::{LogEnd, RecoverError, SnapshotEncoder, SnapshotError, StateMachine};
+use crate::raft::replay::{CopyEnd, Replay, Replayed};
 use crate::storage::RecoveredRaftLog;
 use crate::time::Timestamp;
 

@@ -5,12 +5,13 @@
 
 use std::time::Duration;
 
+use hivemind_raft::{Flush, RaftGroup, StateMachine as _};
+
 use super::replica::ReplicaInput;
 use super::replicated_state::ReplicatedState;
 use super::{ReplicatedData, leader_moves};
 use crate::context::Context;
 use crate::injected_bug::InjectedBug;
-use crate::raft::{Flush, RaftGroup, StateMachine as _};
 use crate::time::Time;
 
 /// The longest wait for other voters. They may be stopping too.
@@ -89,12 +90,12 @@ impl OrderlyStop {
             .state()
             .is_some_and(|state| !state.contradicts(group.node()));
         let can_save = !group.is_stalled()
-            && group.snapshot_failure().is_none()
+            && group.snapshots().snapshot_failure().is_none()
             && !ctx.settings.has_bug(InjectedBug::StopLeavesLog);
         if !is_worth_saving || !can_save || group.has_nothing_to_replay() {
             *self = OrderlyStop::Ready;
         } else if group.has_applied_all() {
-            group.request_snapshot();
+            group.snapshots_mut().request_snapshot();
         }
     }
 

@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
+use hivemind_raft::{Configuration, RepairCounts};
 use hivemind_records::RunTable;
 use hivemind_types::internal::Symptom;
 
@@ -14,8 +15,6 @@ use crate::ids::{GroupId, Index, NodeId};
 use crate::node_message::comparison::ComparisonStatus;
 use crate::node_message::copy_report::{CopyProgress, CopyReport};
 use crate::problem::ProblemKind;
-use crate::raft::RepairCounts;
-use crate::raft::configuration::Configuration;
 use crate::time::Time;
 use crate::wire::feature;
 

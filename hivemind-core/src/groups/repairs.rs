@@ -6,16 +6,19 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
+use hivemind_raft::{RaftGroup, StateMachine};
 use hivemind_records::access::AccessRules;
 use hivemind_records::internal::{allow_bound_files, assume_intact_files};
 use hivemind_records::repair::{Answer, Question, Repair, Situation};
 use imbl::OrdMap;
 
+use super::ReplicatedData;
+use super::record_storage::RegionGroup as _;
+use super::replicated_state::ReplicatedState;
 use crate::context::Context;
 use crate::ids::{GroupId, NodeId};
 use crate::injected_bug::InjectedBug;
 use crate::node_message::PeerMessage;
-use crate::raft::{RaftGroup, StateMachine};
 use crate::time::Time;
 use crate::wire::event::VotingStatus;
 use crate::wire::feature;
@@ -40,13 +43,20 @@ pub(super) struct Repairs {
     pub(super) chosen: OrdMap<NodeId, VotingStatus>,
 }
 
-fn situation<S: StateMachine>(group: &RaftGroup<S>, now: Time) -> Situation {
-    Situation::new(group.applied_index(), group.stalled_since().is_some(), now)
+fn situation<D: ReplicatedData>(group: &RaftGroup<ReplicatedState<D>>, now: Time) -> Situation {
+    Situation::new(
+        group.applied_index(),
+        group.backlog().stalled_since().is_some(),
+        now,
+    )
 }
 
 /// The other voters and learners.
-fn others<S: StateMachine>(group: &RaftGroup<S>) -> BTreeSet<NodeId> {
-    let configuration = group.state().map(S::configuration).into_iter();
+fn others<D: ReplicatedData>(group: &RaftGroup<ReplicatedState<D>>) -> BTreeSet<NodeId> {
+    let configuration = group
+        .state()
+        .map(ReplicatedState::configuration)
+        .into_iter();
     configuration
         .flat_map(|found| [found.incoming, found.outgoing, found.learners])
         .flatten()
@@ -55,8 +65,8 @@ fn others<S: StateMachine>(group: &RaftGroup<S>) -> BTreeSet<NodeId> {
 }
 
 /// Call this before each tick, in which the region may begin a file.
-pub(super) fn choose_checksums<S: StateMachine>(
-    group: &mut RaftGroup<S>,
+pub(super) fn choose_checksums<D: ReplicatedData>(
+    group: &mut RaftGroup<ReplicatedState<D>>,
     rules: &AccessRules,
     ctx: &Context<'_>,
 ) {
@@ -70,8 +80,8 @@ pub(super) fn choose_checksums<S: StateMachine>(
     }
 }
 
-pub(super) fn answer<S: StateMachine>(
-    group: &mut RaftGroup<S>,
+pub(super) fn answer<D: ReplicatedData>(
+    group: &mut RaftGroup<ReplicatedState<D>>,
     number: u64,
     question: &Question,
 ) -> Option<PeerMessage> {
@@ -91,10 +101,10 @@ pub(super) fn answer<S: StateMachine>(
 
 impl Repairs {
     /// Call this at each tick, and after each answer.
-    pub(super) fn advance<S: StateMachine>(
+    pub(super) fn advance<D: ReplicatedData>(
         &mut self,
         id: GroupId,
-        group: &mut RaftGroup<S>,
+        group: &mut RaftGroup<ReplicatedState<D>>,
         ctx: &mut Context<'_>,
     ) {
         let situation = situation(group, ctx.now.time);
@@ -107,7 +117,7 @@ impl Repairs {
                 reachable.contains(node) || self.chosen.get(node) == Some(&VotingStatus::Voter)
             });
         }
-        let may_ask = group.has_peer_messages && group.is_voter_or_learner();
+        let may_ask = group.features().has_peer_messages && group.is_voter_or_learner();
         if let Some(region) = group.region_mut().filter(|_| may_ask) {
             region.allow_repairs();
             if let Some((to, question)) = self.repair.poll(region, &others, situation) {
@@ -116,11 +126,11 @@ impl Repairs {
                 PeerMessage::Question { number, question }.send(id, to, ctx);
             }
         }
-        let region = group.state().and_then(S::region);
+        let region = group.state().and_then(ReplicatedState::region);
         // Other data has no files to repair. It is only replaced as a whole.
         if region.is_none() && !group.has_diverged() {
             self.leader_requests = 0;
-            return group.await_state(false);
+            return group.backlog_mut().await_state(false);
         }
         let other_leader = group.leader().filter(|_| may_ask && !group.is_leader());
         let needs_state_of = |leader| {
@@ -131,11 +141,13 @@ impl Repairs {
             .map(|region| self.repair.voters_ahead(region, situation).collect())
             .unwrap_or_default();
         // A replica that is stalled anyway goes on if its data returns.
-        group.await_state(source.is_some() && group.stalled_since().is_none());
+        let awaits_state = source.is_some() && group.backlog().stalled_since().is_none();
+        group.backlog_mut().await_state(awaits_state);
         if ctx.now.time < self.next_attempt {
             return;
         }
         let majority = group
+            .backlog()
             .agreeing_voters()
             .map(|voters| voters & &others)
             .unwrap_or_default();
@@ -175,9 +187,9 @@ impl Repairs {
         }
     }
 
-    fn hand_over<S: StateMachine>(
+    fn hand_over<D: ReplicatedData>(
         &mut self,
-        group: &mut RaftGroup<S>,
+        group: &mut RaftGroup<ReplicatedState<D>>,
         candidates: &BTreeSet<NodeId>,
         pause: Duration,
         ctx: &mut Context<'_>,
@@ -185,7 +197,7 @@ impl Repairs {
         let Some(configuration) = group
             .state()
             .filter(|_| !candidates.is_empty())
-            .map(S::configuration)
+            .map(ReplicatedState::configuration)
         else {
             return;
         };
@@ -202,9 +214,9 @@ impl Repairs {
     }
 
     /// Takes an answer, if its sender and number are those of the last question.
-    pub(super) fn take<S: StateMachine>(
+    pub(super) fn take<D: ReplicatedData>(
         &mut self,
-        group: &mut RaftGroup<S>,
+        group: &mut RaftGroup<ReplicatedState<D>>,
         asked: (NodeId, u64),
         position: u64,
         answer: Answer,
@@ -218,16 +230,16 @@ impl Repairs {
     }
 
     /// See [`Repair::loss_command`].
-    pub(super) fn loss_command<S: StateMachine>(
+    pub(super) fn loss_command<D: ReplicatedData>(
         &self,
-        group: &RaftGroup<S>,
+        group: &RaftGroup<ReplicatedState<D>>,
         now: Time,
     ) -> Option<Vec<u8>> {
         self.repair.loss_command(
             group
                 .state()?
                 .region()
-                .filter(|_| group.has_peer_messages)?,
+                .filter(|_| group.features().has_peer_messages)?,
             situation(group, now),
         )
     }

@@ -7,10 +7,14 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
+use hivemind_raft::{
+    Configuration, GroupPanic, Job, LogEnd, LogLoss, RecoverError, RepairCounts, SnapshotEncoder,
+};
 use hivemind_records::RunTable;
 use hivemind_records::internal::KnownDate;
 use hivemind_records::query_queue::Asker;
 use hivemind_records::store::{FileError, FileId, Files, ReadError};
+use hivemind_types::error::SnapshotError;
 use hivemind_types::internal::Symptom;
 use imbl::OrdMap;
 
@@ -26,10 +30,6 @@ use crate::keys::Keys;
 use crate::message::{GroupMessage, GroupRequest};
 use crate::node_message::comparison::{ComparisonMessage, ComparisonStatus};
 use crate::node_message::{EncodedPeerMessage, Interest};
-use crate::raft::configuration::Configuration;
-use crate::raft::entry_panic::GroupPanic;
-use crate::raft::job::Job;
-use crate::raft::{LogEnd, LogLoss, RecoverError, RepairCounts, SnapshotEncoder, SnapshotError};
 use crate::settings::Settings;
 use crate::storage::{RecoveredRaftLog, Write};
 use crate::time::{Time, Timestamp};
@@ -182,7 +182,7 @@ pub(super) struct ReplicaStatus {
     pub(super) runs: Option<RunTable>,
     /// See [`RaftGroup::stays_behind`].
     pub(super) is_stalled: bool,
-    /// See [`RaftGroup::awaits_mend`].
+    /// See [`RaftGroup::awaits_repair`].
     pub(super) awaits_mend: bool,
     /// Whether an orderly stop of the node must wait for the replica.
     pub(super) delays_stop: bool,

@@ -5,10 +5,15 @@ use std::collections::{BTreeSet, VecDeque};
 use std::sync::Arc;
 
 use bytes::Bytes;
+use hivemind_raft::{
+    DifferingState, GroupOutput, GroupPanic, LogEnd, RaftGroup, RecoverError, SnapshotEncoder,
+    StateMachine, bootstrap_log, end_of_backup,
+};
 use hivemind_records::internal::name_limiting_voters;
 use hivemind_records::query_queue::{ANSWER_BUDGET, Answering, Asker, AskerAnswer, QueryQueue};
 use hivemind_records::repair::Damage;
 use hivemind_records::store::{Files, ReadError};
+use hivemind_types::error::SnapshotError;
 use hivemind_types::internal::Symptom;
 
 use super::admission::{Admission, Inquiry};
@@ -19,6 +24,7 @@ use super::health::STATE_MACHINE_PROBE;
 use super::interests::Interests;
 use super::orderly_stop::OrderlyStop;
 use super::program::ProgramRunner;
+use super::record_storage::RegionGroup as _;
 use super::repairs::{self, Repairs};
 use super::replica::{Replica, ReplicaInput, ReplicaOutput, ReplicaStatus};
 use super::replicated_state::ReplicatedState;
@@ -31,12 +37,7 @@ use crate::keys::Keys;
 use crate::message::GroupRequest;
 use crate::node_message::PeerMessage;
 use crate::node_message::comparison::ComparisonMessage;
-use crate::raft::entry_panic::GroupPanic;
-use crate::raft::{
-    DifferingState, GroupOutput, LogEnd, RaftGroup, RecoverError, SnapshotEncoder, SnapshotError,
-    StateMachine, bootstrap_log,
-};
-use crate::storage::RecoveredRaftLog;
+use crate::storage::{RecoveredRaftLog, Write};
 use crate::time::{Now, Timestamp};
 use crate::wire::command::Proposal;
 use crate::wire::feature;
@@ -224,7 +225,9 @@ impl<D: ReplicatedData> ReplicaSlot<D> {
             PeerMessage::SnapshotAnswer { number, answer } => {
                 group.handle_snapshot_answer(number, answer, ctx)
             }
-            PeerMessage::SnapshotWanted { after } => group.provide_snapshot(from, after, ctx),
+            PeerMessage::SnapshotWanted { after } => {
+                group.transfer_handler().provide_snapshot(from, after, ctx)
+            }
             PeerMessage::EntryWanted { after } => group.provide_entry(after),
             // The machine handles these, because the worker of a replica may be busy.
             PeerMessage::ReportWanted { .. }
@@ -280,7 +283,7 @@ impl<D: ReplicatedData> ReplicaSlot<D> {
                 "this host cannot get its copy of the region {name}, because {error}; it continues when the disk works and has room"
             )
         };
-        let of_difference = group.agreeing_voters().map(|_| {
+        let of_difference = group.backlog().agreeing_voters().map(|_| {
             if D::RUNS_PROGRAM {
                 return format!("an operator has chosen another copy of the state machine {name}; this host fetches it as soon as its voter leads");
             }
@@ -288,7 +291,8 @@ impl<D: ReplicatedData> ReplicaSlot<D> {
                  as soon as one of them leads. Check its disk and its memory")
         });
         self.copy_problem = group
-            .transfer_failure()
+            .transfer()
+            .failure()
             .map(of_transfer)
             .or(of_difference)
             .or_else(of_repair);
@@ -299,7 +303,7 @@ impl<D: ReplicatedData> ReplicaSlot<D> {
                 .take()
                 .or_else(|| self.program.problem(group, name, ctx.now.time));
         } else if self.copy_problem.is_none() {
-            self.copy_problem = group.hanging_snapshot(name, ctx.now.time);
+            self.copy_problem = group.snapshots().hanging_snapshot(name, ctx.now.time);
         }
         // Their senders ask another voter.
         if group.has_diverged() && group.is_stalled() {
@@ -312,7 +316,7 @@ impl<D: ReplicatedData> ReplicaSlot<D> {
     }
 
     fn progress(&self) -> Option<CopyProgress> {
-        let (fetched_bytes, expected_bytes) = self.group.as_ref()?.transfer_progress().unzip();
+        let (fetched_bytes, expected_bytes) = self.group.as_ref()?.transfer().progress().unzip();
         (expected_bytes.is_some() || self.damage.is_some()).then(|| CopyProgress {
             fetched_bytes: fetched_bytes.unwrap_or(self.repairs.fetched_bytes()),
             expected_bytes,
@@ -427,7 +431,7 @@ impl<D: ReplicatedData> ReplicaSlot<D> {
         };
         let loss = self.repairs.loss_command(group, ctx.now.time);
         if group.is_stalled() {
-            if let Some(command) = loss.filter(|_| group.stalled_since().is_some()) {
+            if let Some(command) = loss.filter(|_| group.backlog().stalled_since().is_some()) {
                 group.append_early(command.into(), ctx);
             }
             return;
@@ -533,7 +537,7 @@ impl<D: ReplicatedData> Replica for ReplicaSlot<D> {
         if let (Some(group), Some(end), Some(snapshot)) =
             (&mut self.group, self.differing_end, &log.snapshot)
         {
-            group.resume_distrust(end, snapshot);
+            group.comparison_handler().resume_distrust(end, snapshot);
         }
         Ok(())
     }
@@ -678,7 +682,7 @@ impl<D: ReplicatedData> Replica for ReplicaSlot<D> {
     ) -> Result<(LogEnd, Box<dyn FrozenCopy>), SnapshotError> {
         let state = <ReplicatedState<D> as StateMachine>::decode(snapshot)?;
         Ok((
-            LogEnd::of_backup(state.log_time()),
+            end_of_backup(state.log_time()),
             Box::new(Frozen {
                 state,
                 tail: Vec::new(),
@@ -720,11 +724,19 @@ impl<D: ReplicatedData> Replica for ReplicaSlot<D> {
             awaits_successor: false,
             awaits_version: false,
         };
-        if let Some(group) = self.group.as_mut().filter(|group| !group.has_peer_messages) {
-            group.has_peer_messages = rules.has_feature(feature::RECORDS_3);
+        if let Some(group) = self
+            .group
+            .as_mut()
+            .filter(|group| !group.features().has_peer_messages)
+        {
+            group.features_mut().has_peer_messages = rules.has_feature(feature::RECORDS_3);
         }
-        if let Some(group) = self.group.as_mut().filter(|group| !group.has_digests) {
-            group.has_digests = rules.has_feature(feature::V0_1_3);
+        if let Some(group) = self
+            .group
+            .as_mut()
+            .filter(|group| !group.features().has_digests)
+        {
+            group.features_mut().has_digests = rules.has_feature(feature::V0_1_3);
         }
     }
 
@@ -857,7 +869,7 @@ impl<D: ReplicatedData> Replica for ReplicaSlot<D> {
             }
             self.orderly_stop.notice_flush(group, ctx);
             self.outputs
-                .extend(group.take_job().map(ReplicaOutput::Job));
+                .extend(group.snapshots_mut().take_job().map(ReplicaOutput::Job));
             if D::RUNS_PROGRAM {
                 is_applied &= self.program.end_turn(
                     group,
@@ -876,9 +888,11 @@ impl<D: ReplicatedData> Replica for ReplicaSlot<D> {
             }
             while let Some(output) = self.unchecked.take().or_else(|| group.poll_output()) {
                 match output {
-                    GroupOutput::Persist { number, writes } => self
-                        .outputs
-                        .push_back(ReplicaOutput::Persist { number, writes }),
+                    GroupOutput::Persist { number, writes } => {
+                        let writes = Write::of_group(self.id, writes);
+                        self.outputs
+                            .push_back(ReplicaOutput::Persist { number, writes });
+                    }
                     GroupOutput::Proposed { proposal, deadline } => {
                         self.disk_room.measure(
                             group,
@@ -978,14 +992,14 @@ impl<D: ReplicatedData> Replica for ReplicaSlot<D> {
                 .and_then(<dyn Any>::downcast_ref::<D>)
                 .and_then(D::run_table)
                 .cloned(),
-            awaits_mend: group.awaits_mend(),
+            awaits_mend: group.awaits_repair(),
             loss: group.loss(),
             is_stalled: group.stays_behind() || self.orderly_stop.is_closed(),
             oldest_log_write: group.oldest_log_write(),
             room_beside_leader: group
                 .leader()
                 .map(|leader| self.disk_room.compare_with(leader)),
-            repair_counts: group.repair_counts,
+            repair_counts: group.repair_counts(),
             is_in_repair: group.has_diverged()
                 || self
                     .damage

@@ -4,8 +4,13 @@ use std::collections::{BTreeSet, VecDeque};
 use std::sync::Arc;
 
 use bytes::Bytes;
+use hivemind_raft::{
+    Configuration, NotApplied, RaftGroup, SnapshotEncoder, StateMachine, VotingChange,
+};
+use hivemind_records::RegionState;
 use hivemind_records::internal::{EffectHash, effects_of};
 use hivemind_records::store::{File, FileBacked, FileId, ReadError};
+use hivemind_types::error::SnapshotError;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
@@ -16,13 +21,12 @@ use super::channel::{
 use super::history::{self, History, HistoryEntry, split_required_version};
 use super::{CommandContext, ReplicatedData};
 use crate::bounded_map::BoundedMap;
+use crate::context::Context;
 use crate::frame::Channel;
 use crate::ids::{BootNonce, GroupId, Index, NodeId, ProposalId};
 use crate::keys::Keys;
 use crate::message::GroupOutcome;
-use crate::node_message::NodeMessage;
-use crate::raft::configuration::{Configuration, VotingChange};
-use crate::raft::{NotApplied, RaftGroup, SnapshotEncoder, SnapshotError, StateMachine};
+use crate::node_message::{NodeMessage, PeerMessage};
 use crate::time::Timestamp;
 use crate::wire::codec;
 use crate::wire::command::Proposal;
@@ -455,6 +459,8 @@ impl<D: ReplicatedData> StateMachine for ReplicatedState<D> {
     type Outcome = BatchOutcome;
     type Event = D::Topic;
     type Encoder = StateEncoder<D>;
+    type Message = NodeMessage;
+    type Context<'a> = Context<'a>;
 
     const HAS_OBSERVED_MEMBERS: bool = false;
     /// The largest command, and the head of its batch.
@@ -595,12 +601,28 @@ impl<D: ReplicatedData> StateMachine for ReplicatedState<D> {
         channel::wrap(group, channel, message)
     }
 
-    fn file_backed(&self) -> Option<&dyn FileBacked> {
+    fn request_entry(group: GroupId, leader: NodeId, after: u64, ctx: &mut Context<'_>) {
+        PeerMessage::EntryWanted { after }.send(group, leader, ctx);
+    }
+}
+
+impl<D: ReplicatedData> ReplicatedState<D> {
+    /// Set if the data can keep a part of itself in files.
+    pub(super) fn file_backed(&self) -> Option<&dyn FileBacked> {
         self.data.file_backed()
     }
 
-    fn file_backed_mut(&mut self) -> Option<&mut dyn FileBacked> {
+    pub(super) fn file_backed_mut(&mut self) -> Option<&mut dyn FileBacked> {
         self.data.file_backed_mut()
+    }
+
+    /// Set if the data is that of a region with records.
+    pub(super) fn region(&self) -> Option<&RegionState> {
+        self.file_backed()?.region()
+    }
+
+    pub(super) fn region_mut(&mut self) -> Option<&mut RegionState> {
+        self.file_backed_mut()?.region_mut()
     }
 }
 
@@ -659,7 +681,7 @@ mod tests {
     use crate::fixture::{FakeKeys, TestContext};
     use crate::groups::Access;
     use crate::ids::PublicKey;
-    use crate::raft::{GroupOutput, bootstrap_log};
+    use hivemind_raft::{GroupOutput, bootstrap_log};
 
     #[test]
     fn the_encoding_of_group_snapshots_is_as_released() {

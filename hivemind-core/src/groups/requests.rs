@@ -4,6 +4,7 @@ use std::collections::VecDeque;
 use std::time::Duration;
 
 use bytes::Bytes;
+use hivemind_raft::NotApplied;
 use hivemind_records::query_queue::{Asker, MAX_WAITING};
 use imbl::OrdMap;
 
@@ -22,7 +23,6 @@ use crate::frame::Channel;
 use crate::ids::{GroupId, Index, NodeId, ProposalId, RequestId};
 use crate::injected_bug::InjectedBug;
 use crate::message::{GroupMessage, GroupRequest};
-use crate::raft::NotApplied;
 use crate::raft::client::{DueRequest, GroupClient, RequestTarget};
 use crate::time::Time;
 use crate::wire::event::VotingStatus;

@@ -16,6 +16,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
+use hivemind_raft::{RaftGroup, StateMachine as _};
+
 use super::ReplicatedData;
 use super::history::{FIRST_VERSION, History, HistoryEntry};
 use super::replicated_state::ReplicatedState;
@@ -23,7 +25,6 @@ use crate::context::Context;
 use crate::ids::{GroupId, Index, NodeId, ProposalId};
 use crate::injected_bug::InjectedBug;
 use crate::node_message::comparison::{ComparisonMessage, ComparisonStatus, VersionStatus};
-use crate::raft::{RaftGroup, StateMachine as _};
 use crate::time::Time;
 use crate::wire::codec;
 use crate::wire::command::Proposal;
@@ -72,7 +73,7 @@ fn others<D: ReplicatedData>(state: &ReplicatedState<D>, own: NodeId) -> BTreeSe
 
 /// Version 0.1.2 would take an entry of the history for a command.
 fn is_enabled<D: ReplicatedData>(group: &Group<D>) -> bool {
-    D::RUNS_PROGRAM && group.has_digests
+    D::RUNS_PROGRAM && group.features().has_digests
 }
 
 impl Versions {
@@ -122,7 +123,7 @@ impl Versions {
         group: &mut Group<D>,
         ctx: &mut Context<'_>,
     ) {
-        if group.take_accepted_choice() {
+        if group.comparison_handler().take_accepted_choice() {
             self.append(HistoryEntry::Accepted, group, ctx);
         }
     }

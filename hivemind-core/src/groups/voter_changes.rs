@@ -2,12 +2,13 @@
 
 use std::collections::BTreeSet;
 
+use hivemind_raft::{Configuration, RaftGroup, StateMachine, VotingChange, has_majority};
 use imbl::OrdMap;
 
+use super::ReplicatedData;
+use super::replicated_state::ReplicatedState;
 use crate::context::Context;
 use crate::ids::NodeId;
-use crate::raft::configuration::{Configuration, VotingChange, has_majority};
-use crate::raft::{RaftGroup, StateMachine};
 use crate::wire::event::VotingStatus;
 
 /// What the leader does next.
@@ -22,8 +23,8 @@ enum Step {
 
 /// As the leader, takes the next step towards the voters of the control plane. `raft_members` are
 /// its voters and learners. The `spare` voters stay while they answer.
-pub(super) fn follow<S: StateMachine>(
-    group: &mut RaftGroup<S>,
+pub(super) fn follow<D: ReplicatedData>(
+    group: &mut RaftGroup<ReplicatedState<D>>,
     raft_members: &OrdMap<NodeId, VotingStatus>,
     spare: &BTreeSet<NodeId>,
     ctx: &Context<'_>,

@@ -11,13 +11,13 @@ use std::collections::VecDeque;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
+use hivemind_raft::{GroupPanic, Job};
+
 use super::AccessRules;
 use super::replica::{Replica, ReplicaInput, ReplicaOutput, ReplicaStatus};
 use crate::context::{Context, Outbox};
 use crate::ids::{BootNonce, GroupId, NodeId};
 use crate::keys::Keys;
-use crate::raft::entry_panic::GroupPanic;
-use crate::raft::job::Job;
 use crate::rng::Rng;
 use crate::settings::Settings;
 use crate::storage::RaftSnapshot;

@@ -1,5 +1,7 @@
 //! The methods with which a program drives the control plane without a machine.
 
+use hivemind_raft::map_message;
+
 use super::message::ControlMessage;
 use crate::cluster_state::ClusterState;
 use crate::context::Context;
@@ -122,7 +124,7 @@ impl ControlPlane {
 
     /// Handles a message of the group. The caller has verified the sender's identity.
     pub fn handle_message(&mut self, from: NodeId, message: ControlMessage, ctx: &mut Context<'_>) {
-        self.handle_group_message(from, message.map(Into::into, Into::into), ctx);
+        self.handle_group_message(from, map_message(message, Into::into, Into::into), ctx);
     }
 
     /// Returns the next output. Call it repeatedly after each method that takes `&mut self`.

@@ -1,19 +1,22 @@
 //! The replicated state as the state machine of the control plane's Raft group.
 
+use hivemind_raft::{
+    Configuration, LocalStorage, NoCatchUp, NotApplied, StateMachine, VotingChange,
+};
 use hivemind_records::internal::EffectHash;
 use hivemind_records::store::ReadError;
+use hivemind_types::error::SnapshotError;
 
 use super::state_encoder::StateEncoder;
 use super::{ReplicatedState, snapshot_format};
 use crate::bounded_map::BoundedMap;
+use crate::context::Context;
 use crate::control_outcome::{ControlOutcome, ControlRefusal};
 use crate::frame::Channel;
 use crate::ids::{GroupId, Index, NodeId, ProposalId};
 use crate::keys::Keys;
 use crate::message::GroupMessage;
 use crate::node_message::NodeMessage;
-use crate::raft::configuration::{Configuration, VotingChange};
-use crate::raft::{NotApplied, SnapshotError, StateMachine};
 use crate::time::Timestamp;
 use crate::wire::command::Proposal;
 use crate::wire::control_operation::ControlOperation;
@@ -57,11 +60,17 @@ impl ReplicatedState {
     }
 }
 
+impl LocalStorage for ReplicatedState {
+    type CatchUp = NoCatchUp;
+}
+
 impl StateMachine for ReplicatedState {
     type Command = ControlOperation;
     type Outcome = ControlOutcome;
     type Event = LogEvent;
     type Encoder = StateEncoder;
+    type Message = NodeMessage;
+    type Context<'a> = Context<'a>;
 
     /// The event log lists them.
     const HAS_OBSERVED_MEMBERS: bool = true;

@@ -1,9 +1,10 @@
 //! The binary format of a snapshot: a version byte and the encoded replicated state.
 
+use hivemind_types::error::SnapshotError;
+
 use super::ReplicatedState;
 use super::voters::MAX_OVERRIDES;
 use crate::error::WireError;
-use crate::raft::SnapshotError;
 use crate::wire::access::MAX_TOKENS;
 use crate::wire::{codec, feature};
 

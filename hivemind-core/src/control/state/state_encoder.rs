@@ -2,6 +2,7 @@
 
 use std::ops::Bound;
 
+use hivemind_raft::SnapshotEncoder;
 use imbl::OrdSet;
 use serde::Serialize;
 
@@ -11,7 +12,6 @@ use super::fixed_sites::FixedSites;
 use super::snapshot_format::version_of;
 use crate::cluster_state::{ClusterStateCursor, put_entries};
 use crate::ids::PublicKey;
-use crate::raft::SnapshotEncoder;
 use crate::wire::codec;
 
 /// The part that is encoded next. The order equals that of the fields of [`ReplicatedState`].

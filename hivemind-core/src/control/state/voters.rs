@@ -13,6 +13,7 @@
 
 use std::collections::BTreeSet;
 
+use hivemind_raft::{Configuration, VotingChange};
 use imbl::OrdMap;
 use serde::{Deserialize, Serialize};
 
@@ -20,7 +21,6 @@ use super::Decision;
 use crate::cluster_state::ClusterState;
 use crate::control_outcome::ControlRefusal;
 use crate::ids::{NodeId, PublicKey};
-use crate::raft::configuration::{Configuration, VotingChange};
 use crate::wire::command::VoterOverride;
 use crate::wire::event::{Event, VotingStatus};
 use crate::wire::imbl_serde;

@@ -2,12 +2,13 @@
 
 use std::time::Duration;
 
+use hivemind_raft::encode_snapshot;
+
 use super::member_commands::StateHarness;
 use super::network::{Network, V1, V2, V3, V4, request, signed};
 use crate::cluster_state::ClusterState;
 use crate::control::state::snapshot_format;
 use crate::ids::NodeId;
-use crate::raft::encode_snapshot;
 use crate::settings::Settings;
 use crate::wire::access::AdmissionPolicy;
 use crate::wire::certificate_authority::{CaChange, CertificateBytes, NextCa};

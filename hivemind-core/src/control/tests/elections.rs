@@ -2,12 +2,12 @@
 
 use std::time::Duration;
 
+use hivemind_raft::VotingChange;
 use hivemind_types::testing::seeds::seeds;
 
 use super::network::{Network, V1, V2, V3, request, signed};
 use crate::ids::{GroupId, Index, NodeId};
 use crate::message;
-use crate::raft::configuration::VotingChange;
 use crate::settings::Settings;
 use crate::test_network::Subsystem as _;
 use crate::timers::Timer;

@@ -2,13 +2,14 @@
 
 use std::time::Duration;
 
+use hivemind_raft::encode_snapshot;
+
 use super::member_commands::{StateHarness, failed, leave};
 use super::network::{V1, key_of, signed};
 use super::tokens_and_credentials::{enrollment_for, host, permissions, proven, secret, uses};
 use crate::control::state::snapshot_format;
 use crate::ids::{NodeId, NodeName};
 use crate::keys::Keys as _;
-use crate::raft::encode_snapshot;
 use crate::wire::access::{AdmissionPolicy, Enrollment, Label, NodePermissions};
 use crate::wire::command::{Command, Refusal};
 use crate::wire::control_operation::ControlOperation;

@@ -2,12 +2,13 @@
 
 use std::collections::BTreeSet;
 
+use hivemind_raft::encode_snapshot;
+
 use super::member_commands::StateHarness;
 use super::network::{V1, first_member, request, signed};
 use crate::cluster_state::{ClusterState, NeighborhoodLimits};
 use crate::control::state::snapshot_format;
 use crate::ids::{ClusterId, Epoch, NodeId, NodeName};
-use crate::raft::encode_snapshot;
 use crate::wire::access::AdmissionPolicy;
 use crate::wire::codec;
 use crate::wire::command::{Command, Refusal};

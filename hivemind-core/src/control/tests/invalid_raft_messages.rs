@@ -6,6 +6,8 @@ use bytes::Bytes;
 use protobuf::Message as _;
 use raft::eraftpb::{ConfState, Entry, EntryType, Message, MessageType, Snapshot};
 
+use hivemind_raft::message_validation::Receiver;
+use hivemind_raft::{StateMachine, message_validation};
 use hivemind_types::testing::seeds::seeds;
 
 use super::network::{self, Network, V1, V2, V3, key_of, request, signed};
@@ -14,8 +16,6 @@ use crate::frame::STREAM_LIMIT;
 use crate::ids::{BootNonce, ClusterId, Digest256, NodeId, NodeName, ProposalId};
 use crate::keys::Keys as _;
 use crate::message;
-use crate::raft::StateMachine;
-use crate::raft::message_validation::{self, Receiver};
 use crate::rng::Rng;
 use crate::settings::Settings;
 use crate::time::Timestamp;

@@ -2,6 +2,9 @@
 
 use std::time::Duration;
 
+use hivemind_raft::{StateMachine, VotingChange, encode_snapshot};
+use hivemind_types::error::SnapshotError;
+
 use super::network::{V1, V2, first_member, key_of, request, signed};
 use super::tokens_and_credentials;
 use crate::bounded_map::BoundedMap;
@@ -10,8 +13,6 @@ use crate::control::state::voters::JointChange;
 use crate::control::state::{ReplicatedState, snapshot_format};
 use crate::fixture::FakeKeys;
 use crate::ids::{BootNonce, ClusterId, Epoch, Index, NodeId, NodeName, ProposalId, PublicKey};
-use crate::raft::configuration::VotingChange;
-use crate::raft::{SnapshotError, StateMachine, encode_snapshot};
 use crate::time::Timestamp;
 use crate::wire::access::AdmissionPolicy;
 use crate::wire::command::{Command, MAX_RESTART_GRACE, Outcome, Proposal, Refusal};

@@ -10,6 +10,7 @@ use std::time::Duration;
 
 pub(super) use actions::raft;
 use disk::Disk;
+use hivemind_raft::StateMachine;
 pub(super) use join_requests::{first_member, key_of, request, signed};
 
 use super::golden_scripts::{describe_membership_message, describe_message, describe_output};
@@ -21,7 +22,6 @@ use crate::fixture::bootstrap;
 use crate::frame::Header;
 use crate::ids::{ClusterId, Index, NodeId, ProposalId};
 use crate::message::{ControlMessage, MembershipMessage, Message};
-use crate::raft::StateMachine;
 use crate::settings::Settings;
 use crate::storage::Write;
 use crate::test_network::{Action, Subsystem, TestNetwork};

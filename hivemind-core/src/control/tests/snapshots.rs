@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use bytes::Bytes;
+use hivemind_raft::{MAX_CHUNK, SnapshotBuilder, encode_snapshot};
 
 use super::member_commands::complex_state;
 use super::network::{Network, V1, V2, V3, request, signed};
@@ -12,8 +13,6 @@ use crate::error::UnknownData;
 use crate::frame::STREAM_LIMIT;
 use crate::ids::{Digest256, NodeId, SectionKind};
 use crate::message::{self, Message, SnapshotChunk, SnapshotChunkRequest};
-use crate::raft::snapshot_transfer::MAX_CHUNK;
-use crate::raft::{SnapshotBuilder, encode_snapshot};
 use crate::settings::Settings;
 use crate::wire::codec;
 use crate::wire::command::Command;
@@ -118,10 +117,10 @@ fn a_snapshot_larger_than_a_frame_is_sent_in_chunks() {
 fn a_voter_commits_commands_while_it_encodes_a_snapshot() {
     let mut net = network_with_large_state();
     net.until(LONG, "a snapshot is being encoded", |net| {
-        net.control(V1).group.is_encoding_snapshot()
+        net.control(V1).group.snapshots().is_encoding_snapshot()
     });
     let mut decided = 0;
-    while net.control(V1).group.is_encoding_snapshot() {
+    while net.control(V1).group.snapshots().is_encoding_snapshot() {
         let begin = net.now;
         net.propose_and_wait(
             V1,
@@ -354,7 +353,7 @@ fn a_crash_during_a_snapshot_keeps_the_previous_one() {
     let mut net = network_with_large_state();
     let before = net.node(V1).disk.snapshots.clone();
     net.until(LONG, "a snapshot is being encoded", |net| {
-        net.control(V1).group.is_encoding_snapshot()
+        net.control(V1).group.snapshots().is_encoding_snapshot()
     });
     net.crash(V1);
     assert_eq!(net.node(V1).disk.snapshots, before);

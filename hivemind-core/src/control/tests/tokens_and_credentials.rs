@@ -3,6 +3,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
+use hivemind_raft::encode_snapshot;
+
 use super::member_commands::{StateHarness, failed, leave};
 use super::network::{V1, key_of, request, signed};
 use crate::cluster_state::ClusterState;
@@ -11,7 +13,6 @@ use crate::fixture::{FakeKeys, kind};
 use crate::groups::{AccessError, AccessRules};
 use crate::ids::{ClusterId, Digest256, Epoch, NodeId, NodeName, PublicKey};
 use crate::keys::{Keys, hash};
-use crate::raft::encode_snapshot;
 use crate::time::Timestamp;
 use crate::wire::access::{
     AdmissionPolicy, Credential, CredentialChange, CredentialId, Enrollment, Label,

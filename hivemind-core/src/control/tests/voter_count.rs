@@ -3,8 +3,9 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
+use hivemind_raft::StateMachine;
+
 use super::network::{Network, V1, V2, V3, request, signed};
-use crate::raft::StateMachine;
 use crate::settings::Settings;
 use crate::wire::command::{Command, Outcome};
 use crate::wire::event::{LeaveReason, VotingStatus};

@@ -1,6 +1,7 @@
 //! Addresses the messages of the channel, and checks those that arrive.
 
 use bytes::Bytes;
+use hivemind_raft::{NotApplied, channel_for_size, map_message};
 use hivemind_records::internal::wire;
 use serde::Serialize;
 
@@ -12,7 +13,6 @@ use crate::node_message::batch::{Batch, BatchOutcome, Form, MAX_COMMAND_BYTES};
 use crate::node_message::channel::{BatchInquiry, Lane, Query, Request, Response};
 use crate::node_message::items::ITEM_OVERHEAD;
 use crate::node_message::{EncodedPeerMessage, Interest, NodeMessage};
-use crate::raft::NotApplied;
 use crate::time::Timestamp;
 use crate::wire::codec;
 use crate::wire::command::Proposal;
@@ -32,7 +32,7 @@ pub(crate) trait ChannelMessage: Serialize + Sized {
     fn into_message(self, group: GroupId, asker: ProposalId) -> (Channel, NodeMessage) {
         let channel = match self.lane() {
             // One more byte names the kind of the message.
-            Lane::Fast => Channel::for_size(1 + codec::size(&self)),
+            Lane::Fast => channel_for_size(1 + codec::size(&self)),
             Lane::BehindBulk => Channel::Bulk,
         };
         (
@@ -215,7 +215,7 @@ pub(crate) fn wrap(
                 channel,
                 NodeMessage::Group {
                     group,
-                    message: message.map(command, outcome),
+                    message: map_message(message, command, outcome),
                 },
             )
         }
@@ -233,7 +233,7 @@ pub(crate) enum Incoming {
 
 impl From<GroupMessage<GroupRequest, GroupOutcome>> for Incoming {
     fn from(message: GroupMessage<GroupRequest, GroupOutcome>) -> Self {
-        Incoming::Replica(message.map(Batch::from, BatchOutcome::Whole))
+        Incoming::Replica(map_message(message, Batch::from, BatchOutcome::Whole))
     }
 }
 

@@ -18,6 +18,7 @@ mod query_batch;
 use std::collections::VecDeque;
 use std::time::Duration;
 
+use hivemind_raft::{JobResult, RaftGroup, StateMachine as _};
 use hivemind_records::query_queue::{Asker, MAX_WAITING};
 
 use self::change_waits::ChangeWaits;
@@ -30,8 +31,6 @@ use super::{AccessRules, ReplicatedData};
 use crate::context::Context;
 use crate::ids::NodeId;
 use crate::message::GroupRequest;
-use crate::raft::job::JobResult;
-use crate::raft::{RaftGroup, StateMachine as _};
 use crate::time::Time;
 
 /// A job that takes longer may never end. The replica then counts as stalled, and leaves its work
@@ -100,15 +99,17 @@ impl ProgramRunner {
             Some(Err(error)) => outputs.push_back(ReplicaOutput::Failed(error)),
             None => {}
         }
-        group.set_hung(self.job_time(ctx.now.time) >= MAX_JOB_TIME);
+        group
+            .backlog_mut()
+            .set_hung(self.job_time(ctx.now.time) >= MAX_JOB_TIME);
         if !may_use_data {
             return;
         }
-        if group.offered_state().is_some_and(is_prepared) {
-            group.accept_offer(ctx);
+        if group.transfer().offered_state().is_some_and(is_prepared) {
+            group.transfer_handler().accept_offer(ctx);
         }
         if self.job.is_none() && group.state().is_some_and(is_prepared) {
-            group.allow_commands(TURN_BYTES);
+            group.backlog_mut().allow_commands(TURN_BYTES);
         }
     }
 
@@ -122,7 +123,7 @@ impl ProgramRunner {
         outputs: &mut Outputs,
         ctx: &Context<'_>,
     ) -> bool {
-        group.allow_commands(0);
+        group.backlog_mut().allow_commands(0);
         if group.stays_behind() {
             self.pass_queries_on(outputs);
         } else if let Some(state) = group.state() {
@@ -137,6 +138,7 @@ impl ProgramRunner {
             return true;
         }
         let preparation = group
+            .transfer()
             .offered_state()
             .into_iter()
             .chain(group.state())
@@ -146,7 +148,7 @@ impl ProgramRunner {
         } else if let Some(state) = group.state()
             && !self.queries.is_empty()
             // With the data, the commands have just had their turn.
-            && (may_use_data || !group.has_waiting_commands())
+            && (may_use_data || !group.backlog().has_waiting_commands())
         {
             let (batch, work) = QueryBatch::take(
                 &mut self.queries,
@@ -160,7 +162,7 @@ impl ProgramRunner {
                 Ok(())
             })
         } else {
-            return !group.has_waiting_commands();
+            return !group.backlog().has_waiting_commands();
         };
         self.job = Some(result);
         outputs.push_back(ReplicaOutput::Job(job));
@@ -176,11 +178,10 @@ impl ProgramRunner {
     ) {
         self.ticked_at = Some(ctx.now.time);
         // If a replay has changed results, the former program can still get them back from the log.
-        group.keep_short_log(
-            group
-                .state()
-                .is_some_and(|state| state.contradicts(ctx.node)),
-        );
+        let keeps_log = group
+            .state()
+            .is_some_and(|state| state.contradicts(ctx.node));
+        group.snapshots_mut().keep_short_log(keeps_log);
         let job_time = self.job_time(ctx.now.time);
         if let Some(batch) = &mut self.batch {
             batch.close(&mut self.queries, outputs);

@@ -2,12 +2,13 @@
 
 use std::time::Duration;
 
+use hivemind_raft::Job;
+
 use super::tests::{Voter, tick, voters_of};
 use super::*;
 use crate::groups::Access;
 use crate::groups::program::MAX_JOB_TIME;
 use crate::ids::RequestId;
-use crate::raft::job::Job;
 
 /// Remembers the last command, which also says how its snapshot fails.
 #[derive(Clone, Default)]
@@ -166,7 +167,7 @@ fn commands_go_on_while_a_snapshot_is_slow_and_after_it_has_failed() {
         let mut voters = voters_of(&Program::default());
         propose(&mut voters[0], 1, fault);
         assert!(Seen::during(MOMENT, &mut voters).jobs.is_empty());
-        group(&mut voters[0]).request_snapshot();
+        group(&mut voters[0]).snapshots_mut().request_snapshot();
         Seen::during(MOMENT, &mut voters).finish_only_job();
         assert!(Seen::during(MOMENT, &mut voters).jobs.is_empty());
         assert!(voters[0].0.status().copy_problem.is_some());

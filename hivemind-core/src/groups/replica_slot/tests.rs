@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use hivemind_raft::map_message;
 use imbl::OrdMap;
 
 use super::*;
@@ -44,7 +45,7 @@ pub(super) fn tick<D: ReplicatedData>(voters: &mut [Voter<D>]) -> Vec<ReplicaOut
         for sent in sent {
             if let (Message::Group { message, .. }, [_, _]) = (sent.message, &*voters) {
                 let (replica, test) = &mut voters[(turn + 1) % 2];
-                let message = message.map(Batch::from, BatchOutcome::Whole);
+                let message = map_message(message, Batch::from, BatchOutcome::Whole);
                 replica.handle(ReplicaInput::Message { from, message }, &mut test.ctx());
             }
         }
@@ -165,7 +166,12 @@ fn a_leader_whose_clock_jumps_during_a_transfer_begins_its_term_again_afterwards
 fn a_snapshot_that_does_not_end_is_a_problem_until_it_does() {
     let mut voters = leader_and_follower();
     let (follower, test) = &mut voters[1];
-    follower.group.as_mut().unwrap().request_snapshot();
+    follower
+        .group
+        .as_mut()
+        .unwrap()
+        .snapshots_mut()
+        .request_snapshot();
     follower.process(true, &mut test.ctx());
     let job = follower.take_outputs().into_iter().find_map(|output| {
         if let ReplicaOutput::Job(job) = output {

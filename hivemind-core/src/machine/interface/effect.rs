@@ -4,6 +4,7 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 
 use bytes::Bytes;
+use hivemind_raft::RecoverError;
 
 use crate::context::Report;
 use crate::error::UnknownData;
@@ -11,7 +12,6 @@ use crate::frame::Channel;
 use crate::ids::{NodeId, Position, PublicKey, RequestId, SectionKind, Seq, WriteId};
 use crate::message::GroupOutcome;
 use crate::problem::MemberProblem;
-use crate::raft::RecoverError;
 use crate::role::AnyDesiredState;
 use crate::runs::OutputRequest;
 use crate::storage::Write;

@@ -17,8 +17,10 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 
 use bytes::Bytes;
+use hivemind_raft::{SnapshotEncoder, StateMachine as _, bootstrap_log};
 use hivemind_records::RegionState;
 use hivemind_records::store::{File, FileId, Files, ReadError};
+use hivemind_types::error::SnapshotError;
 use thiserror::Error;
 
 use super::recovery_notice::notice_of_voter;
@@ -34,8 +36,7 @@ use crate::groups::{
 use crate::ids::{BootNonce, Epoch, GroupId, PublicKey, Seq};
 use crate::keys::Keys;
 use crate::machine::Machine;
-use crate::raft::{SnapshotEncoder, SnapshotError, StateMachine as _, bootstrap_log};
-use crate::storage::{Identity, Write};
+use crate::storage::{Identity, Write, replace_log};
 use crate::time::Timestamp;
 use crate::wire::certificate_authority::{CertificateBytes, NextCa};
 use crate::wire::codec;
@@ -580,7 +581,9 @@ impl DecodedBackup {
             raft_groups: logs.keys().copied().collect(),
             ..joined.clone()
         };
-        let log_writes = logs.iter().flat_map(|(&group, log)| log.writes(group));
+        let log_writes = logs
+            .iter()
+            .flat_map(|(&group, log)| replace_log(group, log));
         Ok([Write::Identity(joined)]
             .into_iter()
             .chain(log_writes)

@@ -1,13 +1,14 @@
-//! Reacts to damage in the Raft logs and snapshots of this node. `raft/log_loss.rs` has the rules
+//! Reacts to damage in the Raft logs and snapshots of this node. `hivemind-core/raft/src/log/log_loss.rs` has the rules
 //! for its votes.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
 
+use hivemind_raft::LogLoss;
+
 use crate::context::Report;
 use crate::ids::GroupId;
 use crate::machine::{Machine, Phase};
-use crate::raft::LogLoss;
 use crate::storage::RecoveredRaftLog;
 use crate::wire::recovery::SignedRecovery;
 

@@ -34,7 +34,7 @@ use crate::machine::{Machine, Phase, RecoveryError, Reply};
 use crate::own_membership::can_postpone_recovery;
 use crate::problem::Problem;
 use crate::regions::GLOBAL;
-use crate::storage::{Identity, RecoveredRaftLog, RecoveredVoter, Write};
+use crate::storage::{Identity, RecoveredRaftLog, RecoveredVoter, Write, replace_log};
 use crate::wire::command::VoterOverride;
 use crate::wire::event::{Event, VotingStatus};
 use crate::wire::recovery::{Recovery, SignedRecovery};
@@ -222,7 +222,7 @@ impl Machine {
         // From now on, this node must not write to the log of the former generation.
         self.control = None;
         self.effects.store(
-            log.writes(GroupId::CONTROL),
+            replace_log(GroupId::CONTROL, &log),
             AfterWrite::GenerationBegun {
                 log: Box::new(log),
                 request,
@@ -302,7 +302,7 @@ impl Machine {
         self.groups.installed_mut().stop();
         let mut writes: Vec<Write> = logs
             .iter()
-            .flat_map(|(&group, log)| log.writes(group))
+            .flat_map(|(&group, log)| replace_log(group, log))
             .collect();
         if let Some(identity) = &mut self.identity {
             // The log of a state machine may wait for its program.

@@ -9,6 +9,9 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use bytes::Bytes;
+use hivemind_raft::{
+    CONTROL_PLANE_NAME, EntryFault, ReplayError, SnapshotEncoder as _, StateMachine as _,
+};
 use hivemind_records::store::{File, Files};
 use thiserror::Error;
 
@@ -20,9 +23,7 @@ use crate::copies::stored_copy::{FoundLog, StoredCopy};
 use crate::ids::GroupId;
 use crate::keys::Keys;
 use crate::machine::cluster_state_cache;
-use crate::raft::entry_panic::CONTROL_PLANE_NAME;
-use crate::raft::replay::{EntryFault, ReplayError, Replayed};
-use crate::raft::{SnapshotEncoder as _, StateMachine as _};
+use crate::raft::replay::Replayed;
 use crate::regions::GLOBAL;
 use crate::storage::cached_cluster_state;
 use crate::time::Timestamp;

@@ -1,8 +1,9 @@
 //! Recognizes the snapshots of newer versions without decoding them.
 
+use hivemind_types::error::SnapshotError;
+
 use crate::groups::snapshot_data;
 use crate::ids::GroupId;
-use crate::raft::SnapshotError;
 use crate::{control, regions};
 
 /// If a newer version created this snapshot of the control plane or of a region: the number of its

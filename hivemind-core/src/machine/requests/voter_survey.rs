@@ -9,6 +9,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use hivemind_raft::Configuration;
 use imbl::OrdSet;
 
 use crate::cluster_state::ClusterState;
@@ -22,7 +23,6 @@ use crate::message::GroupMessage;
 use crate::node_message::comparison::{ComparisonMessage, ComparisonStatus};
 use crate::node_message::{ControlGroupMessage, NodeMessage, PeerMessage};
 use crate::own_membership::is_down;
-use crate::raft::configuration::Configuration;
 use crate::regions::GLOBAL;
 use crate::wire::feature;
 

@@ -1,5 +1,8 @@
 //! Converts the Raft log of a voter or learner of version 96024b3.
 
+use hivemind_raft::log_entry::EntryContent;
+use hivemind_raft::{StateMachine as _, log_entry, log_of_snapshot};
+use hivemind_types::error::SnapshotError;
 use protobuf::Message as _;
 use raft::eraftpb::{Entry, HardState, Snapshot};
 use thiserror::Error;
@@ -9,8 +12,6 @@ use crate::control::state::snapshot_format;
 use crate::control_outcome::ControlOutcome;
 use crate::ids::GroupId;
 use crate::keys::Keys;
-use crate::raft::log_entry::{self, EntryContent};
-use crate::raft::{SnapshotError, StateMachine as _, log_of_snapshot};
 use crate::storage::{RaftEntry, RecoveredRaftLog};
 use crate::time::Timestamp;
 use crate::wire::access::{EnrollmentInfo, NodePermissions, Token};

@@ -1,0 +1,5 @@
+//! The requests that wait for an answer, and the protocol of reads.
+
+pub(crate) mod pending_requests;
+pub(crate) mod read_index;
+pub(crate) mod read_quorum;
