@@ -10,6 +10,7 @@
 //! The note and the confirmation are both commands in the log, so all voters remove the same
 //! records, whatever their own clocks say.
 
+use hivemind_raft::{RaftGroup, StateMachine};
 use hivemind_records::StreamName;
 use hivemind_records::internal::{Ages, KnownDate, MAX_CLOCK_STEP_MS, Operation, wire};
 
@@ -17,7 +18,6 @@ use super::replicated_state::ReplicatedState;
 use super::{AccessRules, ReplicatedData};
 use crate::context::Context;
 use crate::ids::ProposalId;
-use crate::raft::{RaftGroup, StateMachine};
 use crate::time::{Now, Timestamp};
 use crate::wire::command::Proposal;
 

@@ -7,14 +7,13 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
+use hivemind_raft::{CONTROL_PLANE_NAME, Configuration};
 use tracing::field::display;
 
 use crate::cluster_state::ClusterState;
 use crate::control::ControlPlane;
 use crate::groups::{Groups, Leadership};
 use crate::ids::{GroupId, NodeId, NodeName};
-use crate::raft::configuration::Configuration;
-use crate::raft::entry_panic::CONTROL_PLANE_NAME;
 use crate::time::Time;
 
 const WINDOW: Duration = Duration::from_secs(10);
