@@ -20,6 +20,7 @@ use hivemind_records::repair::Damage;
 use hivemind_records::store::{Files, ReadError};
 use hivemind_types::error::SnapshotError;
 use hivemind_types::internal::Symptom;
+use imbl::OrdMap;
 
 use super::admission::{Admission, Inquiry};
 use super::clock_guard::ClockGuard;
@@ -45,6 +46,7 @@ use crate::node_message::comparison::ComparisonMessage;
 use crate::storage::{RecoveredRaftLog, Write};
 use crate::time::{Now, Timestamp};
 use crate::wire::command::Proposal;
+use crate::wire::event::VotingStatus;
 use crate::wire::feature;
 
 /// How often the leader compares its data with the members of the cluster, in milliseconds.
@@ -240,6 +242,83 @@ impl<D: ReplicatedData> ReplicaSlot<D> {
             | PeerMessage::Leading { .. }
             | PeerMessage::LeaderWanted { .. } => {}
         }
+    }
+
+    /// Lets Raft and the program do their pending work. Updates `is_applied`, which is false while
+    /// some of that work needs another turn.
+    fn advance_group(&mut self, may_use_data: bool, is_applied: &mut bool, ctx: &mut Context<'_>) {
+        let Some(group) = &mut self.group else { return };
+        match self.orderly_stop {
+            OrderlyStop::Running => self.versions.tend(self.id, group, ctx),
+            _ => self.orderly_stop.advance(group, ctx),
+        }
+        if D::RUNS_PROGRAM {
+            self.program
+                .begin_turn(group, may_use_data, &mut self.outputs, ctx);
+        }
+        match may_use_data {
+            true => group.process(ctx),
+            false => *is_applied = group.process_log(ctx),
+        }
+        self.orderly_stop.notice_flush(group, ctx);
+        self.outputs
+            .extend(group.snapshots_mut().take_job().map(ReplicaOutput::Job));
+        if D::RUNS_PROGRAM {
+            *is_applied &= self.program.end_turn(
+                group,
+                may_use_data,
+                &self.admission.rules,
+                &mut self.outputs,
+                ctx,
+            );
+        }
+        if let Some(DifferingState { end, state, tail }) = group.take_differing_state() {
+            self.differing_end = Some(end);
+            self.outputs.push_back(ReplicaOutput::Differs(
+                end,
+                Box::new(Frozen { state, tail }),
+            ));
+        }
+    }
+
+    /// See [`ReplicaInput::Tick`].
+    fn handle_tick(
+        &mut self,
+        raft_members: OrdMap<NodeId, VotingStatus>,
+        spare: &BTreeSet<NodeId>,
+        name: &str,
+        ctx: &mut Context<'_>,
+    ) {
+        let Some(group) = &mut self.group else { return };
+        repairs::choose_checksums(group, &self.admission.rules, ctx);
+        if group.loss().is_some() && raft_members.keys().eq([&group.node()]) {
+            group.continue_after_loss(|state| state.begin_generation(1), ctx);
+        }
+        group.handle_tick_timer(ctx);
+        // A leader whose copy an operator has rejected just now must log that before it
+        // hands over.
+        self.versions.log_choice(group, ctx);
+        voter_changes::follow(group, &raft_members, spare, ctx);
+        self.interests.expire(ctx.now.time);
+        self.tend_room(ctx);
+        let led = self
+            .group
+            .as_ref()
+            .filter(|group| group.is_leader())
+            .and_then(RaftGroup::state);
+        self.problems = led
+            .map(|state| {
+                state
+                    .data
+                    .symptoms(name, ctx.settings.regions.max_bytes)
+                    .into()
+            })
+            .unwrap_or_default();
+        self.repairs.chosen = raft_members;
+        self.tend_copy(name, ctx);
+        self.begin_term(ctx);
+        self.propose_due_command(ctx);
+        self.answer_queries(ctx);
     }
 
     /// Exchanges the room on the disks with the other voters, and tells the data how much it may
@@ -774,37 +853,7 @@ impl<D: ReplicatedData> Replica for ReplicaSlot<D> {
                 raft_members,
                 spare,
                 name,
-            } => {
-                repairs::choose_checksums(group, &self.admission.rules, ctx);
-                if group.loss().is_some() && raft_members.keys().eq([&group.node()]) {
-                    group.continue_after_loss(|state| state.begin_generation(1), ctx);
-                }
-                group.handle_tick_timer(ctx);
-                // A leader whose copy an operator has rejected just now must log that before it
-                // hands over.
-                self.versions.log_choice(group, ctx);
-                voter_changes::follow(group, &raft_members, &spare, ctx);
-                self.interests.expire(ctx.now.time);
-                self.tend_room(ctx);
-                let led = self
-                    .group
-                    .as_ref()
-                    .filter(|group| group.is_leader())
-                    .and_then(RaftGroup::state);
-                self.problems = led
-                    .map(|state| {
-                        state
-                            .data
-                            .symptoms(&name, ctx.settings.regions.max_bytes)
-                            .into()
-                    })
-                    .unwrap_or_default();
-                self.repairs.chosen = raft_members;
-                self.tend_copy(&name, ctx);
-                self.begin_term(ctx);
-                self.propose_due_command(ctx);
-                self.answer_queries(ctx);
-            }
+            } => self.handle_tick(raft_members, &spare, &name, ctx),
             ReplicaInput::PrepareStop => self.orderly_stop.begin(group, ctx),
             ReplicaInput::Comparison {
                 from,
@@ -857,40 +906,10 @@ impl<D: ReplicatedData> Replica for ReplicaSlot<D> {
         let mut is_applied = true;
         while std::mem::take(&mut has_appended) {
             self.begin_term(ctx);
+            self.advance_group(may_use_data, &mut is_applied, ctx);
             let Some(group) = &mut self.group else {
                 return true;
             };
-            match self.orderly_stop {
-                OrderlyStop::Running => self.versions.tend(self.id, group, ctx),
-                _ => self.orderly_stop.advance(group, ctx),
-            }
-            if D::RUNS_PROGRAM {
-                self.program
-                    .begin_turn(group, may_use_data, &mut self.outputs, ctx);
-            }
-            match may_use_data {
-                true => group.process(ctx),
-                false => is_applied = group.process_log(ctx),
-            }
-            self.orderly_stop.notice_flush(group, ctx);
-            self.outputs
-                .extend(group.snapshots_mut().take_job().map(ReplicaOutput::Job));
-            if D::RUNS_PROGRAM {
-                is_applied &= self.program.end_turn(
-                    group,
-                    may_use_data,
-                    &self.admission.rules,
-                    &mut self.outputs,
-                    ctx,
-                );
-            }
-            if let Some(DifferingState { end, state, tail }) = group.take_differing_state() {
-                self.differing_end = Some(end);
-                self.outputs.push_back(ReplicaOutput::Differs(
-                    end,
-                    Box::new(Frozen { state, tail }),
-                ));
-            }
             while let Some(output) = self.unchecked.take().or_else(|| group.poll_output()) {
                 match output {
                     GroupOutput::Persist { number, writes } => {

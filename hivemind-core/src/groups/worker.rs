@@ -71,13 +71,22 @@ pub(crate) struct Workplace {
     pub(crate) keys: Arc<dyn Keys>,
 }
 
+/// What a task takes along from the machine's [`Context`].
+struct TaskStart {
+    shared: Arc<Workplace>,
+    now: Now,
+    node: NodeId,
+    boot: BootNonce,
+    rng: Rng,
+}
+
 /// The replica of a Raft group, with work for it.
 pub struct Task {
     group: GroupId,
     replica: Box<dyn Replica>,
     inputs: VecDeque<ReplicaInput>,
     /// The rest of its [`Context`], until it has run.
-    start: Option<(Arc<Workplace>, Now, NodeId, BootNonce, Rng)>,
+    start: Option<TaskStart>,
     out: Outbox,
     timers: Timers,
     /// It has stopped the replica.
@@ -92,20 +101,18 @@ impl Task {
 
     /// Does the work. It may wait for the disk. A second call does nothing.
     pub fn run(&mut self) {
-        let Some((workplace, now, node, boot, mut rng)) = self.start.take() else {
+        let Some(mut start) = self.start.take() else {
             return;
         };
         let mut out = Outbox::default();
         let mut timers = std::mem::take(&mut self.timers);
-        let settings = &workplace.settings;
-        let keys = &*workplace.keys;
         let mut ctx = Context {
-            now,
-            node,
-            boot,
-            settings,
-            keys,
-            rng: &mut rng,
+            now: start.now,
+            node: start.node,
+            boot: start.boot,
+            settings: &start.shared.settings,
+            keys: &*start.shared.keys,
+            rng: &mut start.rng,
             out: &mut out,
             timers: &mut timers,
         };
@@ -167,8 +174,6 @@ pub(super) struct LentReplica {
 
 impl LentReplica {
     pub(super) fn new(group: GroupId, replica: Box<dyn Replica>) -> Self {
-        let out = Outbox::default();
-        let timers = Timers::with_transmit_queue();
         LentReplica {
             group,
             status: replica.status(),
@@ -177,8 +182,8 @@ impl LentReplica {
                 replica,
                 inputs: VecDeque::new(),
                 start: None,
-                out,
-                timers,
+                out: Outbox::default(),
+                timers: Timers::with_transmit_queue(),
                 panic: None,
             })
             .into(),
@@ -328,13 +333,13 @@ impl LentReplica {
         let outputs = task.replica.take_outputs();
         match workplace.filter(|_| !is_done) {
             Some(workplace) => {
-                task.start = Some((
-                    Arc::clone(workplace),
-                    ctx.now,
-                    ctx.node,
-                    ctx.boot,
-                    ctx.rng.fork(),
-                ));
+                task.start = Some(TaskStart {
+                    shared: Arc::clone(workplace),
+                    now: ctx.now,
+                    node: ctx.node,
+                    boot: ctx.boot,
+                    rng: ctx.rng.fork(),
+                });
                 task.timers.links = ctx.timers.links.clone();
                 task.timers.tick_origin = ctx.timers.tick_origin;
                 self.is_lent = true;
