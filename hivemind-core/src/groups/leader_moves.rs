@@ -132,6 +132,7 @@ impl LeaderPreferences {
         }
         if claim.due <= now {
             claim.due = now + reason.retry_delay(ctx);
+            tracing::debug!(group_id = %group, %leader, ?reason, "requesting leadership");
             PeerMessage::LeaderWanted { target: ctx.node }.send(group, leader, ctx);
         }
     }
@@ -184,7 +185,17 @@ pub(super) fn transfer<D: ReplicatedData>(
     let is_voter = group
         .state()
         .is_some_and(|state| state.configuration().incoming.contains(&target));
-    if is_voter && group.has_caught_up(target) && group.reachable_nodes(ctx).contains(&target) {
+    let has_caught_up = group.has_caught_up(target);
+    let is_reachable = group.reachable_nodes(ctx).contains(&target);
+    tracing::debug!(
+        group_id = %group.id(),
+        to = %target,
+        is_voter,
+        has_caught_up,
+        is_reachable,
+        "considering a transfer of leadership"
+    );
+    if is_voter && has_caught_up && is_reachable {
         group.transfer_leadership(target);
     }
 }

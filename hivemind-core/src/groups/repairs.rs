@@ -167,6 +167,11 @@ impl Repairs {
                     .cycle()
                     .nth(self.leader_requests as usize)
                     .expect("the majority has a voter");
+                tracing::debug!(
+                    group_id = %id,
+                    to = %target,
+                    "requesting a leader whose replica agrees with the majority"
+                );
                 PeerMessage::LeaderWanted { target }.send(id, leader, ctx);
             }
             Some(leader) => {
@@ -209,6 +214,11 @@ impl Repairs {
             .collect();
         if let Some(successor) = ctx.rng.sample(&ready, 1).pop() {
             self.next_attempt = ctx.now.time + pause;
+            tracing::debug!(
+                group_id = %group.id(),
+                to = %successor,
+                "transferring leadership, because this replica needs repair"
+            );
             group.transfer_leadership(successor);
         }
     }

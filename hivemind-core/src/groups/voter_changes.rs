@@ -74,9 +74,24 @@ pub(super) fn follow<D: ReplicatedData>(
         .collect();
     match next_step(&configuration, &wanted, &caught_up, &reachable, ctx.node) {
         Some(Step::Change(changes)) => {
-            group.change_voters(&changes, ctx);
+            if group.change_voters(&changes, ctx) {
+                tracing::debug!(
+                    group_id = %group.id(),
+                    ?changes,
+                    ?wanted,
+                    ?reachable,
+                    "proposed a change of voters"
+                );
+            }
         }
-        Some(Step::TransferLeadership { to }) => group.transfer_leadership(to),
+        Some(Step::TransferLeadership { to }) => {
+            tracing::debug!(
+                group_id = %group.id(),
+                %to,
+                "transferring leadership, because this voter must leave the group"
+            );
+            group.transfer_leadership(to);
+        }
         None => {}
     }
 }
