@@ -32,8 +32,8 @@ pub struct CopyInfo {
     pub has_leader: bool,
     /// The voters of the Raft group, if the replica runs.
     pub voters: BTreeSet<NodeId>,
-    /// Whether it has differed from the copies of the other voters, and is not mended. The encoding
-    /// of this type lacks it.
+    /// Whether it has differed from the copies of the other voters, and is not repaired. The
+    /// encoding of this type lacks it.
     #[serde(skip)]
     pub differs: bool,
 }

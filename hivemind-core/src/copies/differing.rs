@@ -45,7 +45,7 @@ impl RegionCopies {
         }
     }
 
-    /// Stops a replica that has just differed once too often. After a restart, it is mended like
+    /// Stops a replica that has just differed once too often. After a restart, it is repaired like
     /// any other.
     pub(crate) fn stop_if_it_keeps_differing(&self, group: GroupId, host: &mut HostAccess<'_>) {
         let count = self
@@ -89,7 +89,7 @@ impl RegionCopies {
 
     /// The end of the last differing copy of a group, while its replica may still differ. After a
     /// restart, only that copy shows this.
-    pub(super) fn unmended_end(&self, group: GroupId, host: &HostView<'_>) -> Option<LogEnd> {
+    pub(super) fn unrepaired_end(&self, group: GroupId, host: &HostView<'_>) -> Option<LogEnd> {
         let end = self
             .differing_ends(host.identity?.epoch.generation)
             .remove(&group)?;
@@ -99,7 +99,7 @@ impl RegionCopies {
         }
         let is_unknown = host.groups.failures().awaits_logs()
             || host.groups.failures().stopped().contains(&group);
-        (is_unknown || host.groups.overview().awaits_mend(group)).then_some(end)
+        (is_unknown || host.groups.overview().awaits_repair(group)).then_some(end)
     }
 
     fn differing_labels(&self) -> impl Iterator<Item = &CopyLabel> {

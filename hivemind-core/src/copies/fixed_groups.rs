@@ -82,7 +82,7 @@ impl RegionCopies {
             }
             return true;
         }
-        if self.lacks_room_to_move(fixed, &host.view()) {
+        if self.lacks_space_to_move(fixed, &host.view()) {
             return false;
         }
         let Some(identity) = &mut host.identity else {
@@ -113,12 +113,12 @@ impl RegionCopies {
         false
     }
 
-    fn lacks_room_to_move(&self, fixed: GroupId, host: &HostView<'_>) -> bool {
+    fn lacks_space_to_move(&self, fixed: GroupId, host: &HostView<'_>) -> bool {
         let Some(log) = self.recovered_logs.get(&fixed) else {
             return false;
         };
         let entry_bytes: usize = log.entries.iter().map(|entry| entry.bytes.len()).sum();
-        !host.groups.has_room_for_log(
+        !host.groups.has_space_for_log(
             entry_bytes
                 + log
                     .snapshot
@@ -127,7 +127,7 @@ impl RegionCopies {
         )
     }
 
-    /// Tries again to move the logs that had to wait, for their replicas or for room.
+    /// Tries again to move the logs that had to wait, for their replicas or for free space.
     pub(crate) fn continue_moves(&mut self, host: &mut HostAccess<'_>) {
         if host
             .view()
@@ -139,10 +139,9 @@ impl RegionCopies {
     }
 
     pub(super) fn move_problem(&self, host: &HostView<'_>) -> Option<String> {
-        let name =
-            host.groups.programs().into_iter().find(|name| {
-                self.lacks_room_to_move(GroupId::of_state_machine(name.as_str()), host)
-            })?;
+        let name = host.groups.programs().into_iter().find(|name| {
+            self.lacks_space_to_move(GroupId::of_state_machine(name.as_str()), host)
+        })?;
         Some(format!(
             "the state machine {name} waits on this host, because the disk has no room to write its log again; free some space"
         ))
@@ -175,8 +174,8 @@ pub(super) fn adoption(
     {
         return None;
     }
-    // The other voters probably lack the room too, and the group works as it is.
-    if !host.groups.has_room_to_move(fixed) {
+    // The other voters probably lack the free space too, and the group works as it is.
+    if !host.groups.has_space_to_move(fixed) {
         return None;
     }
     let groups = host.groups.overview();

@@ -6,13 +6,13 @@
 //! | the new group | holder | first voter |
 //! |---|---|---|
 //! | has no voter | labels its copy with that group, and puts it into backups | |
-//! | has one voter | sends the pieces that this asks for | fetches the copy, applies its commands, and writes a log |
+//! | has one voter | sends the chunks that this asks for | fetches the copy, applies its commands, and writes a log |
 //! | has started | deletes its copy when the group confirms a read | |
 //!
 //! # Why it is safe
 //!
 //! The control plane chooses one first voter for a group, and that never starts without a copy. It
-//! keeps the pieces only in memory, so it begins again after a crash. The copy of the holder does
+//! keeps the chunks only in memory, so it begins again after a crash. The copy of the holder does
 //! not change, and stays on disk until the group has all of it.
 
 use std::collections::BTreeMap;
@@ -21,7 +21,7 @@ use std::time::Duration;
 use bytes::Bytes;
 
 use super::fixed_copies::region_of_fixed_group;
-use super::set_aside::{CopyLabel, Place, RegionLabel};
+use super::set_aside::{CopyLabel, CopyLocation, RegionLabel};
 use super::{HostAccess, HostView, Output, RegionCopies};
 use crate::cluster_state::ClusterState;
 use crate::context::Context;
@@ -32,13 +32,13 @@ use crate::node_message::{HandoverMessage, NodeMessage};
 use crate::time::Time;
 use crate::wire::region::RegionInfo;
 
-const PIECE_BYTES: usize = 256 << 10;
+const CHUNK_BYTES: usize = 256 << 10;
 /// The largest snapshot, and as much for the commands after it.
 const MAX_COPY_BYTES: usize = 2 << 30;
 /// The time after which a request is repeated. It doubles each time, so that a slow link gets few
-/// pieces twice.
-const FIRST_PATIENCE: Duration = Duration::from_secs(1);
-const MAX_PATIENCE: Duration = Duration::from_secs(16);
+/// chunks twice.
+const FIRST_TIMEOUT: Duration = Duration::from_secs(1);
+const MAX_TIMEOUT: Duration = Duration::from_secs(16);
 
 /// Whether the group of a state machine has yet to start from a copy. Its members without a vote
 /// are holders.
@@ -63,9 +63,9 @@ pub(super) struct Fetch {
     bytes: Vec<u8>,
     is_complete: bool,
     asked_at: Time,
-    /// When the fetch began, or got its last piece.
+    /// When the fetch began, or got its last chunk.
     progress_at: Time,
-    patience: Duration,
+    timeout: Duration,
 }
 
 impl Fetch {
@@ -92,7 +92,7 @@ impl Fetch {
             self.holder = next;
             self.bytes.clear();
         }
-        self.patience = (self.patience * 2).min(MAX_PATIENCE);
+        self.timeout = (self.timeout * 2).min(MAX_TIMEOUT);
         self.ask(group, ctx);
     }
 }
@@ -105,9 +105,9 @@ impl RegionCopies {
             .copies
             .iter()
             .rfind(|copy| copy.label.group == group && is_awaited(&copy.label, host))?;
-        match &copy.place {
-            Place::Slot { data, .. } => Some(data),
-            Place::Log { .. } => None,
+        match &copy.location {
+            CopyLocation::Slot { data, .. } => Some(data),
+            CopyLocation::Log { .. } => None,
         }
     }
 
@@ -181,7 +181,7 @@ impl RegionCopies {
                 is_complete: false,
                 asked_at: ctx.now.time,
                 progress_at: ctx.now.time,
-                patience: FIRST_PATIENCE,
+                timeout: FIRST_TIMEOUT,
             };
             fetch.ask(group, ctx);
             fetch
@@ -206,7 +206,7 @@ impl RegionCopies {
             else {
                 return false;
             };
-            if !fetch.is_complete && ctx.now.time.since(fetch.asked_at) >= fetch.patience {
+            if !fetch.is_complete && ctx.now.time.since(fetch.asked_at) >= fetch.timeout {
                 fetch.ask_again(group, region, ctx);
             }
             awaits_copy(group, region)
@@ -224,7 +224,7 @@ impl RegionCopies {
     ) {
         match message {
             HandoverMessage::PieceWanted { offset } => {
-                if let Some(message) = self.piece(from, group, offset, &host.view()) {
+                if let Some(message) = self.chunk(from, group, offset, &host.view()) {
                     host.ctx.transmit(
                         from,
                         Channel::Bulk,
@@ -258,9 +258,9 @@ impl RegionCopies {
         }
     }
 
-    fn piece(
+    fn chunk(
         &self,
-        asker: NodeId,
+        requester: NodeId,
         group: GroupId,
         offset: u64,
         host: &HostView<'_>,
@@ -272,7 +272,7 @@ impl RegionCopies {
             .regions()
             .get(&group)?
             .voters
-            .contains(&asker)
+            .contains(&requester)
         {
             return None;
         }
@@ -280,7 +280,7 @@ impl RegionCopies {
         let start = usize::try_from(offset)
             .ok()
             .filter(|start| *start < copy.len())?;
-        let end = copy.len().min(start + PIECE_BYTES);
+        let end = copy.len().min(start + CHUNK_BYTES);
         Some(HandoverMessage::Piece {
             offset,
             bytes: copy.slice(start..end),
@@ -305,7 +305,7 @@ impl RegionCopies {
                 .replicas
                 .fetches
                 .get(group)
-                .filter(|fetch| host.now.since(fetch.progress_at) > MAX_PATIENCE);
+                .filter(|fetch| host.now.since(fetch.progress_at) > MAX_TIMEOUT);
             if let Some(holder) = stalled.and_then(|fetch| state.member(fetch.holder)) {
                 problems.push(format!(
                     "this host waits for the data of the state machine {name} from {}; start that host, or check the network. `hivemind region \

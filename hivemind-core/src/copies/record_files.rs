@@ -14,7 +14,7 @@ use protobuf::Message as _;
 use raft::eraftpb::Snapshot;
 
 use super::RegionCopies;
-use super::set_aside::{self, Place, SetAsideCopy};
+use super::set_aside::{self, CopyLocation, SetAsideCopy};
 use crate::groups::{
     Groups, ReplicatedData as _, SnapshotError, files_of_copy, files_of_snapshot, snapshot_data,
 };
@@ -52,13 +52,13 @@ fn files_of<'a>(
     named: &'a Named,
     copy: &SetAsideCopy,
 ) -> impl Iterator<Item = &'a Arc<dyn File>> + use<'a> {
-    let place = if let Place::Slot { slot, .. } = copy.place {
+    let location = if let CopyLocation::Slot { slot, .. } = copy.location {
         slot
     } else {
         copy.label.group
     };
     named
-        .get(&place)
+        .get(&location)
         .into_iter()
         .flatten()
         .flat_map(|(_, handles)| handles)
@@ -69,8 +69,8 @@ impl RecordFiles {
         ids.iter().filter_map(|id| self.files.get(id)).collect()
     }
 
-    /// Frees the room of files, unless the snapshot of another group or a copy that is set aside
-    /// needs them.
+    /// Frees the disk space of files, unless the snapshot of another group or a copy that is set
+    /// aside needs them.
     fn discard(&self, group: GroupId, ids: &[FileId]) {
         let of_others = self
             .named
@@ -220,9 +220,11 @@ impl RegionCopies {
             .set_aside
             .copies
             .iter()
-            .filter_map(|copy| match &copy.place {
-                Place::Slot { slot, data } => Some((*slot, files_of_copy(copy.label.group, data))),
-                Place::Log { .. } => None,
+            .filter_map(|copy| match &copy.location {
+                CopyLocation::Slot { slot, data } => {
+                    Some((*slot, files_of_copy(copy.label.group, data)))
+                }
+                CopyLocation::Log { .. } => None,
             });
         for (group, ids) in logs.chain(slots) {
             // A snapshot that cannot be read may name any file.

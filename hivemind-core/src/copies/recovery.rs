@@ -51,7 +51,7 @@ impl RegionCopies {
 
     fn replica_copy(&self, group: GroupId, host: &HostView<'_>) -> Option<CopyInfo> {
         let label = self.label_of(group, host);
-        let differs = self.unmended_end(group, host).is_some();
+        let differs = self.unrepaired_end(group, host).is_some();
         let replica = |end| CopyInfo {
             is_replica: true,
             differs,
@@ -362,7 +362,7 @@ impl RegionCopies {
         else {
             return false;
         };
-        if !copy.is_replica && self.unmended_end(copy.group, &host.view()) == Some(copy.end) {
+        if !copy.is_replica && self.unrepaired_end(copy.group, &host.view()) == Some(copy.end) {
             return false;
         }
         if copy.is_replica {

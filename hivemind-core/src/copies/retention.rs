@@ -9,7 +9,7 @@ use hivemind_raft::{SnapshotEncoder, end_of_log};
 
 use super::fixed_copies::region_of_fixed_group;
 use super::handover::is_awaited;
-use super::set_aside::{CopyLabel, NO_HISTORY, Place, SetAsideCopy};
+use super::set_aside::{CopyLabel, CopyLocation, NO_HISTORY, SetAsideCopy};
 use super::{HostAccess, HostView, Output, RegionCopies};
 use crate::cluster_state::ClusterState;
 use crate::groups::{FrozenCopy, OpaqueCopy, probe, snapshot_time};
@@ -123,12 +123,12 @@ impl RegionCopies {
         };
         match frozen {
             Some((label, data)) => {
-                let place = Place::Log {
+                let location = CopyLocation::Log {
                     data,
                     ballot: Some(ballot),
                     until: host.ctx.now.time + CONFIRMATION_TIME,
                 };
-                self.set_aside.copies.push(SetAsideCopy { label, place });
+                self.set_aside.copies.push(SetAsideCopy { label, location });
             }
             None => self.clear_region_log(group, Some(ballot), Vec::new()),
         }
@@ -138,23 +138,23 @@ impl RegionCopies {
     /// node never votes there without its log.
     pub(super) fn end_group(&mut self, group: GroupId, host: &mut HostAccess<'_>) {
         if let Some((label, data)) = self.freeze(group, host) {
-            let place = Place::Log {
+            let location = CopyLocation::Log {
                 data,
                 ballot: None,
                 until: host.ctx.now.time + CONFIRMATION_TIME,
             };
-            self.set_aside.copies.push(SetAsideCopy { label, place });
+            self.set_aside.copies.push(SetAsideCopy { label, location });
         }
         self.remove_group(group, host);
     }
 
     /// Moves the selected copies from their logs to slots.
     pub(super) fn store_copies(&mut self, is_selected: impl Fn(&SetAsideCopy) -> bool) {
-        for SetAsideCopy { label, place } in self
+        for SetAsideCopy { label, location } in self
             .set_aside
-            .take(|copy| matches!(copy.place, Place::Log { .. }) && is_selected(copy))
+            .take(|copy| matches!(copy.location, CopyLocation::Log { .. }) && is_selected(copy))
         {
-            if let Place::Log { data, ballot, .. } = place {
+            if let CopyLocation::Log { data, ballot, .. } = location {
                 let group = label.group;
                 // If a program panics, its log stays on disk. The next start sets that aside
                 // without the program.
@@ -167,10 +167,12 @@ impl RegionCopies {
     }
 
     pub(super) fn delete_copies(&mut self, is_selected: impl Fn(&SetAsideCopy) -> bool) {
-        for SetAsideCopy { label, place } in self.set_aside.take(is_selected) {
-            match place {
-                Place::Log { ballot, .. } => self.clear_region_log(label.group, ballot, Vec::new()),
-                Place::Slot { slot, .. } => {
+        for SetAsideCopy { label, location } in self.set_aside.take(is_selected) {
+            match location {
+                CopyLocation::Log { ballot, .. } => {
+                    self.clear_region_log(label.group, ballot, Vec::new())
+                }
+                CopyLocation::Slot { slot, .. } => {
                     let write = Write::Raft {
                         group: slot,
                         write: RaftWrite::Clear { hard_state: None },
@@ -305,7 +307,9 @@ impl RegionCopies {
     /// enough.
     pub(crate) fn review_copies(&mut self, host: &mut HostAccess<'_>) {
         let now = host.ctx.now.time;
-        self.store_copies(|copy| matches!(copy.place, Place::Log { until, .. } if until <= now));
+        self.store_copies(
+            |copy| matches!(copy.location, CopyLocation::Log { until, .. } if until <= now),
+        );
         let Some(state) = host.own.cluster_state else {
             return;
         };
@@ -332,7 +336,7 @@ impl RegionCopies {
         is_confirmed: bool,
         host: &HostView<'_>,
     ) {
-        // An answer to a question from a former membership or generation proves nothing.
+        // An answer to a request from a former membership or generation proves nothing.
         let was_asked = self.replicas.asked.remove(&group);
         if !is_confirmed || !was_asked || host.own.phase != Phase::Member {
             return;

@@ -87,7 +87,7 @@ impl CopyLabel {
 }
 
 /// Where the data of a copy is.
-pub(super) enum Place {
+pub(super) enum CopyLocation {
     /// Still in the log of its group. The node waits a moment, so that an ordinary replacement of a
     /// voter writes no copy.
     Log {
@@ -103,16 +103,16 @@ pub(super) enum Place {
 
 pub(super) struct SetAsideCopy {
     pub(super) label: CopyLabel,
-    pub(super) place: Place,
+    pub(super) location: CopyLocation,
 }
 
 impl SetAsideCopy {
     /// The [encoding](FrozenCopy::encode) of the data. For a state machine, that may run its
     /// program, and panic.
     pub(super) fn to_bytes(&self) -> Bytes {
-        match &self.place {
-            Place::Log { data, .. } => data.to_bytes(),
-            Place::Slot { data, .. } => data.clone(),
+        match &self.location {
+            CopyLocation::Log { data, .. } => data.to_bytes(),
+            CopyLocation::Slot { data, .. } => data.clone(),
         }
     }
 
@@ -129,9 +129,9 @@ impl SetAsideCopy {
             self.label.group.has_records(),
             "only its program reads a state machine"
         );
-        let data = match &self.place {
-            Place::Log { data, .. } => data,
-            Place::Slot { data, .. } => &Region::group(self.label.group, "")
+        let data = match &self.location {
+            CopyLocation::Log { data, .. } => data,
+            CopyLocation::Slot { data, .. } => &Region::group(self.label.group, "")
                 .with_files(files)
                 .decode_copy(data)?,
         };
@@ -177,7 +177,7 @@ impl SetAsideCopies {
             } else if let Some((label, data)) = decode_slot(&bytes) {
                 found.copies.push(SetAsideCopy {
                     label,
-                    place: Place::Slot { slot, data },
+                    location: CopyLocation::Slot { slot, data },
                 });
             } else {
                 found.unreadable.insert(slot);
@@ -219,7 +219,7 @@ impl SetAsideCopies {
             data.to_bytes()
         };
         let slot_of = |copy: &SetAsideCopy| {
-            if let Place::Slot { slot, .. } = copy.place {
+            if let CopyLocation::Slot { slot, .. } = copy.location {
                 Some(slot)
             } else {
                 None
@@ -248,7 +248,7 @@ impl SetAsideCopies {
     /// Changes the label of a copy in a slot, with one write.
     pub(super) fn relabel(&mut self, former: &CopyLabel, label: CopyLabel) -> Option<Write> {
         let index = self.copies.iter().position(|copy| copy.label == *former)?;
-        let Place::Slot { slot, .. } = self.copies[index].place else {
+        let CopyLocation::Slot { slot, .. } = self.copies[index].location else {
             return None;
         };
         let data = self.copies.remove(index).to_bytes();
@@ -263,7 +263,7 @@ impl SetAsideCopies {
         let bytes = Bytes::from(bytes);
         self.copies.push(SetAsideCopy {
             label,
-            place: Place::Slot {
+            location: CopyLocation::Slot {
                 slot,
                 data: bytes.slice(start..),
             },
@@ -283,9 +283,9 @@ impl SetAsideCopies {
 
     /// Whether the log of a group contains a copy that is set aside.
     pub(super) fn is_in_log(&self, group: GroupId) -> bool {
-        self.copies
-            .iter()
-            .any(|copy| copy.label.group == group && matches!(copy.place, Place::Log { .. }))
+        self.copies.iter().any(|copy| {
+            copy.label.group == group && matches!(copy.location, CopyLocation::Log { .. })
+        })
     }
 }
 

@@ -26,8 +26,8 @@ const MAX_HELD_BYTES: usize = 32 << 20;
 pub(super) struct Admission {
     pub(super) rules: AccessRules,
     pub(super) is_disk_full: bool,
-    /// Whether a voter with more room is about to lead. A command for which this node lacks the
-    /// room waits for that.
+    /// Whether a voter with more free space is about to lead. A command for which this node lacks
+    /// the free space waits for that.
     pub(super) awaits_successor: bool,
     /// See [`Versions::delays_commands`](super::versions::Versions::delays_commands).
     pub(super) awaits_version: bool,
@@ -69,7 +69,7 @@ impl Admission {
         None
     }
 
-    /// The places of the refused commands, with the reasons.
+    /// The indices of the refused commands, with the reasons.
     fn refusals<D: ReplicatedData>(
         &self,
         group: &RaftGroup<ReplicatedState<D>>,
@@ -99,11 +99,11 @@ impl Admission {
         let coming_state = LazyCell::new(|| group.state_after_proposals(ctx.keys));
         let mut refusals = Vec::new();
         let mut known_access = None;
-        for (place, item) in proposal.command.items().enumerate() {
+        for (index, item) in proposal.command.items().enumerate() {
             let Item::Body(mut command) = item else {
                 continue;
             };
-            let credential = proposal.command.credential(place);
+            let credential = proposal.command.credential(index);
             let access = match known_access {
                 Some((known, access)) if known == credential => access,
                 // A member that joined just now tries again.
@@ -124,7 +124,7 @@ impl Admission {
                         return Err(LATER);
                     }
                     refusals.push((
-                        place,
+                        index,
                         version_refusal(required, state.version(), group.features().has_digests),
                     ));
                     continue;
@@ -163,7 +163,7 @@ impl Admission {
                 }
                 checked => checked,
             };
-            refusals.extend(checked.err().map(|reason| (place, reason)));
+            refusals.extend(checked.err().map(|reason| (index, reason)));
         }
         Ok(refusals)
     }
@@ -235,22 +235,22 @@ fn without_refused(
         }));
     }
     let mut refusals = refusals.into_iter().peekable();
-    Ok(batch.map_commands(|place, command| {
-        match refusals.next_if(|(refused, _)| *refused == place) {
+    Ok(batch.map_commands(|index, command| {
+        match refusals.next_if(|(refused, _)| *refused == index) {
             Some((_, reason)) => Item::Refusal(reason),
             None => Item::Body(command),
         }
     }))
 }
 
-/// An inquiry about the batch `id`. It has come from its sender, or through the voter `from`.
-pub(super) struct Inquiry {
+/// A status request about the batch `id`. It has come from its sender, or through the voter `from`.
+pub(super) struct StatusRequest {
     pub(super) from: NodeId,
     pub(super) id: ProposalId,
     pub(super) content: BatchInquiry,
 }
 
-impl Inquiry {
+impl StatusRequest {
     /// Responds as the leader, or passes it on. Returns the status if this node has asked itself.
     pub(super) fn answer<D: ReplicatedData>(
         &self,
@@ -276,9 +276,9 @@ impl Inquiry {
         }
         let state = group.state().filter(|_| !group.is_stalled())?;
         let status = match (state.batches().find(sender, number), outcomes_from) {
-            (Seen::Applied(outcomes), Some(place)) => {
+            (Seen::Applied(outcomes), Some(index)) => {
                 let mut outcomes = outcomes.clone();
-                outcomes.skip_to(place);
+                outcomes.skip_to(index);
                 group.record_forwarder(self.id.node, self.from);
                 group.send_outcome(self.id, BatchOutcome::Each(outcomes), ctx);
                 return None;

@@ -6,13 +6,13 @@ use std::sync::Arc;
 use hivemind_records::store::Files;
 
 use super::group::Group;
-use super::{AccessRules, InstalledGroup, LogEnd, Workplace};
+use super::{AccessRules, InstalledGroup, LogEnd, WorkerContext};
 use crate::ids::GroupId;
 
 #[derive(Default)]
 pub(super) struct Environment {
     pub(super) files: Option<Arc<dyn Files>>,
-    pub(super) workplace: Option<Arc<Workplace>>,
+    pub(super) worker_context: Option<Arc<WorkerContext>>,
     pub(super) access_rules: AccessRules,
     pub(super) is_disk_full: bool,
     /// See [`Groups::prepare_stop`](super::Groups::prepare_stop).
@@ -30,7 +30,7 @@ impl Environment {
         }
         let mut group = Group::new(installed.with_files(self.files.as_ref()));
         group.replica.is_disk_full = self.is_disk_full;
-        group.replica.workplace = self.workplace.clone();
+        group.replica.worker_context = self.worker_context.clone();
         group.set_access_rules(&self.access_rules);
         group
     }

@@ -11,7 +11,7 @@ use imbl::{OrdMap, OrdSet};
 
 use super::channel::Incoming;
 use super::replica::{Replica, ReplicaInput, ReplicaOutput};
-use super::requests::{Place, Requests};
+use super::requests::{GroupParts, Requests};
 use super::silent_hosts::SilentHosts;
 use super::worker::LentReplica;
 use super::{AccessRules, GroupsOutput, InstalledGroup};
@@ -344,7 +344,7 @@ impl Group {
         }
         let incoming = message.checked()?;
         let Some(message) =
-            self.serve(|requests, place| requests.handle_message(from, incoming, place, ctx))?
+            self.serve(|requests, parts| requests.handle_message(from, incoming, parts, ctx))?
         else {
             return Ok(());
         };
@@ -369,14 +369,17 @@ impl Group {
     }
 
     /// Calls the requests with the other parts of the group.
-    pub(super) fn serve<T>(&mut self, call: impl FnOnce(&mut Requests, &mut Place<'_>) -> T) -> T {
-        let mut place = Place {
+    pub(super) fn serve<T>(
+        &mut self,
+        call: impl FnOnce(&mut Requests, &mut GroupParts<'_>) -> T,
+    ) -> T {
+        let mut parts = GroupParts {
             group: self.id,
             members: &self.members,
             replica: &mut self.replica,
             outputs: &mut self.outputs,
         };
-        call(&mut self.requests, &mut place)
+        call(&mut self.requests, &mut parts)
     }
 
     /// The kind and the name of the data, for messages.
@@ -470,7 +473,7 @@ impl Group {
 
     /// Sends the requests that are due, and lets the replica process everything that it has got.
     pub(super) fn process(&mut self, ctx: &mut Context<'_>) {
-        self.serve(|requests, place| requests.send_due(place, ctx));
+        self.serve(|requests, parts| requests.send_due(parts, ctx));
         loop {
             let outputs = self.replica.process(ctx);
             let has_output = !outputs.is_empty();
@@ -479,11 +482,11 @@ impl Group {
                 .for_each(|output| self.route(output, ctx));
             self.notice_panic();
             let has_confirmed =
-                self.serve(|requests, place| requests.finish_confirmations(place, ctx));
+                self.serve(|requests, parts| requests.finish_confirmations(parts, ctx));
             if !has_output && !has_confirmed {
                 return;
             }
-            self.serve(|requests, place| requests.send_due(place, ctx));
+            self.serve(|requests, parts| requests.send_due(parts, ctx));
             if !self.replica.has_work() {
                 return;
             }
@@ -501,19 +504,19 @@ impl Group {
                 })
             }
             ReplicaOutput::Outcome { id, outcome } => {
-                self.serve(|requests, place| requests.on_outcome(ctx.node, id, outcome, place, ctx))
+                self.serve(|requests, parts| requests.on_outcome(ctx.node, id, outcome, parts, ctx))
             }
             ReplicaOutput::Status {
                 number,
                 status,
                 lane,
             } => self
-                .serve(|requests, place| requests.on_own_status(number, status, lane, place, ctx)),
+                .serve(|requests, parts| requests.on_own_status(number, status, lane, parts, ctx)),
             ReplicaOutput::Invalid(from, rule) => {
                 self.outputs.push_back(GroupsOutput::Invalid { from, rule })
             }
             ReplicaOutput::LeaderElected => {
-                self.serve(|requests, place| requests.on_leader_elected(place, ctx))
+                self.serve(|requests, parts| requests.on_leader_elected(parts, ctx))
             }
             ReplicaOutput::EntriesForgotten => {
                 self.outputs.push_back(GroupsOutput::EntriesForgotten)
@@ -522,8 +525,8 @@ impl Group {
             ReplicaOutput::Job(job) => self.replica.start_job(job),
             ReplicaOutput::Failed(error) => self.fail(error),
             ReplicaOutput::UnknownData(data) => self.fail_at(data),
-            ReplicaOutput::Answer { asker, answer } => {
-                self.serve(|requests, place| requests.answer(asker, answer, place, ctx))
+            ReplicaOutput::Answer { requester, answer } => {
+                self.serve(|requests, parts| requests.answer(requester, answer, parts, ctx))
             }
             ReplicaOutput::Unanswered { request, query } => {
                 self.requests.ask_others(request, query, ctx)
@@ -540,7 +543,7 @@ impl Group {
                 })
             }
             ReplicaOutput::ReadIndex { id, index } => {
-                self.serve(|requests, place| requests.on_read_index(id, index, place, ctx))
+                self.serve(|requests, parts| requests.on_read_index(id, index, parts, ctx))
             }
         }
     }
@@ -553,7 +556,7 @@ impl Group {
         {
             self.route(output, ctx);
         }
-        self.serve(|requests, place| requests.give_up(place, ctx));
+        self.serve(|requests, parts| requests.give_up(parts, ctx));
     }
 }
 
@@ -580,7 +583,7 @@ mod tests {
             groups.propose(
                 Call {
                     request: RequestId(1),
-                    is_patient: false,
+                    has_extended_timeout: false,
                 },
                 region,
                 Vec::new().into(),
@@ -627,10 +630,10 @@ mod tests {
             request: Vec::new().into(),
             is_linearizable: true,
         };
-        group.serve(|requests, place| requests.query(RequestId(1), query, place, &mut test.ctx()));
+        group.serve(|requests, parts| requests.query(RequestId(1), query, parts, &mut test.ctx()));
         for is_stalled in [false, true] {
             group.replica.status.is_stalled = is_stalled;
-            group.serve(|requests, place| requests.send_due(place, &mut test.ctx()));
+            group.serve(|requests, parts| requests.send_due(parts, &mut test.ctx()));
             let has_asked = test.sent().iter().any(|sent| {
                 matches!(
                     sent.message,
@@ -655,7 +658,7 @@ mod tests {
             request: Vec::new().into(),
             is_linearizable: true,
         };
-        group.serve(|requests, place| requests.query(RequestId(1), query, place, &mut test.ctx()));
+        group.serve(|requests, parts| requests.query(RequestId(1), query, parts, &mut test.ctx()));
         group.process(&mut test.ctx());
         test.now.time = test.now.time + test.settings.raft.proposal_timeout;
         group.process(&mut test.ctx());

@@ -59,8 +59,8 @@ impl Interests {
     pub(super) fn on_waiting(&mut self, keys: BTreeSet<u64>, now: Time) {
         for key in keys {
             // One key beyond the limit stands for all further ones.
-            let has_room = self.own.len() <= Interest::MAX_KEYS || self.own.contains_key(&key);
-            if has_room && self.own.insert(key, now).is_none() {
+            let has_capacity = self.own.len() <= Interest::MAX_KEYS || self.own.contains_key(&key);
+            if has_capacity && self.own.insert(key, now).is_none() {
                 self.announced = None;
             }
         }

@@ -1,5 +1,5 @@
-//! Moves the leader of a region: at an operator's request, to a disk with room, or to the site that
-//! the region prefers.
+//! Moves the leader of a region: at an operator's request, to a disk with free space, or to the
+//! site that the region prefers.
 //!
 //! A voter asks for leadership itself, because only it knows whether its copy and its disk are fit
 //! to lead.
@@ -25,7 +25,8 @@ use crate::wire::region::RegionName;
 const FIRST_DELAY: Duration = Duration::from_secs(10);
 /// The time until it asks again. A transfer that fails pauses the writes for an election timeout.
 const RETRY_DELAY: Duration = Duration::from_secs(30);
-/// The least time until it asks a leader again that is short of room, and refuses writes meanwhile.
+/// The least time until it asks a leader again that is low on disk space, and refuses writes
+/// meanwhile.
 const URGENT_RETRY_DELAY: Duration = Duration::from_secs(1);
 /// A voter does not ask while a write of its log has taken this long.
 const MAX_WRITE_TIME: Duration = Duration::from_secs(2);
@@ -33,14 +34,14 @@ const MAX_WRITE_TIME: Duration = Duration::from_secs(2);
 /// Why this node should replace the leader.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Reason {
-    Room,
+    FreeSpace,
     Site,
 }
 
 impl Reason {
     fn first_delay(self) -> Duration {
         match self {
-            Reason::Room => Duration::ZERO,
+            Reason::FreeSpace => Duration::ZERO,
             Reason::Site => FIRST_DELAY,
         }
     }
@@ -49,7 +50,9 @@ impl Reason {
         match self {
             // The leader follows the first request. A voter whose transfers fail must not always be
             // the first.
-            Reason::Room => URGENT_RETRY_DELAY + ctx.rng.duration_below(2 * URGENT_RETRY_DELAY),
+            Reason::FreeSpace => {
+                URGENT_RETRY_DELAY + ctx.rng.duration_below(2 * URGENT_RETRY_DELAY)
+            }
             Reason::Site => RETRY_DELAY,
         }
     }
@@ -137,15 +140,15 @@ impl LeaderPreferences {
         }
     }
 
-    /// Room counts before the site.
+    /// Free space counts before the site.
     fn reason_to_lead(
         &self,
         group: GroupId,
         status: &ReplicaStatus,
         own: NodeId,
     ) -> Option<Reason> {
-        match status.room_beside_leader? {
-            Ordering::Greater => Some(Reason::Room),
+        match status.free_space_vs_leader? {
+            Ordering::Greater => Some(Reason::FreeSpace),
             Ordering::Less => None,
             Ordering::Equal => {
                 let preferred = self.voters.get(&group)?;

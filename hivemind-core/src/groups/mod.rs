@@ -28,7 +28,7 @@ mod admission;
 mod channel;
 mod clock_guard;
 mod contents;
-mod disk_room;
+mod disk_space;
 mod environment;
 mod failures;
 mod frozen_copy;
@@ -94,7 +94,7 @@ pub(crate) use self::replicated_state::{
     empty_snapshot, files_of_snapshot, snapshot_data, snapshot_time,
 };
 use self::state_machines::Program;
-pub(crate) use self::worker::Workplace;
+pub(crate) use self::worker::WorkerContext;
 pub use self::worker::{Task, Workers};
 use crate::cluster_state::ClusterState;
 use crate::context::Context;
@@ -119,7 +119,7 @@ pub(crate) enum GroupsOutput {
         number: u64,
         writes: Vec<Write>,
     },
-    /// A group needs the room of these files, although its snapshot names them.
+    /// A group needs the disk space of these files, although its snapshot names them.
     ObsoleteFiles { group: GroupId, files: Vec<FileId> },
     /// Set this data aside before the next write of its group, because it differs from that of the
     /// other voters.
@@ -244,10 +244,10 @@ impl Groups {
     }
 
     /// Where the groups work on their data. Call this before the first input.
-    pub(crate) fn set_workplace(&mut self, workplace: Workplace) {
-        self.environment.workplace = Some(Arc::new(workplace));
+    pub(crate) fn set_worker_context(&mut self, worker_context: WorkerContext) {
+        self.environment.worker_context = Some(Arc::new(worker_context));
         for group in self.groups.values_mut() {
-            group.replica.workplace = self.environment.workplace.clone();
+            group.replica.worker_context = self.environment.worker_context.clone();
         }
     }
 
@@ -561,7 +561,7 @@ impl Groups {
                 is_confirmed: false,
             });
         };
-        group.serve(|requests, place| requests.read(request, place, ctx));
+        group.serve(|requests, parts| requests.read(request, parts, ctx));
         self.changed.insert(id);
     }
 
@@ -582,14 +582,14 @@ impl Groups {
                 answer: None,
             });
         };
-        group.serve(|requests, place| {
+        group.serve(|requests, parts| {
             requests.query(
                 request,
                 Query {
                     request: query,
                     is_linearizable,
                 },
-                place,
+                parts,
                 ctx,
             )
         });
@@ -599,7 +599,7 @@ impl Groups {
     /// Repeats requests that were not answered, and gives up those whose timeout is over.
     pub(crate) fn expire_requests(&mut self, ctx: &mut Context<'_>) {
         for (&id, group) in &mut self.groups {
-            group.serve(|requests, place| requests.expire(ctx.now.time, place, ctx));
+            group.serve(|requests, parts| requests.expire(ctx.now.time, parts, ctx));
             self.changed.insert(id);
         }
     }

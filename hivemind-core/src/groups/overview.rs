@@ -215,11 +215,11 @@ impl<'a> Overview<'a> {
         self.replica(id)?.progress
     }
 
-    /// The leaders that have sent nothing to a replica for `patience`.
-    pub(crate) fn silent_leaders(self, patience: Duration, now: Time) -> BTreeSet<NodeId> {
+    /// The leaders that have sent nothing to a replica for `timeout`.
+    pub(crate) fn silent_leaders(self, timeout: Duration, now: Time) -> BTreeSet<NodeId> {
         let replicas = self.groups.values().map(|group| &group.replica.status);
         replicas
-            .filter(|status| status.time_without_leader(now) > patience)
+            .filter(|status| status.time_without_leader(now) > timeout)
             .filter_map(|status| status.leader)
             .collect()
     }
@@ -237,9 +237,9 @@ impl<'a> Overview<'a> {
             .map(|group| group.name.as_str())
     }
 
-    pub(crate) fn awaits_mend(self, id: GroupId) -> bool {
+    pub(crate) fn awaits_repair(self, id: GroupId) -> bool {
         self.active_replica(id)
-            .is_some_and(|status| status.awaits_mend)
+            .is_some_and(|status| status.awaits_repair)
     }
 
     pub(crate) fn repair_counts(self, id: GroupId) -> RepairCounts {

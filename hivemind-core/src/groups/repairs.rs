@@ -34,7 +34,7 @@ const MAX_LEADER_REQUESTS: u32 = 30;
 #[derive(Default)]
 pub(super) struct Repairs {
     repair: Repair,
-    /// The receiver and the number of the last question.
+    /// The receiver and the number of the last request.
     asked: Option<(NodeId, u64)>,
     next_attempt: Time,
     /// See [`MAX_LEADER_REQUESTS`].
@@ -121,7 +121,7 @@ impl Repairs {
         if let Some(region) = group.region_mut().filter(|_| may_ask) {
             region.allow_repairs();
             if let Some((to, question)) = self.repair.poll(region, &others, situation) {
-                // A random number cannot be that of a question from before a restart.
+                // A random number cannot be that of a request from before a restart.
                 let (_, number) = *self.asked.insert((to, ctx.rng.next()));
                 PeerMessage::Question { number, question }.send(id, to, ctx);
             }
@@ -223,7 +223,7 @@ impl Repairs {
         }
     }
 
-    /// Takes an answer, if its sender and number are those of the last question.
+    /// Takes an answer, if its sender and number are those of the last request.
     pub(super) fn take<D: ReplicatedData>(
         &mut self,
         group: &mut RaftGroup<ReplicatedState<D>>,

@@ -18,7 +18,7 @@ use hivemind_types::error::SnapshotError;
 use hivemind_types::internal::Symptom;
 use imbl::OrdMap;
 
-use super::admission::Inquiry;
+use super::admission::StatusRequest;
 use super::channel::{Batch, BatchMessage, BatchOutcome, Lane, Status};
 use super::clock_guard::JumpStatus;
 use super::frozen_copy::FrozenCopy;
@@ -65,7 +65,7 @@ pub(super) enum ReplicaInput {
         name: String,
     },
     Propose(Proposal<Batch>),
-    Inquiry(Inquiry),
+    StatusRequest(StatusRequest),
     ReadIndex(ProposalId),
     RequestTimer,
     /// The files of the log or of the snapshot are damaged.
@@ -89,7 +89,7 @@ pub(super) enum ReplicaInput {
     },
     /// Answer the query from the data of this node, now or when the data changes.
     Query {
-        asker: Asker,
+        requester: Asker,
         query: GroupRequest,
     },
 }
@@ -111,15 +111,15 @@ impl ReplicaInput {
                     | ReplicaInput::Comparison { .. }
                     | ReplicaInput::Tick { .. }
                     | ReplicaInput::Query { .. }
-                    | ReplicaInput::Inquiry(_)
+                    | ReplicaInput::StatusRequest(_)
             ),
         }
     }
 
     /// The origin of a query, which needs an answer in any case.
-    pub(super) fn asker(&self) -> Option<Asker> {
-        if let ReplicaInput::Query { asker, .. } = self {
-            Some(*asker)
+    pub(super) fn requester(&self) -> Option<Asker> {
+        if let ReplicaInput::Query { requester, .. } = self {
+            Some(*requester)
         } else {
             None
         }
@@ -148,7 +148,7 @@ impl ReplicaInput {
                 | ReplicaInput::Comparison { .. }
                 | ReplicaInput::Interest { .. }
                 | ReplicaInput::ReadIndex(_)
-                | ReplicaInput::Inquiry(_)
+                | ReplicaInput::StatusRequest(_)
                 | ReplicaInput::TransferLeadership { .. } => 0,
                 _ => return 0,
             }
@@ -183,7 +183,7 @@ pub(super) struct ReplicaStatus {
     /// See [`RaftGroup::stays_behind`].
     pub(super) is_stalled: bool,
     /// See [`RaftGroup::awaits_repair`].
-    pub(super) awaits_mend: bool,
+    pub(super) awaits_repair: bool,
     /// Whether an orderly stop of the node must wait for the replica.
     pub(super) delays_stop: bool,
     /// Whether the next start would replay entries with the code of a program.
@@ -192,9 +192,9 @@ pub(super) struct ReplicaStatus {
     pub(super) loss: Option<LogLoss>,
     /// See [`RaftGroup::oldest_log_write`].
     pub(super) oldest_log_write: Option<Time>,
-    /// See [`DiskRoom::compare_with`](super::disk_room::DiskRoom::compare_with). `None` without a
-    /// leader.
-    pub(super) room_beside_leader: Option<Ordering>,
+    /// See [`DiskSpace::compare_with`](super::disk_space::DiskSpace::compare_with). `None` without
+    /// a leader.
+    pub(super) free_space_vs_leader: Option<Ordering>,
     pub(super) repair_counts: RepairCounts,
     /// `None` unless the copies are compared.
     pub(super) comparison: Option<ComparisonStatus>,
@@ -239,7 +239,7 @@ pub(super) enum ReplicaOutput {
         id: ProposalId,
         outcome: BatchOutcome,
     },
-    /// The response to an inquiry of this node.
+    /// The response to a status request of this node.
     Status {
         number: u64,
         status: Status,
@@ -250,7 +250,7 @@ pub(super) enum ReplicaOutput {
         index: Option<Index>,
     },
     Answer {
-        asker: Asker,
+        requester: Asker,
         answer: Option<Bytes>,
     },
     /// This node cannot read what a query of its driver needs. Another voter may.
@@ -258,7 +258,7 @@ pub(super) enum ReplicaOutput {
         request: RequestId,
         query: GroupRequest,
     },
-    /// The replica needs the room of these files, which have only removed records.
+    /// The replica needs the disk space of these files, which have only removed records.
     ObsoleteFiles(Vec<FileId>),
     /// The data differs from that of the other voters. It must be set aside before the next write.
     Differs(LogEnd, Box<dyn FrozenCopy>),
@@ -349,7 +349,7 @@ pub(super) trait Replica: Send {
     fn set_conditions(&mut self, rules: &AccessRules, is_disk_full: bool);
     fn handle(&mut self, input: ReplicaInput, ctx: &mut Context<'_>);
     /// Tells the origin of a query that there is no answer.
-    fn give_up(&mut self, asker: Option<Asker>);
+    fn give_up(&mut self, requester: Option<Asker>);
     /// Processes the pending work of the group and its consequences. Unless `may_use_data` is set,
     /// it stops before the data, and returns false; then a call with that flag must come before the
     /// next input.

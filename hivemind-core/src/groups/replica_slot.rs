@@ -22,9 +22,9 @@ use hivemind_types::error::SnapshotError;
 use hivemind_types::internal::Symptom;
 use imbl::OrdMap;
 
-use super::admission::{Admission, Inquiry};
+use super::admission::{Admission, StatusRequest};
 use super::clock_guard::ClockGuard;
-use super::disk_room::DiskRoom;
+use super::disk_space::DiskSpace;
 use super::frozen_copy::{Frozen, FrozenCopy};
 use super::health::STATE_MACHINE_PROBE;
 use super::interests::Interests;
@@ -70,10 +70,10 @@ pub(super) struct ReplicaSlot<D: ReplicatedData> {
     unasked: VecDeque<(Asker, GroupRequest)>,
     answer_bytes: usize,
     /// They wait until the batches before them are checked.
-    inquiries: Vec<Inquiry>,
+    status_requests: Vec<StatusRequest>,
     admission: Admission,
     files: Option<Arc<dyn Files>>,
-    disk_room: DiskRoom,
+    disk_space: DiskSpace,
     repairs: Repairs,
     /// See [`Replica::set_differing_end`].
     differing_end: Option<LogEnd>,
@@ -108,10 +108,10 @@ impl<D: ReplicatedData> ReplicaSlot<D> {
             program: ProgramRunner::default(),
             unasked: VecDeque::new(),
             answer_bytes: 0,
-            inquiries: Vec::new(),
+            status_requests: Vec::new(),
             admission: Admission::default(),
             files: None,
-            disk_room: DiskRoom::new(),
+            disk_space: DiskSpace::new(),
             repairs: Repairs::default(),
             differing_end: None,
             damage: None,
@@ -134,17 +134,17 @@ impl<D: ReplicatedData> ReplicaSlot<D> {
     }
 
     /// Answers a query, or keeps it.
-    fn ask(&mut self, asker: Asker, query: GroupRequest, ctx: &Context<'_>) {
+    fn ask(&mut self, requester: Asker, query: GroupRequest, ctx: &Context<'_>) {
         // New queries have a share of their own, so a small one does not wait for all earlier ones.
         if self.answer_bytes >= 2 * ANSWER_BUDGET {
-            return self.unasked.push_back((asker, query));
+            return self.unasked.push_back((requester, query));
         }
         let Some((group, state)) = self
             .group
             .as_ref()
             .and_then(|group| Some((group, group.state()?)))
         else {
-            return self.give_up(Some(asker));
+            return self.give_up(Some(requester));
         };
         // A probe must not wait behind the slow queries of a program. But it waits for a restore,
         // because that may fail.
@@ -152,12 +152,12 @@ impl<D: ReplicatedData> ReplicaSlot<D> {
             && query.body == STATE_MACHINE_PROBE
             && state.data.preparation().is_none()
         {
-            return self.add_answers([(asker, Some(Bytes::new()))]);
+            return self.add_answers([(requester, Some(Bytes::new()))]);
         }
         if D::RUNS_PROGRAM {
             return self
                 .program
-                .ask(asker, query, &mut self.outputs, ctx.now.time);
+                .ask(requester, query, &mut self.outputs, ctx.now.time);
         }
         let from = Answering {
             data: &state.data,
@@ -168,10 +168,10 @@ impl<D: ReplicatedData> ReplicaSlot<D> {
         // A stalled replica may have gone back behind the position that was confirmed for the
         // query.
         let answer = match group.stays_behind() {
-            true => Ok(Some((asker, None))),
+            true => Ok(Some((requester, None))),
             false => {
                 self.queries
-                    .ask_encoded((asker, query.credential.clone()), &query.body, &from)
+                    .ask_encoded((requester, query.credential.clone()), &query.body, &from)
             }
         };
         let is_damaged = || {
@@ -179,7 +179,7 @@ impl<D: ReplicatedData> ReplicaSlot<D> {
                 || group.has_diverged()
                 || state.region().is_some_and(|region| region.is_damaged())
         };
-        match (answer, asker) {
+        match (answer, requester) {
             (Ok(Some((_, None))), Asker::Driver(request)) if is_damaged() => self
                 .outputs
                 .push_back(ReplicaOutput::Unanswered { request, query }),
@@ -191,9 +191,9 @@ impl<D: ReplicatedData> ReplicaSlot<D> {
             (Err(rule), Asker::Node(id)) => {
                 self.outputs
                     .push_back(ReplicaOutput::Invalid(id.node, rule));
-                self.give_up(Some(asker));
+                self.give_up(Some(requester));
             }
-            (Err(_), Asker::Driver(_)) => self.give_up(Some(asker)),
+            (Err(_), Asker::Driver(_)) => self.give_up(Some(requester)),
         }
     }
 
@@ -209,7 +209,7 @@ impl<D: ReplicatedData> ReplicaSlot<D> {
             return;
         }
         match message {
-            PeerMessage::Room(bytes) => self.disk_room.on_report(from, bytes, ctx.now.time),
+            PeerMessage::Room(bytes) => self.disk_space.on_report(from, bytes, ctx.now.time),
             PeerMessage::Question { number, question } => {
                 if let Some(answer) = repairs::answer(group, number, &question) {
                     answer.send(self.id, from, ctx);
@@ -228,7 +228,7 @@ impl<D: ReplicatedData> ReplicaSlot<D> {
                 snapshot,
                 number,
                 question,
-            } => group.handle_snapshot_question(from, snapshot, number, question, ctx),
+            } => group.handle_snapshot_request(from, snapshot, number, question, ctx),
             PeerMessage::SnapshotAnswer { number, answer } => {
                 group.handle_snapshot_answer(number, answer, ctx)
             }
@@ -249,7 +249,7 @@ impl<D: ReplicatedData> ReplicaSlot<D> {
     fn advance_group(&mut self, may_use_data: bool, is_applied: &mut bool, ctx: &mut Context<'_>) {
         let Some(group) = &mut self.group else { return };
         match self.orderly_stop {
-            OrderlyStop::Running => self.versions.tend(self.id, group, ctx),
+            OrderlyStop::Running => self.versions.poll(self.id, group, ctx),
             _ => self.orderly_stop.advance(group, ctx),
         }
         if D::RUNS_PROGRAM {
@@ -300,7 +300,7 @@ impl<D: ReplicatedData> ReplicaSlot<D> {
         self.versions.log_choice(group, ctx);
         voter_changes::follow(group, &raft_members, spare, ctx);
         self.interests.expire(ctx.now.time);
-        self.tend_room(ctx);
+        self.exchange_free_space(ctx);
         let led = self
             .group
             .as_ref()
@@ -315,28 +315,30 @@ impl<D: ReplicatedData> ReplicaSlot<D> {
             })
             .unwrap_or_default();
         self.repairs.chosen = raft_members;
-        self.tend_copy(name, ctx);
+        self.poll_repair(name, ctx);
         self.begin_term(ctx);
         self.propose_due_command(ctx);
         self.answer_queries(ctx);
     }
 
-    /// Exchanges the room on the disks with the other voters, and tells the data how much it may
-    /// grow.
-    fn tend_room(&mut self, ctx: &mut Context<'_>) {
+    /// Exchanges the free space on the disks with the other voters, and tells the data how much it
+    /// may grow.
+    fn exchange_free_space(&mut self, ctx: &mut Context<'_>) {
         let Some(group) = &mut self.group else { return };
         let rules = &self.admission.rules;
-        self.disk_room
+        self.disk_space
             .measure(group, self.files.as_deref(), self.admission.is_disk_full);
-        self.disk_room.report(self.id, group, rules, ctx);
-        let room_of_others = self.disk_room.room_of_others(group, ctx);
-        group.set_room_of_others(room_of_others);
+        self.disk_space.report(self.id, group, rules, ctx);
+        let free_space_of_others = self.disk_space.free_space_of_others(group, ctx);
+        group.set_room_of_others(free_space_of_others);
         if group.is_leader()
             && let Some(region) = group.region_mut()
         {
             name_limiting_voters(
                 region,
-                &self.disk_room.limiting_nodes(ctx.node, room_of_others),
+                &self
+                    .disk_space
+                    .limiting_nodes(ctx.node, free_space_of_others),
                 rules,
             );
         }
@@ -344,7 +346,7 @@ impl<D: ReplicatedData> ReplicaSlot<D> {
 
     /// Continues the repair, and notes what it or a transfer waits for. `name` is the region's
     /// name.
-    fn tend_copy(&mut self, name: &str, ctx: &mut Context<'_>) {
+    fn poll_repair(&mut self, name: &str, ctx: &mut Context<'_>) {
         let Some(group) = &mut self.group else { return };
         self.repairs.advance(self.id, group, ctx);
         let obsolete = group.take_obsolete_files();
@@ -394,7 +396,7 @@ impl<D: ReplicatedData> ReplicaSlot<D> {
             self.outputs.extend(
                 self.queries
                     .stop()
-                    .map(|(asker, answer)| ReplicaOutput::Answer { asker, answer }),
+                    .map(|(requester, answer)| ReplicaOutput::Answer { requester, answer }),
             );
         }
     }
@@ -433,29 +435,29 @@ impl<D: ReplicatedData> ReplicaSlot<D> {
     }
 
     fn add_answers(&mut self, answers: impl IntoIterator<Item = AskerAnswer>) {
-        for (asker, answer) in answers {
+        for (requester, answer) in answers {
             self.answer_bytes += answer.as_ref().map_or(0, Bytes::len);
             self.outputs
-                .push_back(ReplicaOutput::Answer { asker, answer });
+                .push_back(ReplicaOutput::Answer { requester, answer });
         }
     }
 
-    /// Answers what has waited for the data: inquiries, and a limited amount of queries.
+    /// Answers what has waited for the data: status requests, and a limited amount of queries.
     fn answer_waiting(&mut self, ctx: &mut Context<'_>) {
         let Some(group) = &mut self.group else { return };
-        for inquiry in self.inquiries.drain(..) {
-            if let Some(status) = inquiry.answer(self.id, group, ctx) {
+        for status_request in self.status_requests.drain(..) {
+            if let Some(status) = status_request.answer(self.id, group, ctx) {
                 self.outputs.push_back(ReplicaOutput::Status {
-                    number: inquiry.content.number,
+                    number: status_request.content.number,
                     status,
-                    lane: inquiry.content.lane,
+                    lane: status_request.content.lane,
                 });
             }
         }
         while self.answer_bytes < ANSWER_BUDGET
-            && let Some((asker, query)) = self.unasked.pop_front()
+            && let Some((requester, query)) = self.unasked.pop_front()
         {
-            self.ask(asker, query, ctx);
+            self.ask(requester, query, ctx);
         }
         if !matches!(self.changes, DataChanges::None) || self.queries.has_due() {
             self.answer_queries(ctx);
@@ -508,7 +510,7 @@ impl<D: ReplicatedData> ReplicaSlot<D> {
         self.begin_term = group.is_pending(id).then(|| (id, group.term(), ctx.now));
     }
 
-    /// As the leader, proposes what the data needs because a time has come, or for its upkeep.
+    /// As the leader, proposes what the data needs because a time has come, or for its maintenance.
     fn propose_due_command(&mut self, ctx: &mut Context<'_>) {
         let Some(group) = self.group.as_mut().filter(|group| group.is_established()) else {
             return;
@@ -520,9 +522,9 @@ impl<D: ReplicatedData> ReplicaSlot<D> {
             }
             return;
         }
-        // The upkeep would delete history for which the next leader has room.
+        // The maintenance would delete history for which the next leader has free space.
         if self
-            .disk_room
+            .disk_space
             .awaits_successor(group, &self.admission.rules, ctx)
         {
             return;
@@ -531,7 +533,7 @@ impl<D: ReplicatedData> ReplicaSlot<D> {
             return;
         }
         let time = group.log_time(ctx);
-        let upkeep = |data: &D| {
+        let maintenance = |data: &D| {
             data.upkeep_command(ctx.settings.regions.max_bytes, &|name| {
                 self.admission.rules.has_feature(name)
             })
@@ -545,7 +547,7 @@ impl<D: ReplicatedData> ReplicaSlot<D> {
                 .flatten()
         };
         let due = |data: &D| {
-            loss.or_else(|| upkeep(data))
+            loss.or_else(|| maintenance(data))
                 .or_else(|| of_members(data))
                 .or_else(|| data.due_command(time))
         };
@@ -655,20 +657,20 @@ impl<D: ReplicatedData> Replica for ReplicaSlot<D> {
                     | ReplicaOutput::Differs(..)
             )
         });
-        self.inquiries.clear();
+        self.status_requests.clear();
         std::mem::take(&mut self.program).stop(&mut self.outputs);
         self.outputs.extend(
             self.unasked
                 .drain(..)
-                .map(|(asker, _)| ReplicaOutput::Answer {
-                    asker,
+                .map(|(requester, _)| ReplicaOutput::Answer {
+                    requester,
                     answer: None,
                 }),
         );
         self.outputs.extend(
             self.queries
                 .stop()
-                .map(|(asker, answer)| ReplicaOutput::Answer { asker, answer }),
+                .map(|(requester, answer)| ReplicaOutput::Answer { requester, answer }),
         );
     }
 
@@ -826,10 +828,10 @@ impl<D: ReplicatedData> Replica for ReplicaSlot<D> {
 
     fn handle(&mut self, input: ReplicaInput, ctx: &mut Context<'_>) {
         if self.orderly_stop.ignores(&input) {
-            return self.give_up(input.asker());
+            return self.give_up(input.requester());
         }
         let Some(group) = &mut self.group else {
-            return self.give_up(input.asker());
+            return self.give_up(input.requester());
         };
         self.clock_guard
             .note_jump(group, &self.admission.rules, ctx);
@@ -866,7 +868,9 @@ impl<D: ReplicatedData> Replica for ReplicaSlot<D> {
                 self.interests.on_announcement(from, interest, group, ctx)
             }
             ReplicaInput::Propose(proposal) => group.propose(proposal, ctx),
-            ReplicaInput::Inquiry(inquiry) => self.inquiries.push(inquiry),
+            ReplicaInput::StatusRequest(status_request) => {
+                self.status_requests.push(status_request)
+            }
             ReplicaInput::ReadIndex(id) => group.read_index(id, ctx),
             ReplicaInput::TransferLeadership { target } => {
                 leader_moves::transfer(group, target, ctx)
@@ -884,19 +888,19 @@ impl<D: ReplicatedData> Replica for ReplicaSlot<D> {
             ReplicaInput::PortClosed { node } => group.handle_closed_port(node),
             // The caller may have got an outcome together with its commit, and must then find its
             // write.
-            ReplicaInput::Query { asker, query }
+            ReplicaInput::Query { requester, query }
                 if !D::RUNS_PROGRAM && !group.has_applied_all() =>
             {
-                self.unasked.push_back((asker, query))
+                self.unasked.push_back((requester, query))
             }
-            ReplicaInput::Query { asker, query } => self.ask(asker, query, ctx),
+            ReplicaInput::Query { requester, query } => self.ask(requester, query, ctx),
         }
     }
 
-    fn give_up(&mut self, asker: Option<Asker>) {
+    fn give_up(&mut self, requester: Option<Asker>) {
         self.outputs
-            .extend(asker.map(|asker| ReplicaOutput::Answer {
-                asker,
+            .extend(requester.map(|requester| ReplicaOutput::Answer {
+                requester,
                 answer: None,
             }));
     }
@@ -918,13 +922,13 @@ impl<D: ReplicatedData> Replica for ReplicaSlot<D> {
                             .push_back(ReplicaOutput::Persist { number, writes });
                     }
                     GroupOutput::Proposed { proposal, deadline } => {
-                        self.disk_room.measure(
+                        self.disk_space.measure(
                             group,
                             self.files.as_deref(),
                             self.admission.is_disk_full,
                         );
                         self.admission.awaits_successor =
-                            self.disk_room
+                            self.disk_space
                                 .awaits_successor(group, &self.admission.rules, ctx);
                         self.admission.awaits_version =
                             self.versions.delays_commands(group, ctx.now.time);
@@ -1016,13 +1020,13 @@ impl<D: ReplicatedData> Replica for ReplicaSlot<D> {
                 .and_then(<dyn Any>::downcast_ref::<D>)
                 .and_then(D::run_table)
                 .cloned(),
-            awaits_mend: group.awaits_repair(),
+            awaits_repair: group.awaits_repair(),
             loss: group.loss(),
             is_stalled: group.stays_behind() || self.orderly_stop.is_closed(),
             oldest_log_write: group.oldest_log_write(),
-            room_beside_leader: group
+            free_space_vs_leader: group
                 .leader()
-                .map(|leader| self.disk_room.compare_with(leader)),
+                .map(|leader| self.disk_space.compare_with(leader)),
             repair_counts: group.repair_counts(),
             is_in_repair: group.has_diverged()
                 || self

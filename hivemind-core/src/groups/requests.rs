@@ -27,7 +27,7 @@ use hivemind_records::query_queue::{Asker, MAX_WAITING};
 use imbl::OrdMap;
 
 use super::GroupsOutput;
-use super::admission::Inquiry;
+use super::admission::StatusRequest;
 use super::channel::{
     self, BatchMessage, BatchOutcome, ChannelMessage as _, HeldWatches, Incoming, Lane, Query,
     ReadOutput, Readers, Reads, Request, Response, Status, VoterChoice, Voters, WriteOutput,
@@ -58,14 +58,14 @@ enum Confirmation {
 }
 
 /// The other parts of the group.
-pub(super) struct Place<'a> {
+pub(super) struct GroupParts<'a> {
     pub(super) group: GroupId,
     pub(super) members: &'a OrdMap<NodeId, VotingStatus>,
     pub(super) replica: &'a mut LentReplica,
     pub(super) outputs: &'a mut VecDeque<GroupsOutput>,
 }
 
-impl Place<'_> {
+impl GroupParts<'_> {
     /// Whether this node can decide requests: it has a replica that hears the leader, and is not
     /// stalled. Otherwise, it asks another voter.
     fn can_decide(&self, ctx: &Context<'_>) -> bool {
@@ -166,43 +166,45 @@ impl Requests {
         &mut self,
         from: NodeId,
         message: Incoming,
-        place: &mut Place<'_>,
+        parts: &mut GroupParts<'_>,
         ctx: &mut Context<'_>,
     ) -> Result<Option<BatchMessage>, &'static str> {
         match message {
             Incoming::Request(id, Request::AboutBatch(content))
-                if id.node == from || place.is_in_group(from) =>
+                if id.node == from || parts.is_in_group(from) =>
             {
-                place.replica.push(ReplicaInput::Inquiry(Inquiry {
-                    from,
-                    id: ProposalId {
-                        counter: content.number,
-                        ..id
-                    },
-                    content,
-                }));
+                parts
+                    .replica
+                    .push(ReplicaInput::StatusRequest(StatusRequest {
+                        from,
+                        id: ProposalId {
+                            counter: content.number,
+                            ..id
+                        },
+                        content,
+                    }));
             }
             Incoming::Request(id, _) | Incoming::Replica(GroupMessage::Query { id, .. })
                 if id.node != from =>
             {
                 return Err("a query in the name of another node");
             }
-            Incoming::Request(id, request) => self.handle_request(id, request, place, ctx),
+            Incoming::Request(id, request) => self.handle_request(id, request, parts, ctx),
             Incoming::Response(id, response) if is_own(id, ctx) => {
-                self.handle_response(from, id, response, place, ctx)
+                self.handle_response(from, id, response, parts, ctx)
             }
             Incoming::Response(id, response @ Response::BatchStatus { .. })
-                if id.node != ctx.node && place.replica.status.is_voter_or_learner =>
+                if id.node != ctx.node && parts.replica.status.is_voter_or_learner =>
             {
-                response.send(place.group, id, id.node, ctx);
+                response.send(parts.group, id, id.node, ctx);
             }
             Incoming::Response(..) => {}
             Incoming::Interest(interest) => {
-                _ = place
+                _ = parts
                     .replica
                     .push(ReplicaInput::Interest { from, interest })
             }
-            Incoming::Peer(message) => _ = place.replica.push(ReplicaInput::Peer { from, message }),
+            Incoming::Peer(message) => _ = parts.replica.push(ReplicaInput::Peer { from, message }),
             Incoming::Replica(GroupMessage::Query {
                 id,
                 query,
@@ -214,25 +216,25 @@ impl Requests {
                         request: query,
                         is_linearizable,
                     },
-                    place,
+                    parts,
                     ctx,
                 );
             }
             Incoming::Replica(GroupMessage::Answer { id, answer }) => {
-                self.on_answer(from, id, answer, place, ctx)
+                self.on_answer(from, id, answer, parts, ctx)
             }
             Incoming::Replica(GroupMessage::Outcome { id, outcome }) if id.node == ctx.node => {
-                self.on_outcome(from, id, outcome, place, ctx)
+                self.on_outcome(from, id, outcome, parts, ctx)
             }
             Incoming::Replica(GroupMessage::ReadIndexResponse { id, index, .. })
                 if id.node == ctx.node && self.confirmations.has_asked_others(id) =>
             {
-                self.on_read_index(id, index, place, ctx);
+                self.on_read_index(id, index, parts, ctx);
             }
             Incoming::Replica(GroupMessage::Forward(proposal))
-                if place.replica.status.node.is_none() =>
+                if parts.replica.status.node.is_none() =>
             {
-                place.send(
+                parts.send(
                     proposal.id.node,
                     GroupMessage::Outcome {
                         id: proposal.id,
@@ -250,7 +252,7 @@ impl Requests {
         &mut self,
         id: ProposalId,
         request: Request,
-        place: &mut Place<'_>,
+        parts: &mut GroupParts<'_>,
         ctx: &mut Context<'_>,
     ) {
         let now = ctx.now.time;
@@ -258,36 +260,36 @@ impl Requests {
             Request::Queries(mut queries) => {
                 if queries
                     .iter()
-                    .any(|(_, query)| channel::is_about_line(place.group, query))
-                    && place.leader(ctx) != Some(ctx.node)
+                    .any(|(_, query)| channel::is_about_wait_queue(parts.group, query))
+                    && parts.leader(ctx) != Some(ctx.node)
                 {
                     // This voter serves them all the same, because their node may not reach the
                     // leader.
-                    Response::Leader(place.leader(ctx)).send(place.group, id, id.node, ctx);
+                    Response::Leader(parts.leader(ctx)).send(parts.group, id, id.node, ctx);
                 }
-                self.readers.open(place.group, id, &mut queries, ctx);
+                self.readers.open(parts.group, id, &mut queries, ctx);
                 for (counter, query) in queries {
-                    self.ask(Asker::Node(ProposalId { counter, ..id }), query, place, ctx);
+                    self.ask(Asker::Node(ProposalId { counter, ..id }), query, parts, ctx);
                 }
             }
             Request::AboutQueries { numbers, lane } => {
                 // No status may overtake an answer that is ready.
-                self.readers.flush(place.group, ctx);
+                self.readers.flush(parts.group, ctx);
                 // Otherwise, the reader would take a slow query to each voter.
-                if let Some(ticked_at) = place.replica.status.program_ticked_at {
+                if let Some(ticked_at) = parts.replica.status.program_ticked_at {
                     self.readers.on_progress(ticked_at);
                 }
                 let statuses = self.readers.statuses(
                     id,
                     numbers,
-                    place.replica.status.time_without_leader(now),
+                    parts.replica.status.time_without_leader(now),
                     now,
                 );
-                Response::QueryStatuses { statuses, lane }.send(place.group, id, id.node, ctx);
+                Response::QueryStatuses { statuses, lane }.send(parts.group, id, id.node, ctx);
             }
-            Request::Watch { number, query } => self.start_watch(id, number, query, place, ctx),
+            Request::Watch { number, query } => self.start_watch(id, number, query, parts, ctx),
             Request::EndWatch(counter) => self.watches.end(ProposalId { counter, ..id }),
-            Request::Receipt(bytes) => self.readers.on_receipt(id, bytes, now),
+            Request::Receipt(bytes) => self.readers.on_ack(id, bytes, now),
             Request::Batch { .. } | Request::Compressed { .. } | Request::AboutBatch(_) => {
                 debug_assert!(false, "these are for the replica")
             }
@@ -299,7 +301,7 @@ impl Requests {
         reader: ProposalId,
         number: u64,
         query: GroupRequest,
-        place: &mut Place<'_>,
+        parts: &mut GroupParts<'_>,
         ctx: &mut Context<'_>,
     ) {
         let id = ProposalId {
@@ -313,7 +315,7 @@ impl Requests {
                 is_linearizable: false,
             },
         )];
-        self.readers.open(place.group, reader, &mut opened, ctx);
+        self.readers.open(parts.group, reader, &mut opened, ctx);
         let is_held = !opened.is_empty() && self.watches.hold(id, query.clone(), ctx.now.time);
         let status = if is_held {
             Status::Working {
@@ -326,9 +328,9 @@ impl Requests {
             statuses: vec![(number, status)],
             lane: Lane::Fast,
         }
-        .send(place.group, id, id.node, ctx);
+        .send(parts.group, id, id.node, ctx);
         if !opened.is_empty() {
-            self.ask_replica(Asker::Node(id), query, place, ctx);
+            self.ask_replica(Asker::Node(id), query, parts, ctx);
         }
     }
 
@@ -336,15 +338,15 @@ impl Requests {
         &mut self,
         id: ProposalId,
         answer: Option<Bytes>,
-        place: &mut Place<'_>,
+        parts: &mut GroupParts<'_>,
         ctx: &mut Context<'_>,
     ) {
         // A voter that is cut off would never have news.
-        let answer = answer.filter(|_| place.can_decide(ctx));
+        let answer = answer.filter(|_| parts.can_decide(ctx));
         self.readers.keep(id, ctx.now.time);
         match self.watches.on_answer(id, answer.as_deref(), ctx) {
-            Some(next) => self.ask_replica(Asker::Node(id), next, place, ctx),
-            None => self.answer(Asker::Node(id), answer, place, ctx),
+            Some(next) => self.ask_replica(Asker::Node(id), next, parts, ctx),
+            None => self.answer(Asker::Node(id), answer, parts, ctx),
         }
     }
 
@@ -353,14 +355,14 @@ impl Requests {
         from: NodeId,
         id: ProposalId,
         response: Response,
-        place: &Place<'_>,
+        parts: &GroupParts<'_>,
         ctx: &mut Context<'_>,
     ) {
-        let mut voters = place.voters(&mut self.choice, ctx);
+        let mut voters = parts.voters(&mut self.choice, ctx);
         match response {
             Response::Answers { answers, receipt } => {
                 if let Some(bytes) = receipt {
-                    Request::Receipt(bytes).send(place.group, id, from, ctx);
+                    Request::Receipt(bytes).send(parts.group, id, from, ctx);
                 }
                 for (number, answer) in answers {
                     self.reads.on_answer(from, number, answer, &mut voters, ctx);
@@ -389,7 +391,7 @@ impl Requests {
         from: NodeId,
         id: ProposalId,
         outcome: BatchOutcome,
-        place: &Place<'_>,
+        parts: &GroupParts<'_>,
         ctx: &mut Context<'_>,
     ) {
         if is_own(id, ctx) {
@@ -397,19 +399,19 @@ impl Requests {
                 from,
                 id.counter,
                 outcome,
-                &mut place.voters(&mut self.choice, ctx),
+                &mut parts.voters(&mut self.choice, ctx),
                 ctx,
             );
         }
     }
 
-    /// Handles the response of the own replica to an inquiry.
+    /// Handles the response of the own replica to a status request.
     pub(super) fn on_own_status(
         &mut self,
         number: u64,
         status: Status,
         lane: Lane,
-        place: &Place<'_>,
+        parts: &GroupParts<'_>,
         ctx: &mut Context<'_>,
     ) {
         self.writes.on_status(
@@ -417,7 +419,7 @@ impl Requests {
             number,
             status,
             lane,
-            &place.voters(&mut self.choice, ctx),
+            &parts.voters(&mut self.choice, ctx),
             ctx,
         );
     }
@@ -427,7 +429,7 @@ impl Requests {
         from: NodeId,
         id: ProposalId,
         answer: Option<Bytes>,
-        place: &Place<'_>,
+        parts: &GroupParts<'_>,
         ctx: &mut Context<'_>,
     ) {
         if is_own(id, ctx) {
@@ -435,28 +437,28 @@ impl Requests {
                 from,
                 id.counter,
                 answer,
-                &mut place.voters(&mut self.choice, ctx),
+                &mut parts.voters(&mut self.choice, ctx),
                 ctx,
             );
         }
     }
 
-    pub(super) fn on_leader_elected(&mut self, place: &Place<'_>, ctx: &mut Context<'_>) {
+    pub(super) fn on_leader_elected(&mut self, parts: &GroupParts<'_>, ctx: &mut Context<'_>) {
         self.confirmations.on_leader_elected(ctx.now.time);
         self.writes
-            .on_leader_elected(&place.voters(&mut self.choice, ctx), ctx);
+            .on_leader_elected(&parts.voters(&mut self.choice, ctx), ctx);
     }
 
     /// Starts a linearizable read, which needs a copy of the data on this node.
     pub(super) fn read(
         &mut self,
         request: RequestId,
-        place: &mut Place<'_>,
+        parts: &mut GroupParts<'_>,
         ctx: &mut Context<'_>,
     ) {
-        match place.replica.status.position {
+        match parts.replica.status.position {
             Some(_) => self.confirmations.read(Confirmation::Driver(request), ctx),
-            None => place.outputs.push_back(GroupsOutput::Read {
+            None => parts.outputs.push_back(GroupsOutput::Read {
                 request,
                 is_confirmed: false,
             }),
@@ -468,21 +470,21 @@ impl Requests {
         &mut self,
         request: RequestId,
         query: Query,
-        place: &mut Place<'_>,
+        parts: &mut GroupParts<'_>,
         ctx: &mut Context<'_>,
     ) {
-        if channel::is_about_line(place.group, &query)
-            && place.can_decide(ctx)
-            && place.leader(ctx) != Some(ctx.node)
+        if channel::is_about_wait_queue(parts.group, &query)
+            && parts.can_decide(ctx)
+            && parts.leader(ctx) != Some(ctx.node)
         {
             self.reads.ask(request, query, None, ctx.now.time);
-        } else if place.can_decide(ctx) {
-            self.ask(Asker::Driver(request), query, place, ctx);
+        } else if parts.can_decide(ctx) {
+            self.ask(Asker::Driver(request), query, parts, ctx);
         } else if self.is_alone
             && !query.is_linearizable
-            && place.replica.status.is_voter_or_learner
+            && parts.replica.status.is_voter_or_learner
         {
-            self.ask(Asker::Driver(request), query, place, ctx);
+            self.ask(Asker::Driver(request), query, parts, ctx);
             if !std::mem::replace(&mut self.is_probing, true) {
                 self.confirmations.read(Confirmation::Probe, ctx);
             }
@@ -512,49 +514,55 @@ impl Requests {
     }
 
     /// Answers a query from the data of this node.
-    fn ask(&mut self, asker: Asker, query: Query, place: &mut Place<'_>, ctx: &mut Context<'_>) {
-        if query.is_linearizable && !(place.can_decide(ctx) && self.unconfirmed.len() < MAX_WAITING)
+    fn ask(
+        &mut self,
+        requester: Asker,
+        query: Query,
+        parts: &mut GroupParts<'_>,
+        ctx: &mut Context<'_>,
+    ) {
+        if query.is_linearizable && !(parts.can_decide(ctx) && self.unconfirmed.len() < MAX_WAITING)
         {
-            self.answer(asker, None, place, ctx);
+            self.answer(requester, None, parts, ctx);
         } else if query.is_linearizable && !ctx.settings.has_bug(InjectedBug::UnconfirmedAnswer) {
-            self.unconfirmed.push((asker, query.request));
+            self.unconfirmed.push((requester, query.request));
         } else {
-            self.ask_replica(asker, query.request, place, ctx);
+            self.ask_replica(requester, query.request, parts, ctx);
         }
     }
 
     fn ask_replica(
         &mut self,
-        asker: Asker,
+        requester: Asker,
         query: GroupRequest,
-        place: &mut Place<'_>,
+        parts: &mut GroupParts<'_>,
         ctx: &mut Context<'_>,
     ) {
-        if !(place.replica.status.is_voter_or_learner
-            && place.replica.push(ReplicaInput::Query { asker, query }))
+        if !(parts.replica.status.is_voter_or_learner
+            && parts.replica.push(ReplicaInput::Query { requester, query }))
         {
-            self.answer(asker, None, place, ctx);
+            self.answer(requester, None, parts, ctx);
         }
     }
 
     /// Passes an answer of this node to the origin of the query.
     pub(super) fn answer(
         &mut self,
-        asker: Asker,
+        requester: Asker,
         answer: Option<Bytes>,
-        place: &mut Place<'_>,
+        parts: &mut GroupParts<'_>,
         ctx: &mut Context<'_>,
     ) {
-        match asker {
-            Asker::Driver(request) => place
+        match requester {
+            Asker::Driver(request) => parts
                 .outputs
                 .push_back(GroupsOutput::Answer { request, answer }),
             Asker::Node(id) if self.watches.contains(id) => {
-                self.answer_watch(id, answer, place, ctx)
+                self.answer_watch(id, answer, parts, ctx)
             }
             Asker::Node(id) => {
                 if let Err(answer) = self.readers.answer(id, answer, ctx.now.time) {
-                    place.send(id.node, GroupMessage::Answer { id, answer }, ctx);
+                    parts.send(id.node, GroupMessage::Answer { id, answer }, ctx);
                 }
             }
         }
@@ -565,11 +573,11 @@ impl Requests {
         &mut self,
         id: ProposalId,
         index: Option<Index>,
-        place: &mut Place<'_>,
+        parts: &mut GroupParts<'_>,
         ctx: &mut Context<'_>,
     ) {
         if let Some(given_up) = self.confirmations.on_read_index(id, index, false, ctx) {
-            self.on_confirmation(given_up, false, place, ctx);
+            self.on_confirmation(given_up, false, parts, ctx);
         }
     }
 
@@ -577,11 +585,11 @@ impl Requests {
         &mut self,
         purpose: Confirmation,
         is_confirmed: bool,
-        place: &mut Place<'_>,
+        parts: &mut GroupParts<'_>,
         ctx: &mut Context<'_>,
     ) {
         match purpose {
-            Confirmation::Driver(request) => place.outputs.push_back(GroupsOutput::Read {
+            Confirmation::Driver(request) => parts.outputs.push_back(GroupsOutput::Read {
                 request,
                 is_confirmed,
             }),
@@ -590,7 +598,7 @@ impl Requests {
             // here, or on the leader.
             Confirmation::Queries
                 if !is_confirmed
-                    && place.runs_program(ctx)
+                    && parts.runs_program(ctx)
                     && self
                         .confirming_since
                         .is_some_and(|since| ctx.now.time.since(since) < MAX_JOB_TIME) =>
@@ -599,21 +607,21 @@ impl Requests {
             }
             Confirmation::Queries => {
                 self.confirming_since = None;
-                let is_only_behind = place.can_decide(ctx)
-                    && place
+                let is_only_behind = parts.can_decide(ctx)
+                    && parts
                         .replica
                         .status
                         .leader
                         .is_some_and(|leader| leader != ctx.node);
-                for (asker, query) in std::mem::take(&mut self.confirming) {
-                    match asker {
-                        asker if is_confirmed => self.ask_replica(asker, query, place, ctx),
+                for (requester, query) in std::mem::take(&mut self.confirming) {
+                    match requester {
+                        requester if is_confirmed => self.ask_replica(requester, query, parts, ctx),
                         // The group has a quorum, but its entries reach this node slowly. Or this
                         // node was paused, and does not know.
                         Asker::Driver(request) if is_only_behind || ctx.is_late() => {
                             self.ask_others(request, query, ctx)
                         }
-                        asker => self.answer(asker, None, place, ctx),
+                        requester => self.answer(requester, None, parts, ctx),
                     }
                 }
             }
@@ -624,10 +632,10 @@ impl Requests {
     /// any.
     pub(super) fn finish_confirmations(
         &mut self,
-        place: &mut Place<'_>,
+        parts: &mut GroupParts<'_>,
         ctx: &mut Context<'_>,
     ) -> bool {
-        let finished = place
+        let finished = parts
             .replica
             .status
             .position
@@ -635,75 +643,77 @@ impl Requests {
             .unwrap_or_default();
         let has_any = !finished.is_empty();
         for purpose in finished {
-            self.on_confirmation(purpose, true, place, ctx);
+            self.on_confirmation(purpose, true, parts, ctx);
         }
         has_any
     }
 
     /// Sends what is due, to other nodes and to the replica.
-    pub(super) fn send_due(&mut self, place: &mut Place<'_>, ctx: &mut Context<'_>) {
-        if place.replica.status.is_stalled || !place.replica.status.is_voter_or_learner {
-            self.pass_queries_on(place, ctx);
+    pub(super) fn send_due(&mut self, parts: &mut GroupParts<'_>, ctx: &mut Context<'_>) {
+        if parts.replica.status.is_stalled || !parts.replica.status.is_voter_or_learner {
+            self.pass_queries_on(parts, ctx);
         }
-        let mut voters = place.voters(&mut self.choice, ctx);
+        let mut voters = parts.voters(&mut self.choice, ctx);
         self.writes.poll(&mut voters, ctx);
         self.reads.poll(&mut voters, ctx);
-        self.route_outputs(place, ctx);
+        self.route_outputs(parts, ctx);
         self.readers.expire(ctx);
         for (id, query) in self.readers.take_turns() {
-            self.ask_replica(Asker::Node(id), query, place, ctx);
+            self.ask_replica(Asker::Node(id), query, parts, ctx);
         }
-        self.readers.flush(place.group, ctx);
-        self.watches.send_reminders(place.group, ctx);
-        self.send_confirmations(place, ctx);
+        self.readers.flush(parts.group, ctx);
+        self.watches.send_reminders(parts.group, ctx);
+        self.send_confirmations(parts, ctx);
     }
 
     /// Leaves the linearizable queries to other voters, because this replica is stalled or has
     /// stopped.
-    fn pass_queries_on(&mut self, place: &mut Place<'_>, ctx: &mut Context<'_>) {
+    fn pass_queries_on(&mut self, parts: &mut GroupParts<'_>, ctx: &mut Context<'_>) {
         let mut waiting = std::mem::take(&mut self.confirming);
         waiting.append(&mut self.unconfirmed);
-        for (asker, query) in waiting {
-            match asker {
+        for (requester, query) in waiting {
+            match requester {
                 Asker::Driver(request) => self.ask_others(request, query, ctx),
-                Asker::Node(_) => self.answer(asker, None, place, ctx),
+                Asker::Node(_) => self.answer(requester, None, parts, ctx),
             }
         }
     }
 
-    fn route_outputs(&mut self, place: &mut Place<'_>, ctx: &mut Context<'_>) {
+    fn route_outputs(&mut self, parts: &mut GroupParts<'_>, ctx: &mut Context<'_>) {
         while let Some(output) = self.writes.poll_output() {
             match output {
-                WriteOutput::Outcome { request, outcome } => place
+                WriteOutput::Outcome { request, outcome } => parts
                     .outputs
                     .push_back(GroupsOutput::Outcome { request, outcome }),
                 WriteOutput::Propose(proposal) => {
-                    _ = place.replica.push(ReplicaInput::Propose(proposal))
+                    _ = parts.replica.push(ReplicaInput::Propose(proposal))
                 }
-                WriteOutput::Inquire(id, content) => {
-                    _ = place.replica.push(ReplicaInput::Inquiry(Inquiry {
-                        from: ctx.node,
-                        id,
-                        content,
-                    }))
+                WriteOutput::RequestStatus(id, content) => {
+                    _ = parts
+                        .replica
+                        .push(ReplicaInput::StatusRequest(StatusRequest {
+                            from: ctx.node,
+                            id,
+                            content,
+                        }))
                 }
             }
         }
         while let Some(output) = self.reads.poll_output() {
             match output {
                 ReadOutput::Answer { request, answer } => {
-                    place.outputs.push_back(GroupsOutput::Answer {
+                    parts.outputs.push_back(GroupsOutput::Answer {
                         request,
                         answer: Some(answer),
                     })
                 }
-                ReadOutput::Ask(id, query) => self.ask(Asker::Node(id), query, place, ctx),
+                ReadOutput::Ask(id, query) => self.ask(Asker::Node(id), query, parts, ctx),
                 ReadOutput::Expired { request, query } => {
                     self.is_alone = true;
                     match query.is_linearizable {
-                        true => self.answer(Asker::Driver(request), None, place, ctx),
+                        true => self.answer(Asker::Driver(request), None, parts, ctx),
                         false => {
-                            self.ask_replica(Asker::Driver(request), query.request, place, ctx)
+                            self.ask_replica(Asker::Driver(request), query.request, parts, ctx)
                         }
                     }
                 }
@@ -711,16 +721,16 @@ impl Requests {
         }
     }
 
-    fn send_confirmations(&mut self, place: &mut Place<'_>, ctx: &mut Context<'_>) {
+    fn send_confirmations(&mut self, parts: &mut GroupParts<'_>, ctx: &mut Context<'_>) {
         if self.confirming_since.is_none() && !self.unconfirmed.is_empty() {
             self.confirming = std::mem::take(&mut self.unconfirmed);
             self.confirming_since = Some(ctx.now.time);
             self.confirmations.read(Confirmation::Queries, ctx);
         }
         let own = ctx.node;
-        let is_voter = place.replica.status.is_voter_or_learner;
-        let can_decide = place.can_decide(ctx);
-        let members = place.members;
+        let is_voter = parts.replica.status.is_voter_or_learner;
+        let can_decide = parts.can_decide(ctx);
+        let members = parts.members;
         let voters = |is_unanswered: bool| {
             let voters: Vec<NodeId> = members
                 .keys()
@@ -734,31 +744,31 @@ impl Requests {
             self.confirmations.next_request(voters, ctx)
         {
             match target {
-                RequestTarget::OwnVoter => _ = place.replica.push(ReplicaInput::ReadIndex(id)),
+                RequestTarget::OwnVoter => _ = parts.replica.push(ReplicaInput::ReadIndex(id)),
                 RequestTarget::Voter(voter) => {
-                    place.send(voter, GroupMessage::ReadIndex { id }, ctx)
+                    parts.send(voter, GroupMessage::ReadIndex { id }, ctx)
                 }
             }
         }
     }
 
     /// Gives up the confirmations whose timeout is over at this time.
-    pub(super) fn expire(&mut self, time: Time, place: &mut Place<'_>, ctx: &mut Context<'_>) {
+    pub(super) fn expire(&mut self, time: Time, parts: &mut GroupParts<'_>, ctx: &mut Context<'_>) {
         for purpose in self.confirmations.take_expired(time).1 {
-            self.on_confirmation(purpose, false, place, ctx);
+            self.on_confirmation(purpose, false, parts, ctx);
         }
     }
 
     /// Gives up all requests. The replica has stopped.
-    pub(super) fn give_up(&mut self, place: &mut Place<'_>, ctx: &mut Context<'_>) {
-        self.expire(ctx.now.time + channel::MAX_REQUEST_TIME, place, ctx);
-        for (asker, _) in std::mem::take(&mut self.unconfirmed) {
-            self.answer(asker, None, place, ctx);
+    pub(super) fn give_up(&mut self, parts: &mut GroupParts<'_>, ctx: &mut Context<'_>) {
+        self.expire(ctx.now.time + channel::MAX_REQUEST_TIME, parts, ctx);
+        for (requester, _) in std::mem::take(&mut self.unconfirmed) {
+            self.answer(requester, None, parts, ctx);
         }
         self.writes.give_up();
         self.reads.give_up(ctx.now.time);
-        self.route_outputs(place, ctx);
-        self.readers.flush(place.group, ctx);
+        self.route_outputs(parts, ctx);
+        self.readers.flush(parts.group, ctx);
     }
 }
 

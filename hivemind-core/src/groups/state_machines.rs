@@ -129,9 +129,9 @@ impl Groups {
         }
     }
 
-    /// Whether the disk has room for another log of this size. A write without room would stop all
-    /// groups of this node.
-    pub(crate) fn has_room_for_log(&self, bytes: usize) -> bool {
+    /// Whether the disk has free space for another log of this size. A write without free space
+    /// would stop all groups of this node.
+    pub(crate) fn has_space_for_log(&self, bytes: usize) -> bool {
         let disk = self
             .environment
             .files
@@ -142,10 +142,10 @@ impl Groups {
     }
 
     /// The same for the log of a running group.
-    pub(crate) fn has_room_to_move(&self, id: GroupId) -> bool {
+    pub(crate) fn has_space_to_move(&self, id: GroupId) -> bool {
         self.groups
             .get(&id)
-            .is_some_and(|group| self.has_room_for_log(group.replica.status.state_bytes))
+            .is_some_and(|group| self.has_space_for_log(group.replica.status.state_bytes))
     }
 
     /// Removes a fixed group, and returns its log if it was running. The group stays if its log

@@ -94,7 +94,7 @@ impl Versions {
     }
 
     /// Call this after each input, before the leader admits commands.
-    pub(super) fn tend<D: ReplicatedData>(
+    pub(super) fn poll<D: ReplicatedData>(
         &mut self,
         id: GroupId,
         group: &mut Group<D>,

@@ -65,7 +65,7 @@ pub trait Workers: Send + Sync {
 }
 
 /// What all tasks of a machine share.
-pub(crate) struct Workplace {
+pub(crate) struct WorkerContext {
     pub(crate) workers: Arc<dyn Workers>,
     pub(crate) settings: Settings,
     pub(crate) keys: Arc<dyn Keys>,
@@ -73,7 +73,7 @@ pub(crate) struct Workplace {
 
 /// What a task takes along from the machine's [`Context`].
 struct TaskStart {
-    shared: Arc<Workplace>,
+    shared: Arc<WorkerContext>,
     now: Now,
     node: NodeId,
     boot: BootNonce,
@@ -132,9 +132,9 @@ impl Task {
             .inputs
             .pop_front_if(|input| may_use_data || !input.uses_data())
         {
-            let asker = input.asker();
+            let requester = input.requester();
             if self.guard(|replica| replica.handle(input, ctx)).is_none() {
-                self.replica.give_up(asker);
+                self.replica.give_up(requester);
             }
         }
         self.guard(|replica| replica.process(may_use_data, ctx))
@@ -163,7 +163,7 @@ pub(super) struct LentReplica {
     /// Whether a job has ended since then.
     has_job_ended: Arc<AtomicBool>,
     /// `None`: the machine does all work itself.
-    pub(super) workplace: Option<Arc<Workplace>>,
+    pub(super) worker_context: Option<Arc<WorkerContext>>,
     waiting: VecDeque<ReplicaInput>,
     waiting_bytes: usize,
     pub(super) status: ReplicaStatus,
@@ -190,7 +190,7 @@ impl LentReplica {
             is_lent: false,
             is_done: false,
             has_job_ended: Arc::default(),
-            workplace: None,
+            worker_context: None,
             waiting: VecDeque::new(),
             waiting_bytes: 0,
             access_rules: AccessRules::default(),
@@ -200,7 +200,7 @@ impl LentReplica {
 
     fn task(&self) -> &Task {
         self.task.get_or_init(|| {
-            self.workplace
+            self.worker_context
                 .as_ref()
                 .expect("only a worker takes the task")
                 .workers
@@ -234,7 +234,7 @@ impl LentReplica {
         task.replica.stop();
         waiting
             .iter()
-            .for_each(|input| task.replica.give_up(input.asker()));
+            .for_each(|input| task.replica.give_up(input.requester()));
         task.out = Outbox::default();
         task.timers = Timers::with_transmit_queue();
         self.status = self.wait().status();
@@ -259,13 +259,13 @@ impl LentReplica {
     }
 
     pub(super) fn start_job(&mut self, job: Job) {
-        let Some(workplace) = &self.workplace else {
+        let Some(worker_context) = &self.worker_context else {
             job(&|_| ());
             self.is_done = false;
             return;
         };
         let group = self.group;
-        let workers = Arc::downgrade(&workplace.workers);
+        let workers = Arc::downgrade(&worker_context.workers);
         let has_ended = Arc::clone(&self.has_job_ended);
         let run = move || {
             job(&|snapshot| {
@@ -276,7 +276,7 @@ impl LentReplica {
             });
             has_ended.store(true, Ordering::Release);
         };
-        workplace.workers.start_job(group, Box::new(run));
+        worker_context.workers.start_job(group, Box::new(run));
     }
 
     /// Whether a worker or a job has finished, and its results wait for [`LentReplica::process`].
@@ -291,9 +291,9 @@ impl LentReplica {
     fn has_returned(&self) -> bool {
         self.is_lent
             && self
-                .workplace
+                .worker_context
                 .as_ref()
-                .is_some_and(|workplace| workplace.workers.has_finished(self.group))
+                .is_some_and(|worker_context| worker_context.workers.has_finished(self.group))
     }
 
     /// Whether a further [`LentReplica::process`] at the same time could do anything.
@@ -321,20 +321,20 @@ impl LentReplica {
             .set_conditions(&self.access_rules, self.is_disk_full);
         std::mem::swap(&mut task.inputs, &mut self.waiting);
         self.waiting_bytes = 0;
-        let workplace = self
-            .workplace
+        let worker_context = self
+            .worker_context
             .as_ref()
             .filter(|_| self.status.node.is_some());
         // After a panic, only the queries that wait need an answer.
-        let is_done =
-            task.work(workplace.is_none(), ctx) || (task.panic.is_some() && task.work(true, ctx));
+        let is_done = task.work(worker_context.is_none(), ctx)
+            || (task.panic.is_some() && task.work(true, ctx));
         self.is_done = is_done;
         self.status = task.replica.status();
         let outputs = task.replica.take_outputs();
-        match workplace.filter(|_| !is_done) {
-            Some(workplace) => {
+        match worker_context.filter(|_| !is_done) {
+            Some(worker_context) => {
                 task.start = Some(TaskStart {
-                    shared: Arc::clone(workplace),
+                    shared: Arc::clone(worker_context),
                     now: ctx.now,
                     node: ctx.node,
                     boot: ctx.boot,
@@ -343,7 +343,7 @@ impl LentReplica {
                 task.timers.links = ctx.timers.links.clone();
                 task.timers.tick_origin = ctx.timers.tick_origin;
                 self.is_lent = true;
-                workplace.workers.start(task);
+                worker_context.workers.start(task);
             }
             None => self.task = task.into(),
         }

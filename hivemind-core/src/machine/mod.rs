@@ -128,7 +128,7 @@ use crate::context::{DropReason, Outbox};
 use crate::control::{ControlPlane, FeatureRollout};
 use crate::copies::RegionCopies;
 use crate::events::EventLog;
-use crate::groups::{Call, GroupStatus, Groups, ReplicatedData, Workplace};
+use crate::groups::{Call, GroupStatus, Groups, ReplicatedData, WorkerContext};
 use crate::ids::{BootNonce, GroupId, NodeId, Position, PublicKey, SectionKind};
 use crate::injected_bug::InjectedBug;
 use crate::keys::Keys;
@@ -323,7 +323,7 @@ impl Machine {
             }
             MachineInput::SeedsChanged { addresses } => self.admission.set_seeds(addresses),
             MachineInput::Registered { hosts } => self.views.set_registered(hosts),
-            MachineInput::PortsTried(trials) => self.views.set_port_trials(trials, &self.settings),
+            MachineInput::PortsTried(probes) => self.views.set_port_probes(probes, &self.settings),
             MachineInput::Publish { request, sections } => {
                 let outcome = publish_requests::publish(
                     &sections,
@@ -359,7 +359,7 @@ impl Machine {
             } => {
                 let call = Call {
                     request,
-                    is_patient: false,
+                    has_extended_timeout: false,
                 };
                 self.groups.propose(call, group, command, &context!(self));
             }
@@ -370,7 +370,7 @@ impl Machine {
             } => {
                 let call = Call {
                     request,
-                    is_patient: true,
+                    has_extended_timeout: true,
                 };
                 self.groups.propose(call, group, command, &context!(self));
             }
@@ -415,7 +415,7 @@ impl Machine {
             }
             MachineInput::Output { request, chunk } => {
                 self.runs
-                    .questions
+                    .requests
                     .respond(request, chunk, &mut context!(self))
             }
             MachineInput::TasksFinished => {
@@ -480,7 +480,7 @@ impl Machine {
     /// encode their snapshots. Otherwise, the machine does that itself, and detects no failures
     /// meanwhile. Call this before the first input.
     pub fn use_workers(&mut self, workers: Arc<dyn Workers>) {
-        self.groups.set_workplace(Workplace {
+        self.groups.set_worker_context(WorkerContext {
             workers,
             settings: self.settings.clone(),
             keys: Arc::clone(&self.keys),
@@ -552,7 +552,7 @@ impl Machine {
         self.roles.statuses()
     }
 
-    /// Answers questions of operators.
+    /// Answers requests of operators.
     pub fn queries(&self) -> Queries<'_> {
         Queries {
             control: self.control.as_deref(),
@@ -742,7 +742,7 @@ impl Machine {
             Timer::Roles => self.update_roles(),
             Timer::RunSteps => self.dispatch_runs(),
             Timer::RunReports => self.runs.relay.flush(&mut context!(self)),
-            Timer::RunQuestion { number } => self.expire_question(number),
+            Timer::RunQuestion { number } => self.expire_run_request(number),
         }
     }
 

@@ -59,15 +59,15 @@ impl ViewBuilder {
         }
     }
 
-    pub(super) fn set_port_trials(&mut self, trials: Arc<PortTrials>, settings: &Settings) {
+    pub(super) fn set_port_probes(&mut self, probes: Arc<PortTrials>, settings: &Settings) {
         if let Some(view) = &self.current
             && !settings.has_bug(InjectedBug::PortResultsIgnored)
         {
             self.changed
                 .reachability
-                .extend(trials.changed_hosts(self.port_trials.as_deref(), view));
+                .extend(probes.changed_hosts(self.port_trials.as_deref(), view));
         }
-        self.port_trials = Some(trials);
+        self.port_trials = Some(probes);
     }
 
     pub(super) fn set_nearest_sites(&mut self, sites: Arc<[Option<SiteName>]>) {

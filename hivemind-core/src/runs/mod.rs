@@ -20,7 +20,7 @@
 //! | `rollout_turns` | voters | orders the rollouts of a service, and their hosts |
 //! | `departures` | voters | ends the runs of ephemeral hosts that are gone |
 //! | `relay` | all members | passes steps to neighbors and to the driver, and reports back to the voter |
-//! | `questions` | all members | asks voters for the admitted hosts, and through them for output |
+//! | `requests` | all members | asks voters for the admitted hosts, and through them for output |
 //! | `executor` | outside the machine | decides on a host what starts. The package runs it in a service of its own |
 
 mod allow_list;
@@ -28,8 +28,8 @@ mod departures;
 mod dispatcher;
 mod executor;
 mod journal;
-mod questions;
 mod relay;
+mod requests;
 mod rollout_turns;
 #[cfg(test)]
 mod tests;
@@ -40,9 +40,9 @@ pub(crate) use departures::VacatedNames;
 pub(crate) use dispatcher::Dispatcher;
 pub use executor::{Executor, ExecutorOutput};
 pub use journal::{DamagedJournal, Journal};
-pub use questions::OutputRequest;
-pub(crate) use questions::{Questions, answer_question, send_response};
 pub(crate) use relay::Relay;
+pub use requests::OutputRequest;
+pub(crate) use requests::{RunRequests, answer_request, send_response};
 pub(crate) use voter_view::VoterView;
 
 /// The parts of this subsystem that run inside the machine. They share no state.
@@ -50,5 +50,5 @@ pub(crate) use voter_view::VoterView;
 pub(crate) struct Runs {
     pub(crate) dispatcher: Dispatcher,
     pub(crate) relay: Relay,
-    pub(crate) questions: Questions,
+    pub(crate) requests: RunRequests,
 }

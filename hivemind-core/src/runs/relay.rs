@@ -165,12 +165,12 @@ impl Relay {
         let is_valid = |signed: &SignedReport| {
             signed.target == from && signed.report.progress.is_within_limits()
         };
-        let room = MAX_SHARE - batch.iter().filter(|signed| signed.target == from).count();
+        let capacity = MAX_SHARE - batch.iter().filter(|signed| signed.target == from).count();
         batch.extend(
             reports
                 .into_iter()
                 .filter(is_valid)
-                .take(room.min(MAX_BATCH - batch.len())),
+                .take(capacity.min(MAX_BATCH - batch.len())),
         );
     }
 

@@ -74,7 +74,7 @@ fn verify(net: &mut Network, group: GroupId, trusted: Option<&str>) -> Verdict {
     next_verdict(net, group)
 }
 
-fn place_of(text: &str, bytes: &[u8]) -> Option<usize> {
+fn offset_of(text: &str, bytes: &[u8]) -> Option<usize> {
     bytes
         .windows(text.len())
         .position(|window| window == text.as_bytes())
@@ -88,11 +88,11 @@ fn falsify(net: &mut Network, input: MachineInput, received: [&str; 2]) {
     net.run(Duration::from_millis(1));
     net.isolate("v1", false);
     for mut frame in net.captured.take().expect("it was set above") {
-        let Some(place) = place_of(SENT, &frame.bytes) else {
+        let Some(offset) = offset_of(SENT, &frame.bytes) else {
             continue;
         };
         let mut bytes = frame.bytes.to_vec();
-        bytes[place..place + SENT.len()]
+        bytes[offset..offset + SENT.len()]
             .copy_from_slice(received[usize::from(frame.to == "v3")].as_bytes());
         frame.bytes = bytes.into();
         net.replay(&frame);
@@ -128,10 +128,10 @@ fn has_value(net: &Network, at: &str, value: &str) -> bool {
         .group_data::<Region>(GLOBAL)
         .expect("a copy")
         .encode_part(&mut Default::default(), usize::MAX, &mut bytes);
-    place_of(value, &bytes).is_some()
+    offset_of(value, &bytes).is_some()
 }
 
-fn assert_mended(net: &mut Network, value: &str) {
+fn assert_repaired(net: &mut Network, value: &str) {
     net.run(seconds(15));
     assert_eq!(verdict(net, GLOBAL).finding, ComparisonFinding::Equal);
     for name in VOTERS {
@@ -151,7 +151,7 @@ fn put(net: &mut Network, at: &str) -> bool {
 }
 
 #[test]
-fn the_last_write_with_another_effect_is_found_and_mended_also_on_the_leader() {
+fn the_last_write_with_another_effect_is_found_and_repaired_also_on_the_leader() {
     for (received, odd) in [([SENT, "altered"], "v3"), (["altered", "altered"], "v1")] {
         let mut net = cluster();
         falsify_value(&mut net, received);
@@ -160,7 +160,7 @@ fn the_last_write_with_another_effect_is_found_and_mended_also_on_the_leader() {
             (found.finding, found.differing),
             (ComparisonFinding::Outvoted, nodes(&net, &[odd]))
         );
-        assert_mended(&mut net, received[0]);
+        assert_repaired(&mut net, received[0]);
     }
 }
 
@@ -222,7 +222,7 @@ fn without_a_majority_nothing_stops_until_an_operator_chooses() {
         verify(&mut net, GLOBAL, Some("v3")).differing,
         nodes(&net, &["v1", "v2"])
     );
-    assert_mended(&mut net, "changed");
+    assert_repaired(&mut net, "changed");
 }
 
 #[test]
@@ -258,7 +258,7 @@ fn a_choice_counts_only_for_the_difference_that_the_operator_has_seen() {
         nodes(&net, &["v3"])
     );
     choose(&mut net, "v2", seen);
-    assert_mended(&mut net, "changed");
+    assert_repaired(&mut net, "changed");
 }
 
 #[test]
@@ -296,7 +296,7 @@ fn a_voter_that_returns_decides_between_two_copies() {
     );
     net.restart("v3");
     net.run(seconds(10));
-    assert_mended(&mut net, SENT);
+    assert_repaired(&mut net, SENT);
 }
 
 #[test]

@@ -23,7 +23,7 @@ use crate::regions::{HOSTS, cluster_of, commit, eu, kill, put_within, region};
 const RIGHT: &str = "genuine";
 const WRONG: &str = "altered";
 
-fn place_of(text: &str, bytes: &[u8]) -> Option<usize> {
+fn offset_of(text: &str, bytes: &[u8]) -> Option<usize> {
     bytes
         .windows(text.len())
         .position(|window| window == text.as_bytes())
@@ -76,8 +76,8 @@ fn stop_and_falsify(net: &mut Network, name: &str, group: GroupId, value: &str) 
     let mut log = disk.take_log(group).expect("a log");
     let snapshot = log.snapshot.as_mut().expect("a snapshot");
     let mut bytes = snapshot.bytes.to_vec();
-    let place = place_of(value, &bytes).expect("a small record stays in the manifest");
-    bytes[place..place + WRONG.len()].copy_from_slice(WRONG.as_bytes());
+    let offset = offset_of(value, &bytes).expect("a small record stays in the manifest");
+    bytes[offset..offset + WRONG.len()].copy_from_slice(WRONG.as_bytes());
     snapshot.bytes = bytes.into();
     disk.add_logs([(group, log)]);
 }
@@ -142,9 +142,9 @@ fn reports_copy(net: &Network) -> bool {
     })
 }
 
-fn assert_mended_and_set_aside(net: &mut Network) {
+fn assert_repaired_and_set_aside(net: &mut Network) {
     assert_whole(net, &VOTERS);
-    assert!(read(net, 61).is_some_and(|answer| place_of(RIGHT, &answer).is_some()));
+    assert!(read(net, 61).is_some_and(|answer| offset_of(RIGHT, &answer).is_some()));
     let [id] = &copies_set_aside(net)[..] else {
         panic!("one copy is set aside")
     };
@@ -152,7 +152,7 @@ fn assert_mended_and_set_aside(net: &mut Network) {
         .machine("v3")
         .backup_of_copy(id)
         .expect("the copy can be saved");
-    assert!(place_of(WRONG, &backup.encode().snapshots[&GLOBAL]).is_some());
+    assert!(offset_of(WRONG, &backup.encode().snapshots[&GLOBAL]).is_some());
 
     net.isolate("v3", true);
     restart(net, &["v3"]);
@@ -188,7 +188,7 @@ fn a_voter_that_differs_serves_no_wrong_value_also_after_a_restart_and_keeps_its
         "no other record was sent"
     );
     assert_eq!(net.node("v3"), node);
-    assert_mended_and_set_aside(&mut net);
+    assert_repaired_and_set_aside(&mut net);
 }
 
 #[test]
@@ -206,7 +206,7 @@ fn a_copy_that_has_differed_is_a_problem_until_an_operator_deletes_it() {
 }
 
 #[test]
-fn a_copy_that_has_differed_cannot_be_deleted_before_its_replica_is_mended() {
+fn a_copy_that_has_differed_cannot_be_deleted_before_its_replica_is_repaired() {
     let mut net = cluster_with_wrong_value();
     restart_until_outvoted(&mut net, "v3");
     net.isolate("v3", true);
@@ -294,7 +294,7 @@ fn an_outvoted_copy_of_global_is_marked_and_can_still_continue_the_cluster() {
     net.run(seconds(20));
     recover(&mut net, "v3", None).unwrap();
     restart(&mut net, &["v3"]);
-    assert!(read(&mut net, 61).is_some_and(|answer| place_of(WRONG, &answer).is_some()));
+    assert!(read(&mut net, 61).is_some_and(|answer| offset_of(WRONG, &answer).is_some()));
     assert!(
         net.machine("v3")
             .region_copies()
@@ -305,7 +305,7 @@ fn an_outvoted_copy_of_global_is_marked_and_can_still_continue_the_cluster() {
 }
 
 #[test]
-fn two_voters_that_are_wrong_in_different_ranges_are_both_mended() {
+fn two_voters_that_are_wrong_in_different_ranges_are_both_repaired() {
     let faults = [("v2", "rounded"), ("v3", RIGHT)];
     let mut net = cluster(&VOTERS);
     for (name, value) in faults {
@@ -324,7 +324,7 @@ fn two_voters_that_are_wrong_in_different_ranges_are_both_mended() {
         assert!(
             faults
                 .iter()
-                .all(|(_, value)| place_of(value, &content).is_some()),
+                .all(|(_, value)| offset_of(value, &content).is_some()),
             "{name}"
         );
         let has_set_aside = net
@@ -356,13 +356,13 @@ fn catching_up_never_installs_a_record_that_the_leader_does_not_have() {
         .group_data::<Region>(GLOBAL)
         .unwrap()
         .encode_part(&mut Default::default(), usize::MAX, &mut content);
-    assert_eq!(place_of(WRONG, &content), None);
+    assert_eq!(offset_of(WRONG, &content), None);
     net.run(seconds(15));
-    assert_mended_and_set_aside(&mut net);
+    assert_repaired_and_set_aside(&mut net);
 }
 
 #[test]
-fn a_voter_without_room_does_not_wait_for_records_that_are_deleted_since() {
+fn a_voter_without_space_does_not_wait_for_records_that_are_deleted_since() {
     // A large part of the region is deleted, or a small one.
     for kept in [0, 14] {
         let mut net = cluster(&VOTERS);

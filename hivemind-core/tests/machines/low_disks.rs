@@ -1,4 +1,4 @@
-//! Voters that are short of room.
+//! Voters that are low on disk space.
 
 use std::time::Duration;
 
@@ -27,7 +27,7 @@ fn put(net: &mut Network, at: &str) -> bool {
 }
 
 #[test]
-fn a_leader_that_is_short_of_room_hands_over_and_refuses_no_write() {
+fn a_leader_that_is_short_of_space_hands_over_and_refuses_no_write() {
     for at in VOTERS {
         let mut net = cluster(u64::MAX);
         set_disk_full(&mut net, "v2", true);
@@ -38,7 +38,7 @@ fn a_leader_that_is_short_of_room_hands_over_and_refuses_no_write() {
 }
 
 #[test]
-fn leadership_rests_while_all_disks_are_full_and_moves_to_the_first_with_room() {
+fn leadership_rests_while_all_disks_are_full_and_moves_to_the_first_with_space() {
     let mut net = cluster(u64::MAX);
     for name in VOTERS {
         set_disk_full(&mut net, name, true);
@@ -52,7 +52,7 @@ fn leadership_rests_while_all_disks_are_full_and_moves_to_the_first_with_room() 
 }
 
 #[test]
-fn a_large_table_stops_only_without_a_majority_that_has_room_and_the_problem_names_the_host() {
+fn a_large_table_stops_only_without_a_majority_that_has_space_and_the_problem_names_the_host() {
     let mut net = crate::record_files::cluster(&VOTERS);
     set_disk_full(&mut net, "v3", true);
     for key in 0..7 {
@@ -83,7 +83,7 @@ fn a_large_table_stops_only_without_a_majority_that_has_room_and_the_problem_nam
 }
 
 #[test]
-fn a_follower_that_starts_without_room_waits_before_it_writes_a_snapshot_of_its_own() {
+fn a_follower_that_starts_without_space_waits_before_it_writes_a_snapshot_of_its_own() {
     let mut net = crate::record_files::cluster(&VOTERS);
     let snapshot_index = |net: &Network, name: &str| {
         net.disk(name).recover().raft_logs[&GLOBAL]

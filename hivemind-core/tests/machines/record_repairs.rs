@@ -29,7 +29,7 @@ pub(crate) fn table() -> StreamName {
 /// Flips a bit in the value of the key with this number. Its revision is one higher.
 fn damage(net: &Network, name: &str, key: u8) {
     let files = net.disk(name).files;
-    let place_in = |id| {
+    let offset_in = |id| {
         Some((
             id,
             files
@@ -38,13 +38,13 @@ fn damage(net: &Network, name: &str, key: u8) {
                 .position(|chunk| chunk == [key; 5_000])?,
         ))
     };
-    let places: Vec<_> = files
+    let offsets: Vec<_> = files
         .all()
         .iter()
-        .filter_map(|file| place_in(file.id()))
+        .filter_map(|file| offset_in(file.id()))
         .collect();
-    assert!(!places.is_empty(), "the value is in a file");
-    for (id, chunk) in places {
+    assert!(!offsets.is_empty(), "the value is in a file");
+    for (id, chunk) in offsets {
         files.damage(&id, 5_000 * chunk as u64);
     }
 }

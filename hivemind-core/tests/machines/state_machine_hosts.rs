@@ -331,7 +331,7 @@ fn the_adoption_survives_a_crash_of_all_voters_after_each_write() {
 }
 
 #[test]
-fn a_voter_with_a_full_disk_moves_its_log_when_it_has_room() {
+fn a_voter_with_a_full_disk_moves_its_log_when_it_has_space() {
     let mut net = upgraded_programs();
     let leader = net
         .machine("p1")

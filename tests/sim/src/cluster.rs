@@ -190,13 +190,13 @@ impl SimCluster {
         Ok(self.world.start(slot)?)
     }
 
-    /// Gives a running node the results of its trials of ports.
+    /// Gives a running node the results of its port probes.
     ///
     /// # Errors
     /// [`SimClusterError::NoSuchNode`], or a violation.
-    pub fn report_ports(&mut self, name: &str, trials: PortTrials) -> Result<(), SimClusterError> {
+    pub fn report_ports(&mut self, name: &str, probes: PortTrials) -> Result<(), SimClusterError> {
         let slot = self.slot(name)?;
-        Ok(self.world.report_ports(slot, trials)?)
+        Ok(self.world.report_ports(slot, probes)?)
     }
 
     /// Makes a node leave the cluster, and waits until its process has stopped.

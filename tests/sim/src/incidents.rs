@@ -74,7 +74,7 @@ pub enum Incident {
     MisplacedBlock,
     /// A Raft log lost its last durable writes.
     LostLogEnd,
-    /// A disk had room only for the logs.
+    /// A disk had space only for the logs.
     LowDisk,
     /// The voters found a copy that a bug had changed.
     FoundDifference,

@@ -474,7 +474,7 @@ impl Network {
     }
 
     /// Closes idle connections until a node has room for one to `peer`. Returns whether it has.
-    pub fn make_room(
+    pub fn free_connection_slot(
         &mut self,
         now: Time,
         slot: Slot,

@@ -16,8 +16,8 @@ use hivemind_core::time::Time;
 use hivemind_records::internal::Wanted;
 
 use crate::checkers::{RegionReply, RegionRequest, Violation};
-use crate::line_waiter::LineWaiter;
 use crate::network::Slot;
+use crate::queue_waiter::QueueWaiter;
 use crate::world::World;
 
 /// The log that clients use besides the table [`DEFAULT_TABLE`].
@@ -383,7 +383,7 @@ struct Reader {
     /// What became of records, for the next request.
     settled: Vec<(Revision, Settlement)>,
     /// Set after a fetch without records.
-    waiter: Option<LineWaiter>,
+    waiter: Option<QueueWaiter>,
 }
 
 /// All clients. Call [`RegionClients::act`] regularly.
@@ -714,7 +714,7 @@ impl RegionClients {
                     reader.waiter = reader
                         .connection
                         .slot
-                        .map(|slot| LineWaiter::new(slot, wanted, reader.number.into()));
+                        .map(|slot| QueueWaiter::new(slot, wanted, reader.number.into()));
                 }
                 if Delivery::is_too_late(world.now().since(reader.asked_at), timeout_ms) {
                     reader.settled.extend(

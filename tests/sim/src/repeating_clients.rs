@@ -31,7 +31,7 @@ struct Client {
 #[derive(Debug)]
 pub struct RepeatingClients {
     rng: Rng,
-    /// Makes the region seem to forget its receipts, to show that the check finds it.
+    /// Makes the region seem to forget its idempotency records, to show that the check finds it.
     changes_keys: bool,
     clients: [Client; 3],
 }

@@ -285,7 +285,7 @@ fn sick_disks_of_a_minority_cause_no_wrong_answer_and_stop_no_lock() {
 }
 
 #[test]
-fn copies_that_a_bug_has_changed_are_found_and_mended() {
+fn copies_that_a_bug_has_changed_are_found_and_repaired() {
     let results = run_seeds_with_faults(Scenario::DifferingCopies, seeds(SICK_VOTER_SEEDS));
     assert_clean(&results);
     let found: u64 = results

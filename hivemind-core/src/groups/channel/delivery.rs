@@ -3,14 +3,14 @@
 //! | state | event | next step |
 //! |---|---|---|
 //! | unsent | it is due | send the body |
-//! | sent | no answer in time | inquire, ahead of large frames |
-//! | sent | the voter does not work on it | inquire behind the large frames |
+//! | sent | no answer in time | ask for the status, ahead of large frames |
+//! | sent | the voter does not work on it | ask for the status behind the large frames |
 //! | behind bulk | the voter still does not work on it | the body or the answer is lost: repeat it |
-//! | sent | inquiries get no response | the voter is silent: ask another one |
+//! | sent | status requests get no response | the voter is silent: ask another one |
 //! | any | the voter refuses | it is unsent again |
 //!
-//! Large frames keep their order. So an inquiry behind them cannot overtake the body, and a working
-//! connection carries each body once.
+//! Large frames keep their order. So a status request behind them cannot overtake the body, and a
+//! working connection carries each body once.
 
 use std::time::Duration;
 
@@ -24,14 +24,14 @@ use crate::time::Time;
 /// No request lasts longer, whatever the voters say about its progress.
 pub(crate) const MAX_REQUEST_TIME: Duration = Duration::from_mins(10);
 /// From this round trip on, the bytes on a link cost more than their compression.
-pub(super) const FAR_AWAY: Duration = Duration::from_millis(200);
+pub(super) const SLOW_ROUND_TRIP: Duration = Duration::from_millis(200);
 /// The other hosts of a ship can fill its link for this time, before the round trip of this one
 /// shows that. A request that took it for silence would add a handshake with each other voter.
 const SHARED_LINK_DELAY: Duration = Duration::from_secs(3);
-/// Inquiries about an old request become rarer, by up to this time.
-const MAX_INQUIRY_PAUSE: Duration = Duration::from_millis(750);
-/// On a busy link, a voter is silent only after this many inquiries.
-const INQUIRIES_ON_BUSY_LINK: u32 = 4;
+/// Status requests about an old request become rarer, by up to this time.
+const MAX_STATUS_BACKOFF: Duration = Duration::from_millis(750);
+/// On a busy link, a voter is silent only after this many status requests.
+const STATUS_REQUESTS_ON_BUSY_LINK: u32 = 4;
 /// A node that is this late for a request was paused.
 const MIN_PAUSE: Duration = Duration::from_secs(1);
 /// After this many refusals, the voters' word about progress does not count any more.
@@ -47,9 +47,9 @@ pub(super) struct Delivery {
     pub(super) voter: Option<NodeId>,
     /// Whether that voter owes a response.
     pub(super) is_sent: bool,
-    /// The number of inquiries since its last response.
+    /// The number of status requests since its last response.
     unanswered: u32,
-    /// Whether an inquiry is on its way behind large frames.
+    /// Whether a status request is on its way behind large frames.
     is_behind_bulk: bool,
     refusals: u32,
     /// [`SHARED_LINK_DELAY`], if the request has crossed the slow link of a ship.
@@ -64,7 +64,7 @@ pub(super) enum Step {
     Wait,
     /// No voter has the body.
     Send,
-    Inquire(NodeId),
+    RequestStatus(NodeId),
     /// This voter may have failed.
     Silent(NodeId),
 }
@@ -73,8 +73,8 @@ pub(super) enum Step {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Finding {
     Nothing,
-    /// The request or its answer is on its way, or lost. An inquiry behind the large frames will
-    /// tell.
+    /// The request or its answer is on its way, or lost. A status request behind the large frames
+    /// will tell.
     Unclear,
     Lost,
 }
@@ -118,19 +118,21 @@ impl Delivery {
         self.is_sent && self.voter == Some(voter)
     }
 
-    /// Whether the voter has let an inquiry pass without a response.
+    /// Whether the voter has let a status request pass without a response.
     pub(super) fn is_silent(&self) -> bool {
         self.is_sent && self.unanswered > 1
     }
 
-    /// The voter may need the time `patience` for the answer itself.
-    pub(super) fn on_sent(&mut self, voter: NodeId, patience: Duration, ctx: &Context<'_>) {
+    /// The voter may need the time `processing_time` for the answer itself.
+    pub(super) fn on_sent(&mut self, voter: NodeId, processing_time: Duration, ctx: &Context<'_>) {
         self.voter = Some(voter);
         self.is_sent = true;
         self.unanswered = 0;
         self.is_behind_bulk = false;
-        self.due_at = ctx.now.time + patience + response_time(voter, ctx);
-        if ctx.timers.links.home_voter == Some(voter) && ctx.link(voter).round_trip >= FAR_AWAY {
+        self.due_at = ctx.now.time + processing_time + response_time(voter, ctx);
+        if ctx.timers.links.home_voter == Some(voter)
+            && ctx.link(voter).round_trip >= SLOW_ROUND_TRIP
+        {
             self.slack = SHARED_LINK_DELAY;
             self.due_at = self.due_at + self.slack;
         }
@@ -143,8 +145,8 @@ impl Delivery {
         self.due_at = now + ELECTION_DELAY;
     }
 
-    /// Call this when the request is due. Voters of released versions know no inquiries.
-    pub(super) fn next_step(&mut self, can_inquire: bool, ctx: &Context<'_>) -> Step {
+    /// Call this when the request is due. Voters of released versions know no status requests.
+    pub(super) fn next_step(&mut self, can_request_status: bool, ctx: &Context<'_>) -> Step {
         debug_assert!(
             self.due_at <= ctx.now.time,
             "an early step would count an answer as missing"
@@ -156,23 +158,23 @@ impl Delivery {
         let now = ctx.now.time;
         self.due_at = now
             + response_time(voter, ctx)
-            + (self.progress_at.since(self.started_at) / 4).min(MAX_INQUIRY_PAUSE);
+            + (self.progress_at.since(self.started_at) / 4).min(MAX_STATUS_BACKOFF);
         let is_link_busy = ctx.link(voter).is_busy(now);
         if ctx.settings.has_bug(InjectedBug::BodySentAgain) {
             return Step::Send;
         }
-        if !can_inquire && is_link_busy {
+        if !can_request_status && is_link_busy {
             self.progress_at = now;
             return Step::Wait;
         }
         self.unanswered += 1;
         let tolerated = if is_link_busy {
-            INQUIRIES_ON_BUSY_LINK
+            STATUS_REQUESTS_ON_BUSY_LINK
         } else {
             1
         };
-        if can_inquire && self.unanswered <= tolerated {
-            Step::Inquire(voter)
+        if can_request_status && self.unanswered <= tolerated {
+            Step::RequestStatus(voter)
         } else {
             Step::Silent(voter)
         }

@@ -88,10 +88,10 @@ pub(crate) struct HeldWatches {
 }
 
 impl HeldWatches {
-    /// Call this before the replica gets the query. Returns whether there is room.
+    /// Call this before the replica gets the query. Returns whether there is capacity.
     pub(crate) fn hold(&mut self, id: ProposalId, query: GroupRequest, now: Time) -> bool {
-        let has_room = self.held.len() + self.unconfirmed.len() < MAX_WATCHES;
-        if has_room {
+        let has_capacity = self.held.len() + self.unconfirmed.len() < MAX_WATCHES;
+        if has_capacity {
             self.held.insert(
                 id,
                 HeldWatch {
@@ -101,7 +101,7 @@ impl HeldWatches {
                 },
             );
         }
-        has_room
+        has_capacity
     }
 
     pub(crate) fn contains(&self, id: ProposalId) -> bool {

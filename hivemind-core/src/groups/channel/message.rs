@@ -17,8 +17,8 @@ use crate::time::Timestamp;
 use crate::wire::codec;
 use crate::wire::command::Proposal;
 
-/// The maximum number of queries in one inquiry, so that its response is a small frame.
-pub(super) const MAX_INQUIRED: usize = 1024;
+/// The maximum number of queries in one status request, so that its response is a small frame.
+pub(super) const MAX_STATUS_QUERIES: usize = 1024;
 
 /// The messages of a group as its replica sees them.
 pub(crate) type BatchMessage = GroupMessage<Batch, BatchOutcome>;
@@ -158,9 +158,9 @@ pub(super) fn take_frame<T>(
     (frame, bytes)
 }
 
-/// Whether a query should go to the leader. Each voter has its own lines, so waiters at several
-/// voters would wake together.
-pub(crate) fn is_about_line(group: GroupId, query: &Query) -> bool {
+/// Whether a query should go to the leader. Each voter has its own wait queues, so waiters at
+/// several voters would wake together.
+pub(crate) fn is_about_wait_queue(group: GroupId, query: &Query) -> bool {
     !query.is_linearizable && wire::is_about_line(&query.request.body) && group.has_records()
 }
 
@@ -264,7 +264,7 @@ impl Incoming {
         match self {
             Incoming::Request(id, request) => match request.decompressed().ok_or(MALFORMED)? {
                 Request::Batch { batch, .. } if !batch.is_valid() => Err(MALFORMED),
-                Request::AboutQueries { numbers, .. } if numbers.len() > MAX_INQUIRED => {
+                Request::AboutQueries { numbers, .. } if numbers.len() > MAX_STATUS_QUERIES => {
                     Err(MALFORMED)
                 }
                 Request::Batch {

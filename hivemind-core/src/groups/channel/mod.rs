@@ -1,16 +1,16 @@
 //! The channel from each node to each group, which carries all its commands and queries.
 //!
 //! The transport already delivers, so a body is sent again only if it is known to be lost. A node
-//! that misses an answer *inquires* instead. `docs/internals/channel.md` has the rules.
+//! that misses an answer *asks for the status* instead. `docs/internals/channel.md` has the rules.
 //!
 //! | side | commands | queries |
 //! |---|---|---|
 //! | the node that asks | [`Writes`] | [`Reads`] |
 //! | the voters | [`DuplicateFilter`] | [`Readers`], [`HeldWatches`] |
 
+mod batching;
 mod delivery;
 mod duplicates;
-mod gathering;
 mod held_watches;
 mod message;
 mod readers;
@@ -32,7 +32,7 @@ pub(super) use delivery::MAX_REQUEST_TIME;
 pub(super) use duplicates::{DuplicateFilter, Seen};
 pub(super) use held_watches::HeldWatches;
 pub(crate) use message::Incoming;
-pub(super) use message::{BatchMessage, ChannelMessage, is_about_line, wrap};
+pub(super) use message::{BatchMessage, ChannelMessage, is_about_wait_queue, wrap};
 pub(super) use readers::Readers;
 pub(super) use reads::{ReadOutput, Reads};
 pub(super) use voter_choice::{VoterChoice, Voters};

@@ -1,18 +1,18 @@
 //! On a voter: the open queries of other nodes, and the answers that are on their way to them.
 //!
 //! A reader confirms what has arrived. If too much is unconfirmed, the voter keeps the query
-//! instead of its answer, and answers it again when there is room. So it drops no answer, and its
-//! memory is bounded.
+//! instead of its answer, and answers it again when there is capacity. So it drops no answer, and
+//! its memory is bounded.
 //!
 //! | a query | its answer counts as |
 //! |---|---|
 //! | waits for the replica | nothing |
-//! | is parked, because its answer had no room | nothing |
+//! | is parked, because its answer did not fit | nothing |
 //! | has its turn, and waits for the replica again | `reserved` |
-//! | is answered | `unsent`, then `unbilled`, then `unconfirmed` until the receipt |
+//! | is answered | `unsent`, then `unbilled`, then `unconfirmed` until the ack |
 //!
-//! The second answer is newer than the first, so a linearizable query stays so. A false receipt
-//! frees only the room of its own reader.
+//! The second answer is newer than the first, so a linearizable query stays so. A false ack
+//! frees only the capacity of its own reader.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::time::Duration;
@@ -28,14 +28,14 @@ use crate::node_message::channel::{Lane, Query, Response, Status};
 use crate::time::Time;
 use crate::wire::codec;
 
-/// An answer above this size in bytes is large. Small answers have twice the room, so they do not
-/// wait for large ones.
+/// An answer above this size in bytes is large. Small answers have twice the capacity, so they do
+/// not wait for large ones.
 const LARGE_BYTES: usize = 4 << 10;
 /// Large answers wait while this many bytes are on their way to their reader, or to all readers.
-const READER_ROOM: usize = 2 << 20;
-const TOTAL_ROOM: usize = 32 << 20;
-/// A reader sends a receipt for about this many bytes.
-const RECEIPT_BYTES: usize = 64 << 10;
+const READER_CAPACITY: usize = 2 << 20;
+const TOTAL_CAPACITY: usize = 32 << 20;
+/// A reader sends an ack for about this many bytes.
+const ACK_BYTES: usize = 64 << 10;
 /// A frame gets no further large answers when it has this many bytes.
 const LARGE_FRAME_BYTES: usize = 64 << 10;
 /// The maximum memory of all open queries in bytes. One reader can use half of it.
@@ -43,9 +43,9 @@ const MAX_QUERY_BYTES: usize = 32 << 20;
 /// About the memory of an open query without its body, and the size of an answer without its body.
 const QUERY_OVERHEAD: usize = 256;
 const ANSWER_OVERHEAD: usize = 16;
-/// Answers or their receipts are lost if the link has been idle for this time.
+/// Answers or their acks are lost if the link has been idle for this time.
 const LOSS_TIMEOUT: Duration = Duration::from_secs(5);
-/// A reader that waits for answers inquires far more often.
+/// A reader that waits for answers asks for the status far more often.
 const READER_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// The id of a query without its number.
@@ -57,44 +57,44 @@ struct OpenQuery {
     bytes: usize,
     since: Time,
     /// The size of its first answer, which did not fit.
-    needed_room: Option<usize>,
+    needed_capacity: Option<usize>,
 }
 
 #[derive(Default)]
 struct Reader {
     open: BTreeMap<u64, OpenQuery>,
     query_bytes: usize,
-    /// The queries that wait for room: those with small answers, and the others.
+    /// The queries that wait for capacity: those with small answers, and the others.
     parked: [VecDeque<u64>; 2],
     /// The answers for the next frames.
     answers: Vec<(u64, Option<Bytes>)>,
     /// Their size in bytes.
     unsent: usize,
-    /// The bytes that were sent since the last request for a receipt. They take no room.
+    /// The bytes that were sent since the last request for an ack. They take no capacity.
     unbilled: usize,
-    /// The bytes whose receipts are awaited.
+    /// The bytes whose acks are awaited.
     unconfirmed: usize,
-    /// The room for the queries that are being answered again.
+    /// The capacity for the queries that are being answered again.
     reserved: usize,
     progress_at: Time,
     heard_at: Time,
 }
 
 impl Reader {
-    fn used_room(&self) -> usize {
+    fn used_capacity(&self) -> usize {
         self.unsent + self.unconfirmed + self.reserved
     }
 
-    fn has_room(&self, is_large: bool, used_by_all: usize) -> bool {
+    fn has_capacity(&self, is_large: bool, used_by_all: usize) -> bool {
         let factor = if is_large { 1 } else { 2 };
-        self.used_room() < READER_ROOM * factor && used_by_all < TOTAL_ROOM * factor
+        self.used_capacity() < READER_CAPACITY * factor && used_by_all < TOTAL_CAPACITY * factor
     }
 
-    /// Returns the bytes for which the frame requests a receipt.
+    /// Returns the bytes for which the frame requests an ack.
     fn on_sent(&mut self, bytes: usize, now: Time) -> Option<usize> {
         self.unsent -= bytes;
         self.unbilled += bytes;
-        if self.unbilled < RECEIPT_BYTES {
+        if self.unbilled < ACK_BYTES {
             return None;
         }
         if self.unconfirmed == 0 {
@@ -109,12 +109,12 @@ impl Reader {
 pub(crate) struct Readers {
     readers: BTreeMap<ReaderId, Reader>,
     query_bytes: usize,
-    used_room: usize,
+    used_capacity: usize,
     with_answers: BTreeSet<ReaderId>,
     /// The readers with parked queries, in the order of their turns.
     turns: VecDeque<ReaderId>,
-    /// Whether room was freed since the last turns.
-    has_new_room: bool,
+    /// Whether capacity was freed since the last turns.
+    has_new_capacity: bool,
     /// When the replica last answered any query.
     answered_at: Time,
     checked_at: Time,
@@ -162,7 +162,7 @@ impl Readers {
                     request: query.request.clone(),
                     bytes,
                     since: ctx.now.time,
-                    needed_room: None,
+                    needed_capacity: None,
                 },
             );
             true
@@ -176,7 +176,7 @@ impl Readers {
         }
     }
 
-    /// Keeps the reader of a watch, which sends no inquiries.
+    /// Keeps the reader of a watch, which sends no status requests.
     pub(crate) fn keep(&mut self, query: ProposalId, now: Time) {
         if let Some(reader) = self.readers.get_mut(&reader_of(query)) {
             reader.heard_at = now;
@@ -203,17 +203,17 @@ impl Readers {
         };
         let bytes = size_of_answer(answer.as_ref());
         let is_large = bytes > LARGE_BYTES;
-        if let Some(reserved) = open.needed_room {
+        if let Some(reserved) = open.needed_capacity {
             // A node that uses a number twice can get here without a turn.
             let reserved = reserved.min(reader.reserved);
             reader.reserved -= reserved;
-            self.used_room -= reserved;
-            self.has_new_room = true;
-        } else if answer.is_some() && !reader.has_room(is_large, self.used_room) {
+            self.used_capacity -= reserved;
+            self.has_new_capacity = true;
+        } else if answer.is_some() && !reader.has_capacity(is_large, self.used_capacity) {
             if reader.parked.iter().all(VecDeque::is_empty) {
                 self.turns.push_back(id);
             }
-            open.needed_room = Some(bytes);
+            open.needed_capacity = Some(bytes);
             reader.open.insert(query.counter, open);
             reader.parked[usize::from(is_large)].push_back(query.counter);
             return Ok(());
@@ -221,7 +221,7 @@ impl Readers {
         reader.query_bytes -= open.bytes;
         self.query_bytes -= open.bytes;
         reader.unsent += bytes;
-        self.used_room += bytes;
+        self.used_capacity += bytes;
         reader.answers.push((query.counter, answer));
         self.with_answers.insert(id);
         Ok(())
@@ -248,29 +248,29 @@ impl Readers {
                         size_of_answer(answer.as_ref())
                     });
                     let receipt = reader.on_sent(bytes, ctx.now.time);
-                    self.used_room = self.used_room + receipt.unwrap_or(0) - bytes;
-                    self.has_new_room |= receipt.is_none();
+                    self.used_capacity = self.used_capacity + receipt.unwrap_or(0) - bytes;
+                    self.has_new_capacity |= receipt.is_none();
                     Response::Answers { answers, receipt }.send(group, id, id.node, ctx);
                 }
             }
         }
     }
 
-    pub(crate) fn on_receipt(&mut self, id: ReaderId, bytes: usize, now: Time) {
+    pub(crate) fn on_ack(&mut self, id: ReaderId, bytes: usize, now: Time) {
         let Some(reader) = self.readers.get_mut(&id) else {
             return;
         };
         let bytes = bytes.min(reader.unconfirmed);
         reader.unconfirmed -= bytes;
         reader.progress_at = now;
-        self.used_room -= bytes;
-        self.has_new_room = true;
+        self.used_capacity -= bytes;
+        self.has_new_capacity = true;
     }
 
-    /// The queries whose answers have room now.
+    /// The queries whose answers fit now.
     pub(crate) fn take_turns(&mut self) -> Vec<(ProposalId, GroupRequest)> {
         let mut due = Vec::new();
-        if !std::mem::take(&mut self.has_new_room) {
+        if !std::mem::take(&mut self.has_new_capacity) {
             return due;
         }
         let mut served = Vec::new();
@@ -280,19 +280,19 @@ impl Readers {
             };
             let count = due.len();
             for is_large in [false, true] {
-                while reader.has_room(is_large, self.used_room)
+                while reader.has_capacity(is_large, self.used_capacity)
                     && let Some(counter) = reader.parked[usize::from(is_large)].pop_front()
                 {
                     let Some(OpenQuery {
                         request,
-                        needed_room: Some(bytes),
+                        needed_capacity: Some(bytes),
                         ..
                     }) = reader.open.get(&counter)
                     else {
                         continue;
                     };
                     reader.reserved += bytes;
-                    self.used_room += bytes;
+                    self.used_capacity += bytes;
                     due.push((ProposalId { counter, ..*id }, request.clone()));
                 }
             }
@@ -311,7 +311,7 @@ impl Readers {
         self.answered_at = self.answered_at.max(at);
     }
 
-    /// The response to an inquiry. `cut_off` is the time since the last message of a leader.
+    /// The response to a status request. `cut_off` is the time since the last message of a leader.
     pub(crate) fn statuses(
         &mut self,
         id: ReaderId,
@@ -324,7 +324,7 @@ impl Readers {
         let status = |number| match reader.open.get(&number) {
             None => Status::Missing,
             Some(OpenQuery {
-                needed_room: Some(_),
+                needed_capacity: Some(_),
                 ..
             }) => Status::Working {
                 idle: Duration::ZERO,
@@ -339,7 +339,7 @@ impl Readers {
             .collect()
     }
 
-    /// Frees the room of lost answers, and forgets readers that are gone.
+    /// Frees the capacity of lost answers, and forgets readers that are gone.
     pub(crate) fn expire(&mut self, ctx: &Context<'_>) {
         let now = ctx.now.time;
         if now.since(self.checked_at) < Duration::from_secs(1) {
@@ -350,7 +350,7 @@ impl Readers {
             self.check_invariants();
         }
         self.checked_at = now;
-        self.has_new_room = true;
+        self.has_new_capacity = true;
         self.readers.retain(|id, reader| {
             let link = ctx.link(id.node);
             let progress_at = reader.progress_at.max(link.progress_at.unwrap_or_default());
@@ -358,9 +358,9 @@ impl Readers {
                 reader.unconfirmed = 0;
             }
             now.since(reader.heard_at) < READER_TIMEOUT
-                && !(reader.open.is_empty() && reader.used_room() == 0)
+                && !(reader.open.is_empty() && reader.used_capacity() == 0)
         });
-        self.used_room = self.readers.values().map(Reader::used_room).sum();
+        self.used_capacity = self.readers.values().map(Reader::used_capacity).sum();
         self.query_bytes = self.readers.values().map(|reader| reader.query_bytes).sum();
     }
 
@@ -386,10 +386,10 @@ impl Readers {
                 "each parked query gets a turn"
             );
         }
-        let used_room: usize = self.readers.values().map(Reader::used_room).sum();
+        let used_capacity: usize = self.readers.values().map(Reader::used_capacity).sum();
         let query_bytes: usize = self.readers.values().map(|reader| reader.query_bytes).sum();
         assert_eq!(
-            self.used_room, used_room,
+            self.used_capacity, used_capacity,
             "all used room belongs to a reader"
         );
         assert_eq!(

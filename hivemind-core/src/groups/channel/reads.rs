@@ -12,9 +12,11 @@ use std::time::Duration;
 use bytes::Bytes;
 use hivemind_records::query_queue::QUERY_WAIT;
 
+use super::batching::Batching;
 use super::delivery::{Delivery, Finding, Step};
-use super::gathering::Gathering;
-use super::message::{ChannelMessage as _, MAX_INQUIRED, is_about_line, own_id, take_frame};
+use super::message::{
+    ChannelMessage as _, MAX_STATUS_QUERIES, is_about_wait_queue, own_id, take_frame,
+};
 use super::voter_choice::Voters;
 use super::watches::{WatchOutput, Watches};
 use crate::context::Context;
@@ -56,7 +58,7 @@ pub(crate) enum ReadOutput {
 #[derive(Default)]
 struct Outgoing {
     queries: Vec<(u64, Query)>,
-    inquiries: Vec<u64>,
+    status_requests: Vec<u64>,
 }
 
 #[derive(Default)]
@@ -67,12 +69,12 @@ pub(crate) struct Reads {
     /// The first query that was never sent, and when it came. All later ones wait too.
     first_new: Option<(u64, Time)>,
     /// Only linearizable queries count: most others wait for changes.
-    gathering: Gathering,
-    gathering_end: NextCheck,
+    batching: Batching,
+    batching_end: NextCheck,
     next_check: NextCheck,
     watches: Watches,
-    /// The last result of [`Voters::for_lines`].
-    lines_at: Option<NodeId>,
+    /// The last result of [`Voters::for_wait_queues`].
+    wait_queues_at: Option<NodeId>,
     outputs: VecDeque<ReadOutput>,
 }
 
@@ -92,7 +94,7 @@ impl Reads {
 
     fn open_query(&mut self, request: RequestId, query: Query, failed: Option<NodeId>, now: Time) {
         if query.is_linearizable {
-            self.gathering.on_call();
+            self.batching.on_call();
         }
         let mut delivery = Delivery::new(now);
         delivery.voter = failed;
@@ -145,10 +147,10 @@ impl Reads {
     /// Sends what is due, and gives up what has made no progress for too long.
     pub(crate) fn poll(&mut self, voters: &mut Voters<'_>, ctx: &mut Context<'_>) {
         let now = ctx.now.time;
-        self.follow_lines(voters, ctx);
+        self.follow_wait_queues(voters, ctx);
         self.watches.poll(&mut self.last_number, voters, ctx);
         self.route_watch_outputs(now);
-        self.gathering_end.take_due(now);
+        self.batching_end.take_due(now);
         if self.next_check.take_due(now) {
             for (_, OpenQuery { request, query, .. }) in self
                 .open
@@ -157,11 +159,11 @@ impl Reads {
                 self.outputs
                     .push_back(ReadOutput::Expired { request, query });
             }
-            self.tend_from(0, voters, ctx);
+            self.poll_from(0, voters, ctx);
         } else if let Some((first, since)) = self.first_new {
-            match self.gathering.end(since) {
-                end if end > now && voters.have_channel => self.gathering_end.set(end, ctx),
-                _ => self.tend_from(first, voters, ctx),
+            match self.batching.end(since) {
+                end if end > now && voters.have_channel => self.batching_end.set(end, ctx),
+                _ => self.poll_from(first, voters, ctx),
             }
         }
         if cfg!(debug_assertions) {
@@ -170,13 +172,13 @@ impl Reads {
     }
 
     /// Takes the waiters to a new leader at once. The former one may never answer.
-    fn follow_lines(&mut self, voters: &Voters<'_>, ctx: &mut Context<'_>) {
-        let leader = voters.for_lines(ctx);
-        if std::mem::replace(&mut self.lines_at, leader) == leader || leader.is_none() {
+    fn follow_wait_queues(&mut self, voters: &Voters<'_>, ctx: &mut Context<'_>) {
+        let leader = voters.for_wait_queues(ctx);
+        if std::mem::replace(&mut self.wait_queues_at, leader) == leader || leader.is_none() {
             return;
         }
         for open in self.open.values_mut().filter(|open| {
-            is_about_line(voters.group, &open.query) && open.delivery.voter != leader
+            is_about_wait_queue(voters.group, &open.query) && open.delivery.voter != leader
         }) {
             open.delivery = Delivery::new(ctx.now.time);
             // A timer must lie in the future.
@@ -191,13 +193,13 @@ impl Reads {
         };
         assert!(*last <= self.last_number, "the next number is unused");
         match self.first_new {
-            Some(_) => assert!(self.gathering_end.is_set(), "a timer sends the new queries"),
+            Some(_) => assert!(self.batching_end.is_set(), "a timer sends the new queries"),
             None => assert!(self.next_check.is_set(), "a timer ends each query"),
         }
     }
 
     /// Does what is due for the queries from this number on.
-    fn tend_from(&mut self, first: u64, voters: &mut Voters<'_>, ctx: &mut Context<'_>) {
+    fn poll_from(&mut self, first: u64, voters: &mut Voters<'_>, ctx: &mut Context<'_>) {
         self.first_new = None;
         let now = ctx.now.time;
         let mut outgoing: BTreeMap<NodeId, Outgoing> = BTreeMap::new();
@@ -210,9 +212,9 @@ impl Reads {
             },
         ) in self.open.range_mut(first..)
         {
-            let can_inquire = voters.have_channel && delivery.voter != Some(ctx.node);
+            let can_request_status = voters.have_channel && delivery.voter != Some(ctx.node);
             let step = if delivery.due_at <= now {
-                delivery.next_step(can_inquire, ctx)
+                delivery.next_step(can_request_status, ctx)
             } else {
                 Step::Wait
             };
@@ -222,24 +224,31 @@ impl Reads {
             voters.excuse_outage(ctx);
             match step {
                 Step::Wait => {}
-                Step::Inquire(voter) => outgoing.entry(voter).or_default().inquiries.push(number),
+                Step::RequestStatus(voter) => outgoing
+                    .entry(voter)
+                    .or_default()
+                    .status_requests
+                    .push(number),
                 Step::Send | Step::Silent(_) if voters.await_uplink(ctx) => delivery.postpone(now),
                 Step::Send | Step::Silent(_) => {
                     let voter = match delivery.voter {
                         Some(failed) => voters.after(failed, ctx.node),
-                        None if self.lines_at.is_some() && is_about_line(voters.group, query) => {
-                            self.lines_at
+                        None if self.wait_queues_at.is_some()
+                            && is_about_wait_queue(voters.group, query) =>
+                        {
+                            self.wait_queues_at
                         }
                         None => *chosen[usize::from(query.is_linearizable)]
                             .get_or_insert_with(|| voters.for_query(query.is_linearizable, ctx)),
                     };
                     if let Some(voter) = voter {
-                        // An early inquiry is cheap, but watchers would cause one for each query.
-                        let inquires_soon =
+                        // An early status request is cheap, but watchers would cause one for each
+                        // query.
+                        let requests_status_soon =
                             query.is_linearizable && voters.have_channel && voter != ctx.node;
                         delivery.on_sent(
                             voter,
-                            if inquires_soon {
+                            if requests_status_soon {
                                 Duration::ZERO
                             } else {
                                 QUERY_WAIT
@@ -264,9 +273,16 @@ impl Reads {
                 ctx,
             );
         }
-        for (voter, Outgoing { queries, inquiries }) in outgoing {
+        for (
+            voter,
+            Outgoing {
+                queries,
+                status_requests,
+            },
+        ) in outgoing
+        {
             self.send(queries, voter, voters, ctx);
-            inquire(&inquiries, Lane::Fast, voter, voters, ctx);
+            request_status(&status_requests, Lane::Fast, voter, voters, ctx);
         }
     }
 
@@ -310,7 +326,7 @@ impl Reads {
             return;
         }
         if queries.iter().any(|(_, query)| query.is_linearizable) {
-            self.gathering.on_sent(ctx.now.time);
+            self.batching.on_sent(ctx.now.time);
         }
         while !queries.is_empty() {
             let (frame, _) = take_frame(&mut queries, FRAME_BYTES, codec::size);
@@ -342,10 +358,10 @@ impl Reads {
             }
             return;
         };
-        // A turn in the line that a waiter has left would overtake those at the leader.
-        self.follow_lines(voters, ctx);
+        // A turn in the wait queue that a waiter has left would overtake those at the leader.
+        self.follow_wait_queues(voters, ctx);
         if self.open.get(&number).is_some_and(|open| {
-            is_about_line(voters.group, &open.query) && open.delivery.voter != Some(from)
+            is_about_wait_queue(voters.group, &open.query) && open.delivery.voter != Some(from)
         }) {
             return;
         }
@@ -354,7 +370,7 @@ impl Reads {
         };
         if query.is_linearizable {
             voters.choice.reader = Some(from);
-            self.gathering.on_answer(ctx.now.time);
+            self.batching.on_answer(ctx.now.time);
         } else {
             self.watches
                 .prepare(&query.request, &answer, from, voters, ctx);
@@ -383,7 +399,7 @@ impl Reads {
             };
             match open.delivery.on_status(status, lane, ctx) {
                 Finding::Nothing => {}
-                Finding::Unclear => outgoing.inquiries.push(number),
+                Finding::Unclear => outgoing.status_requests.push(number),
                 Finding::Lost => {
                     open.delivery.on_sent(from, Duration::ZERO, ctx);
                     outgoing.queries.push((number, open.query.clone()));
@@ -391,7 +407,13 @@ impl Reads {
             }
         }
         self.send(outgoing.queries, from, voters, ctx);
-        inquire(&outgoing.inquiries, Lane::BehindBulk, from, voters, ctx);
+        request_status(
+            &outgoing.status_requests,
+            Lane::BehindBulk,
+            from,
+            voters,
+            ctx,
+        );
     }
 
     /// Ends all queries, because the group has ended.
@@ -405,8 +427,14 @@ impl Reads {
     }
 }
 
-fn inquire(numbers: &[u64], lane: Lane, voter: NodeId, voters: &Voters<'_>, ctx: &mut Context<'_>) {
-    for numbers in numbers.chunks(MAX_INQUIRED) {
+fn request_status(
+    numbers: &[u64],
+    lane: Lane,
+    voter: NodeId,
+    voters: &Voters<'_>,
+    ctx: &mut Context<'_>,
+) {
+    for numbers in numbers.chunks(MAX_STATUS_QUERIES) {
         Request::AboutQueries {
             numbers: numbers.to_vec(),
             lane,

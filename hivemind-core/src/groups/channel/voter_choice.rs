@@ -21,7 +21,7 @@ pub(crate) struct VoterChoice {
     /// The voter that has answered the last linearizable query.
     pub(super) reader: Option<NodeId>,
     /// The leader according to the last voter that a waiter has asked.
-    lines_at: Option<NodeId>,
+    wait_queues_at: Option<NodeId>,
     silent: Option<(NodeId, Time)>,
 }
 
@@ -34,12 +34,12 @@ impl VoterChoice {
     /// A voter has got the query of a waiter, but does not lead.
     pub(crate) fn on_other_leader(&mut self, voter: NodeId, leader: Option<NodeId>) {
         self.leader.take_if(|assumed| *assumed == voter);
-        self.lines_at = leader;
+        self.wait_queues_at = leader;
     }
 
     pub(super) fn on_silence(&mut self, voter: NodeId, now: Time) {
         self.on_refusal(voter);
-        self.lines_at.take_if(|leader| *leader == voter);
+        self.wait_queues_at.take_if(|leader| *leader == voter);
         self.silent = Some((voter, now));
     }
 }
@@ -48,7 +48,7 @@ impl VoterChoice {
 pub(crate) struct Voters<'a> {
     pub(crate) group: GroupId,
     pub(crate) members: &'a OrdMap<NodeId, VotingStatus>,
-    /// Whether the voters know batches and inquiries.
+    /// Whether the voters know batches and status requests.
     pub(crate) have_channel: bool,
     /// Whether this node is a voter or learner.
     pub(crate) has_replica: bool,
@@ -141,13 +141,13 @@ impl Voters<'_> {
         other.or(self.has_replica.then_some(ctx.node))
     }
 
-    /// The leader, in whose lines the waiters of all nodes meet. `None` if it is unknown or silent:
-    /// then any voter will do.
-    pub(super) fn for_lines(&self, ctx: &Context<'_>) -> Option<NodeId> {
+    /// The leader, in whose wait queues the waiters of all nodes meet. `None` if it is unknown or
+    /// silent: then any voter will do.
+    pub(super) fn for_wait_queues(&self, ctx: &Context<'_>) -> Option<NodeId> {
         let leader = if self.can_decide {
             self.leader
         } else {
-            self.if_member(self.choice.lines_at, ctx.node)
+            self.if_member(self.choice.wait_queues_at, ctx.node)
         };
         leader.filter(|leader| Some(*leader) != self.avoided(ctx.now.time))
     }

@@ -15,7 +15,7 @@ use bytes::Bytes;
 use hivemind_records::query_queue::QUERY_WAIT;
 
 use super::held_watches::{WATCH_TIME, next_wait};
-use super::message::{ChannelMessage as _, MAX_INQUIRED, own_id};
+use super::message::{ChannelMessage as _, MAX_STATUS_QUERIES, own_id};
 use super::voter_choice::Voters;
 use crate::context::Context;
 use crate::ids::{NodeId, RequestId};
@@ -26,12 +26,12 @@ use crate::time::Time;
 use crate::wire::codec;
 
 /// Further waits cross the link each time.
-const MAX_WATCHES: usize = MAX_INQUIRED;
+const MAX_WATCHES: usize = MAX_STATUS_QUERIES;
 /// A watch ends if no reader has asked for this time.
 const MAX_UNUSED_TIME: Duration = Duration::from_secs(30);
-/// Only the home voter gets keepalives. Inquiries at this interval keep the way through the NAT
-/// open for another voter.
-const INQUIRY_INTERVAL: Duration = Duration::from_secs(25);
+/// Only the home voter gets keepalives. Status requests at this interval keep the way through the
+/// NAT open for another voter.
+const STATUS_REQUEST_INTERVAL: Duration = Duration::from_secs(25);
 /// The least time between two looks at all watches.
 const CHECK_INTERVAL: Duration = Duration::from_millis(100);
 
@@ -105,7 +105,7 @@ pub(super) struct Watches {
     /// Whether a watch must start or end before the next check.
     has_news: bool,
     next_check: NextCheck,
-    inquired_at: Time,
+    status_requested_at: Time,
     pub(super) outputs: VecDeque<WatchOutput>,
 }
 
@@ -190,8 +190,8 @@ impl Watches {
             watch.tell_end(voters, ctx);
             self.outputs.extend(watch.release_readers(None));
         }
-        if now.since(self.inquired_at) >= INQUIRY_INTERVAL {
-            self.inquire(voters, ctx);
+        if now.since(self.status_requested_at) >= STATUS_REQUEST_INTERVAL {
+            self.request_status(voters, ctx);
         }
         for watch in self.watches.values_mut() {
             if watch.number.is_none() && !watch.readers.is_empty() {
@@ -243,8 +243,8 @@ impl Watches {
         }
     }
 
-    fn inquire(&mut self, voters: &Voters<'_>, ctx: &mut Context<'_>) {
-        self.inquired_at = ctx.now.time;
+    fn request_status(&mut self, voters: &Voters<'_>, ctx: &mut Context<'_>) {
+        self.status_requested_at = ctx.now.time;
         let mut by_voter: BTreeMap<NodeId, Vec<u64>> = BTreeMap::new();
         for watch in self
             .watches
@@ -315,7 +315,7 @@ impl Watches {
             Status::Working { .. } if from == watch.home_voter => {
                 watch.expect_response_after(WATCH_TIME, ctx)
             }
-            Status::Working { .. } => watch.expect_response_after(INQUIRY_INTERVAL, ctx),
+            Status::Working { .. } => watch.expect_response_after(STATUS_REQUEST_INTERVAL, ctx),
             Status::Applied | Status::Missing => {
                 watch.overdue_at = ctx.now.time;
                 self.has_news = true;

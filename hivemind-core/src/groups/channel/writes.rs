@@ -1,4 +1,4 @@
-//! Gathers the commands of this node into batches, and brings each to the leader.
+//! Collects the commands of this node into batches, and brings each to the leader.
 //!
 //! | a call | if its time ends |
 //! |---|---|
@@ -6,15 +6,15 @@
 //! | is in an open batch whose attempts were all refused | it is refused |
 //! | is in an open batch that may be in a log | its outcome is unknown |
 //!
-//! Each call is in one of these places until it gets its one outcome. A batch that may be in a log
+//! Each call is in one of these states until it gets its one outcome. A batch that may be in a log
 //! keeps its number, so the voters recognize a repetition. They keep its outcomes while later
 //! batches name it as open.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;
 
-use super::delivery::{Delivery, FAR_AWAY, Finding, Step};
-use super::gathering::Gathering;
+use super::batching::Batching;
+use super::delivery::{Delivery, Finding, SLOW_ROUND_TRIP, Step};
 use super::message::{ChannelMessage as _, own_id, wrap};
 use super::voter_choice::Voters;
 use crate::context::Context;
@@ -39,11 +39,11 @@ const LARGE_BYTES: usize = 4 << 10;
 const MAX_BATCH_BYTES: usize = 256 << 10;
 /// Further commands of a size class wait while its open batches have this many bytes.
 const MAX_OPEN_BYTES: usize = 2 << 20;
-/// A command that has waited this long for room is refused as busy.
+/// A command that has waited this long for capacity is refused as busy.
 const MAX_WAITING_TIME: Duration = Duration::from_secs(60);
-/// See [`Call::is_patient`].
-const PATIENCE: Duration = Duration::from_secs(15);
-/// A voter that knows no inquiries gets a millisecond more for each this many bytes.
+/// See [`Call::has_extended_timeout`].
+const EXTENDED_TIMEOUT: Duration = Duration::from_secs(15);
+/// A voter that knows no status requests gets a millisecond more for each this many bytes.
 const BYTES_PER_MILLISECOND: usize = 1 << 10;
 
 /// The origin of a command.
@@ -51,7 +51,7 @@ const BYTES_PER_MILLISECOND: usize = 1 << 10;
 pub(crate) struct Call {
     pub(crate) request: RequestId,
     /// Whether it waits longer, instead of hearing that the outcome is unknown.
-    pub(crate) is_patient: bool,
+    pub(crate) has_extended_timeout: bool,
 }
 
 struct WaitingCall {
@@ -64,7 +64,7 @@ struct WaitingCall {
 #[derive(Default)]
 struct Queue {
     calls: VecDeque<WaitingCall>,
-    gathering: Gathering,
+    batching: Batching,
     open_batches: usize,
     open_bytes: usize,
 }
@@ -94,7 +94,7 @@ pub(crate) enum WriteOutput {
     },
     /// For the replica of this node, like the next variant.
     Propose(Proposal<Batch>),
-    Inquire(ProposalId, BatchInquiry),
+    RequestStatus(ProposalId, BatchInquiry),
 }
 
 #[derive(Default)]
@@ -138,7 +138,7 @@ impl Writes {
             command,
             since: ctx.now.time,
         });
-        queue.gathering.on_call();
+        queue.batching.on_call();
         self.has_news = true;
     }
 
@@ -158,7 +158,7 @@ impl Writes {
     pub(crate) fn poll(&mut self, voters: &mut Voters<'_>, ctx: &mut Context<'_>) {
         if self.next_check.take_due(ctx.now.time) {
             for number in self.open.keys().copied().collect::<Vec<_>>() {
-                self.tend(number, voters, ctx);
+                self.poll_batch(number, voters, ctx);
             }
             self.has_news = true;
         }
@@ -215,13 +215,13 @@ impl Writes {
             let stalls_at =
                 of_batches.fold(progress_at + ctx.settings.raft.proposal_timeout, Time::max);
             let deadline = stalls_at.min(since + MAX_WAITING_TIME);
-            let has_room = queue.open_bytes < MAX_OPEN_BYTES
+            let has_capacity = queue.open_bytes < MAX_OPEN_BYTES
                 && (!voters.have_channel || queue.open_batches < MAX_OPEN_BATCHES / 2);
             let is_complete = !voters.have_channel || queue.calls.len() >= MAX_COMMANDS;
-            let gathered_at = if is_complete {
+            let batch_due_at = if is_complete {
                 now
             } else {
-                queue.gathering.end(since)
+                queue.batching.end(since)
             };
             if deadline <= now {
                 let call = queue.calls.pop_front().expect("there is a first call").call;
@@ -234,15 +234,15 @@ impl Writes {
                         GroupOutcome::NoLeader
                     },
                 );
-            } else if !has_room {
+            } else if !has_capacity {
                 return self.next_check.set(deadline, ctx);
-            } else if gathered_at > now {
-                return self.next_check.set(gathered_at, ctx);
+            } else if batch_due_at > now {
+                return self.next_check.set(batch_due_at, ctx);
             } else {
                 let mut open = self.form_batch(class, voters.have_channel, ctx);
                 open.delivery.progress_at = progress_at;
                 let number = self.insert(open);
-                self.tend(number, voters, ctx);
+                self.poll_batch(number, voters, ctx);
             }
         }
     }
@@ -268,7 +268,7 @@ impl Writes {
             calls.push(Some(first.call));
             first.command.into()
         };
-        queue.gathering.on_sent(ctx.now.time);
+        queue.batching.on_sent(ctx.now.time);
         queue.open_batches += 1;
         queue.open_bytes += batch.commands.len();
         let delivery = Delivery::new(ctx.now.time);
@@ -285,14 +285,14 @@ impl Writes {
     }
 
     /// Does what is due for a batch.
-    fn tend(&mut self, number: u64, voters: &mut Voters<'_>, ctx: &mut Context<'_>) {
+    fn poll_batch(&mut self, number: u64, voters: &mut Voters<'_>, ctx: &mut Context<'_>) {
         self.expire(number, ctx);
         let Some(open) = self.open.get_mut(&number) else {
             return;
         };
-        let can_inquire = matches!(open.batch.form, Form::Many(_));
+        let can_request_status = matches!(open.batch.form, Form::Many(_));
         let step = if open.delivery.due_at <= ctx.now.time {
-            open.delivery.next_step(can_inquire, ctx)
+            open.delivery.next_step(can_request_status, ctx)
         } else {
             Step::Wait
         };
@@ -305,10 +305,10 @@ impl Writes {
         match step {
             Step::Wait => {}
             Step::Send => self.send(number, voters.for_batch(last_voter, ctx), voters, ctx),
-            Step::Inquire(voter) => {
-                self.inquire(number, voter, Question::Status(Lane::Fast), voters, ctx)
+            Step::RequestStatus(voter) => {
+                self.request_status(number, voter, Wanted::Status(Lane::Fast), voters, ctx)
             }
-            Step::Silent(voter) if !can_inquire => {
+            Step::Silent(voter) if !can_request_status => {
                 self.send(number, voters.after(voter, ctx.node), voters, ctx)
             }
             // Any voter that reaches the leader can tell.
@@ -317,7 +317,7 @@ impl Writes {
                     .others(ctx.node)
                     .chain(voters.has_replica.then_some(ctx.node))
                 {
-                    self.inquire(number, voter, Question::Status(Lane::Fast), voters, ctx);
+                    self.request_status(number, voter, Wanted::Status(Lane::Fast), voters, ctx);
                 }
             }
         }
@@ -332,17 +332,21 @@ impl Writes {
             return self.next_check.set(deadline, ctx);
         }
         let outcome = open.outcome_without_answer();
-        let is_awaited = open.calls.iter().flatten().any(|call| call.is_patient)
-            && ctx.now.time < deadline + PATIENCE;
+        let is_awaited = open
+            .calls
+            .iter()
+            .flatten()
+            .any(|call| call.has_extended_timeout)
+            && ctx.now.time < deadline + EXTENDED_TIMEOUT;
         if outcome != GroupOutcome::Unknown || !is_awaited {
             return self.close(number, &outcome);
         }
-        let impatient: Vec<Call> = open
+        let timed_out: Vec<Call> = open
             .calls
             .iter_mut()
-            .filter_map(|call| call.take_if(|call| !call.is_patient))
+            .filter_map(|call| call.take_if(|call| !call.has_extended_timeout))
             .collect();
-        for call in impatient {
+        for call in timed_out {
             self.finish(call, GroupOutcome::Unknown);
         }
     }
@@ -368,7 +372,7 @@ impl Writes {
     ) {
         let mut batch = self.open[&number].batch.clone();
         let mut id = own_id(number, ctx);
-        let mut patience = Duration::ZERO;
+        let mut processing_time = Duration::ZERO;
         if let Form::Many(head) = &mut batch.form {
             let earlier = self
                 .open
@@ -381,7 +385,8 @@ impl Writes {
             );
         } else {
             id.node = self.open[&number].node;
-            patience = Duration::from_millis((batch.commands.len() / BYTES_PER_MILLISECOND) as u64);
+            processing_time =
+                Duration::from_millis((batch.commands.len() / BYTES_PER_MILLISECOND) as u64);
         }
         let open = self.open.get_mut(&number).expect("the batch is open");
         open.may_be_appended |= open.delivery.is_sent;
@@ -392,7 +397,7 @@ impl Writes {
         let Some(voter) = voter else {
             return open.delivery.postpone(ctx.now.time);
         };
-        open.delivery.on_sent(voter, patience, ctx);
+        open.delivery.on_sent(voter, processing_time, ctx);
         let proposal = Proposal {
             id,
             time: ctx.now.wall,
@@ -400,7 +405,7 @@ impl Writes {
         };
         if voter == ctx.node {
             self.outputs.push_back(WriteOutput::Propose(proposal));
-        } else if ctx.link(voter).round_trip >= FAR_AWAY
+        } else if ctx.link(voter).round_trip >= SLOW_ROUND_TRIP
             && let Some(compressed) = Request::compressed(number, &proposal.command)
         {
             compressed.send(voters.group, id, voter, ctx);
@@ -414,11 +419,11 @@ impl Writes {
         }
     }
 
-    fn inquire(
+    fn request_status(
         &mut self,
         number: u64,
         voter: NodeId,
-        question: Question,
+        wanted: Wanted,
         voters: &Voters<'_>,
         ctx: &mut Context<'_>,
     ) {
@@ -426,14 +431,14 @@ impl Writes {
         let Form::Many(Head { sender, .. }) = open.batch.form else {
             return;
         };
-        let inquiry = match question {
-            Question::Status(lane) => BatchInquiry {
+        let status_request = match wanted {
+            Wanted::Status(lane) => BatchInquiry {
                 number,
                 sender,
                 lane,
                 outcomes_from: None,
             },
-            Question::Outcomes => {
+            Wanted::Outcomes => {
                 open.delivery.on_sent(voter, Duration::ZERO, ctx);
                 BatchInquiry {
                     number,
@@ -444,10 +449,12 @@ impl Writes {
             }
         };
         if voter == ctx.node {
-            self.outputs
-                .push_back(WriteOutput::Inquire(own_id(number, ctx), inquiry));
+            self.outputs.push_back(WriteOutput::RequestStatus(
+                own_id(number, ctx),
+                status_request,
+            ));
         } else {
-            Request::AboutBatch(inquiry).send(voters.group, own_id(number, ctx), voter, ctx);
+            Request::AboutBatch(status_request).send(voters.group, own_id(number, ctx), voter, ctx);
         }
     }
 
@@ -476,15 +483,11 @@ impl Writes {
         self.progress_at = self.progress_at.max(delivery.progress_at);
         match finding {
             Finding::Nothing => {}
-            Finding::Unclear => self.inquire(
-                number,
-                from,
-                Question::Status(Lane::BehindBulk),
-                voters,
-                ctx,
-            ),
+            Finding::Unclear => {
+                self.request_status(number, from, Wanted::Status(Lane::BehindBulk), voters, ctx)
+            }
             Finding::Lost if status == Status::Applied => {
-                self.inquire(number, from, Question::Outcomes, voters, ctx)
+                self.request_status(number, from, Wanted::Outcomes, voters, ctx)
             }
             Finding::Lost => self.send(number, Some(from), voters, ctx),
         }
@@ -555,7 +558,7 @@ impl Writes {
             open.delivery.progress_at = ctx.now.time;
             if let Some(Call { request, .. }) = call.take() {
                 self.calls -= 1;
-                self.queues[open.class].gathering.on_answer(ctx.now.time);
+                self.queues[open.class].batching.on_answer(ctx.now.time);
                 self.outputs.push_back(WriteOutput::Outcome {
                     request,
                     outcome: final_outcome(outcome, open.may_be_appended),
@@ -565,7 +568,7 @@ impl Writes {
         if open.decided == open.calls.len() {
             self.close(number, &GroupOutcome::Unknown);
         } else if is_awaited {
-            self.inquire(number, from, Question::Outcomes, voters, ctx);
+            self.request_status(number, from, Wanted::Outcomes, voters, ctx);
         }
     }
 
@@ -591,9 +594,9 @@ impl Writes {
     }
 }
 
-/// What an inquiry asks for.
+/// What a status request asks for.
 #[derive(Clone, Copy)]
-enum Question {
+enum Wanted {
     Status(Lane),
     Outcomes,
 }

@@ -63,7 +63,7 @@ fn without_prefix<T: DeserializeOwned>(bytes: &[u8]) -> Option<T> {
 }
 
 struct Wait {
-    asker: Asker,
+    requester: Asker,
     query: GroupRequest,
     seen: Option<StateMark>,
     deadline: Time,
@@ -84,13 +84,13 @@ impl ChangeWaits {
     }
 
     /// Keeps a query if it is a wait. Returns whether it is.
-    pub(super) fn add(&mut self, asker: Asker, query: &GroupRequest, now: Time) -> bool {
+    pub(super) fn add(&mut self, requester: Asker, query: &GroupRequest, now: Time) -> bool {
         let content = codec::decode::<Bytes, MAX_BYTES>(&query.body).ok();
         let Some(seen) = content.and_then(|content| without_prefix(&content)) else {
             return false;
         };
         self.new.push(Wait {
-            asker,
+            requester,
             query: query.clone(),
             seen,
             deadline: now + QUERY_WAIT,
@@ -106,8 +106,10 @@ impl ChangeWaits {
         outputs: &mut Outputs,
         ctx: &Context<'_>,
     ) {
-        let mut answer = |Wait { asker, query, .. }: Wait| {
-            let access = rules.access(sender_of(asker, ctx.node), query.credential.as_ref());
+        let mut answer = |Wait {
+                              requester, query, ..
+                          }: Wait| {
+            let access = rules.access(sender_of(requester, ctx.node), query.credential.as_ref());
             let answer = access.map(|access| {
                 if access.check(Right::Read, GRANTED_STREAM).is_ok() {
                     with_prefix(&mark)
@@ -115,7 +117,7 @@ impl ChangeWaits {
                     Bytes::new()
                 }
             });
-            outputs.push_back(ReplicaOutput::Answer { asker, answer });
+            outputs.push_back(ReplicaOutput::Answer { requester, answer });
         };
         let earlier = if self.mark == Some(mark) {
             VecDeque::new()
@@ -142,6 +144,6 @@ impl ChangeWaits {
         self.waiting
             .drain(..)
             .chain(self.new.drain(..))
-            .map(|wait| (wait.asker, wait.query))
+            .map(|wait| (wait.requester, wait.query))
     }
 }

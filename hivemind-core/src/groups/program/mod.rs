@@ -60,18 +60,18 @@ impl ProgramRunner {
     /// Takes a query. Its answer follows once.
     pub(super) fn ask(
         &mut self,
-        asker: Asker,
+        requester: Asker,
         query: GroupRequest,
         outputs: &mut Outputs,
         now: Time,
     ) {
         if self.queries.len() + self.waits.len() >= MAX_WAITING {
             outputs.push_back(ReplicaOutput::Answer {
-                asker,
+                requester,
                 answer: None,
             });
-        } else if !self.waits.add(asker, &query, now) {
-            self.queries.push_back((asker, query));
+        } else if !self.waits.add(requester, &query, now) {
+            self.queries.push_back((requester, query));
         }
     }
 
@@ -187,8 +187,8 @@ impl ProgramRunner {
             batch.close(&mut self.queries, outputs);
             // Earlier, its sender would take the query to the next voter, and make that hang too.
             if job_time >= MAX_REQUEST_TIME {
-                outputs.extend(batch.give_up().map(|asker| ReplicaOutput::Answer {
-                    asker,
+                outputs.extend(batch.give_up().map(|requester| ReplicaOutput::Answer {
+                    requester,
                     answer: None,
                 }));
             }
@@ -235,8 +235,8 @@ impl ProgramRunner {
     pub(super) fn stop(mut self, outputs: &mut Outputs) {
         if let Some(batch) = &mut self.batch {
             batch.close(&mut self.queries, outputs);
-            outputs.extend(batch.give_up().map(|asker| ReplicaOutput::Answer {
-                asker,
+            outputs.extend(batch.give_up().map(|requester| ReplicaOutput::Answer {
+                requester,
                 answer: None,
             }));
         }
@@ -258,18 +258,15 @@ impl ProgramRunner {
 
     /// Leaves the queries that have not begun to the other voters.
     fn pass_queries_on(&mut self, outputs: &mut Outputs) {
-        outputs.extend(
-            self.queries
-                .drain(..)
-                .chain(self.waits.drain())
-                .map(|(asker, query)| match asker {
-                    Asker::Driver(request) => ReplicaOutput::Unanswered { request, query },
-                    Asker::Node(_) => ReplicaOutput::Answer {
-                        asker,
-                        answer: None,
-                    },
-                }),
-        );
+        outputs.extend(self.queries.drain(..).chain(self.waits.drain()).map(
+            |(requester, query)| match requester {
+                Asker::Driver(request) => ReplicaOutput::Unanswered { request, query },
+                Asker::Node(_) => ReplicaOutput::Answer {
+                    requester,
+                    answer: None,
+                },
+            },
+        ));
     }
 }
 
@@ -278,8 +275,8 @@ fn is_prepared<D: ReplicatedData>(state: &ReplicatedState<D>) -> bool {
 }
 
 /// The node whose rights a query has.
-fn sender_of(asker: Asker, own: NodeId) -> NodeId {
-    if let Asker::Node(id) = asker {
+fn sender_of(requester: Asker, own: NodeId) -> NodeId {
+    if let Asker::Node(id) = requester {
         id.node
     } else {
         own

@@ -22,7 +22,7 @@ const MAX_QUERIES: usize = 256;
 const MAX_QUERY_BYTES: usize = 64 << 10;
 
 struct Item {
-    asker: Asker,
+    requester: Asker,
     query: GroupRequest,
     /// `None` inside: this voter cannot answer.
     answer: OnceLock<Option<Bytes>>,
@@ -49,8 +49,8 @@ impl QueryBatch {
         let count = queries.len().min(MAX_QUERIES);
         let items: Arc<[Item]> = queries
             .drain(..count)
-            .map(|(asker, query)| Item {
-                asker,
+            .map(|(requester, query)| Item {
+                requester,
                 query,
                 answer: OnceLock::new(),
             })
@@ -63,9 +63,9 @@ impl QueryBatch {
             open: 0..count,
         };
         let work = move || {
-            let mut place = 0;
+            let mut index = 0;
             let mut bytes = 0;
-            while let Some(item) = items.get(place) {
+            while let Some(item) = items.get(index) {
                 bytes += item
                     .answer
                     .get_or_init(|| answer(&data, item, &rules, own))
@@ -74,7 +74,7 @@ impl QueryBatch {
                 if bytes >= ANSWER_BUDGET {
                     break;
                 }
-                place = untaken.fetch_add(1, Ordering::Relaxed);
+                index = untaken.fetch_add(1, Ordering::Relaxed);
             }
         };
         (batch, Box::new(work))
@@ -92,7 +92,7 @@ impl QueryBatch {
             .swap(self.items.len(), Ordering::Relaxed)
             .min(self.open.end);
         for item in self.items[taken..self.open.end].iter().rev() {
-            queries.push_front((item.asker, item.query.clone()));
+            queries.push_front((item.requester, item.query.clone()));
         }
         self.open.end = taken;
         for item in &self.items[self.open.clone()] {
@@ -100,7 +100,7 @@ impl QueryBatch {
                 break;
             };
             outputs.push_back(ReplicaOutput::Answer {
-                asker: item.asker,
+                requester: item.requester,
                 answer: answer.clone(),
             });
             self.open.start += 1;
@@ -111,7 +111,7 @@ impl QueryBatch {
     /// must be closed.
     pub(super) fn give_up(&mut self) -> impl Iterator<Item = Asker> {
         let open = std::mem::take(&mut self.open);
-        self.items[open].iter().map(|item| item.asker)
+        self.items[open].iter().map(|item| item.requester)
     }
 }
 
@@ -122,7 +122,10 @@ fn answer<D: ReplicatedData>(
     own: NodeId,
 ) -> Option<Bytes> {
     // A member that joined just now asks again.
-    let access = rules.access(sender_of(item.asker, own), item.query.credential.as_ref())?;
+    let access = rules.access(
+        sender_of(item.requester, own),
+        item.query.credential.as_ref(),
+    )?;
     let answer = match codec::decode::<D::Query, MAX_QUERY_BYTES>(&item.query.body) {
         Ok(mut query) => data.answer(&mut query, false, &access),
         Err(_) => data.answer_later(&item.query.body, &access),

@@ -138,7 +138,7 @@ pub(super) trait RegionGroup {
     fn take_obsolete_files(&mut self) -> Vec<FileId>;
 
     /// As the leader, serves a catch-up. Without a request, the message is only a keepalive.
-    fn handle_snapshot_question(
+    fn handle_snapshot_request(
         &mut self,
         from: NodeId,
         snapshot: Digest256,
@@ -169,7 +169,7 @@ impl<D: ReplicatedData> RegionGroup for RaftGroup<ReplicatedState<D>> {
             .unwrap_or_default()
     }
 
-    fn handle_snapshot_question(
+    fn handle_snapshot_request(
         &mut self,
         from: NodeId,
         snapshot: Digest256,

@@ -106,7 +106,7 @@ fn ask_twice((replica, test): &mut Voter<Program>) {
     for number in [1, 2] {
         replica.handle(
             ReplicaInput::Query {
-                asker: Asker::Driver(RequestId(number)),
+                requester: Asker::Driver(RequestId(number)),
                 query: Vec::new().into(),
             },
             &mut test.ctx(),

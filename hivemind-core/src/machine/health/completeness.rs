@@ -20,12 +20,12 @@ use crate::machine::interface::source::{Source, SourceState};
 use crate::time::Time;
 
 /// The time after which a node uses its stored copies if it hears no leader.
-const OFFLINE_PATIENCE: Duration = Duration::from_secs(1);
+const OFFLINE_TIMEOUT: Duration = Duration::from_secs(1);
 /// The same if it hears one. The daemon reports its start to systemd after 3 s at the latest, and
 /// must answer by then.
-const STORED_PATIENCE: Duration = Duration::from_millis(2_500);
+const STORED_TIMEOUT: Duration = Duration::from_millis(2_500);
 /// The time without progress after which a node answers without a missing source.
-const MISSING_PATIENCE: Duration = Duration::from_secs(10);
+const MISSING_TIMEOUT: Duration = Duration::from_secs(10);
 /// Progress prolongs the wait up to this time.
 const LONGEST_WAIT: Duration = Duration::from_secs(60);
 
@@ -118,10 +118,10 @@ impl Completeness {
             .filter(|(source, _)| !self.overdue.contains(source));
         let end = match awaited.map(|(_, state)| *state).min() {
             None | Some(SourceState::Current) => now,
-            Some(SourceState::Stored) if is_online => wait.since + STORED_PATIENCE,
-            Some(SourceState::Stored) => wait.since + OFFLINE_PATIENCE,
+            Some(SourceState::Stored) if is_online => wait.since + STORED_TIMEOUT,
+            Some(SourceState::Stored) => wait.since + OFFLINE_TIMEOUT,
             Some(SourceState::Missing) => {
-                (wait.progress_at + MISSING_PATIENCE).min(wait.since + LONGEST_WAIT)
+                (wait.progress_at + MISSING_TIMEOUT).min(wait.since + LONGEST_WAIT)
             }
         };
         if now < end {
@@ -148,7 +148,7 @@ impl Completeness {
         if self.is_missing(Source::Configs)
             && self
                 .wait
-                .is_some_and(|wait| now.since(wait.progress_at) > MISSING_PATIENCE)
+                .is_some_and(|wait| now.since(wait.progress_at) > MISSING_TIMEOUT)
         {
             return vec!["the roles of this host give no answers, because it has no data of other hosts; run `hivemind doctor`".to_owned()];
         }

@@ -191,8 +191,8 @@ impl Machine {
             .filter(|state| state.is_voter(self.node()))
     }
 
-    /// Stores the problems of a member, if this node is a voter and has room. Returns whether it
-    /// did.
+    /// Stores the problems of a member, if this node is a voter and has capacity. Returns whether
+    /// it did.
     fn store_report(&mut self, member: NodeId, symptoms: Vec<LastingSymptom>) -> bool {
         if self.state_as_voter().is_none() {
             return false;

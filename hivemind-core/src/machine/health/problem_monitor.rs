@@ -40,7 +40,7 @@ const PING_INTERVAL: Duration = Duration::from_secs(3);
 /// The maximum number of members that are observed like this. If there are more, the fault is
 /// probably on this host.
 const MAX_UNANSWERED: usize = 16;
-/// A voter must answer a question within this time.
+/// A voter must answer a request within this time.
 const ANSWER_TIMEOUT: Duration = Duration::from_secs(2);
 /// The same on a slow link.
 const MAX_ANSWER_TIMEOUT: Duration = Duration::from_secs(8);
@@ -81,11 +81,11 @@ fn rank(symptom: &Symptom) -> (bool, bool) {
     (symptom.is_notice(), !symptom.explanations.is_empty())
 }
 
-/// Counts the problems for which a list has no room, without the notices. `place` says where they
-/// are listed.
+/// Counts the problems for which a list has no room, without the notices. `location` says where
+/// they are listed.
 fn count_of<'a>(
     omitted: impl Iterator<Item = &'a LastingSymptom>,
-    place: &str,
+    location: &str,
 ) -> Option<LastingSymptom> {
     let omitted: Vec<&LastingSymptom> = omitted.filter(|one| !one.symptom.is_notice()).collect();
     let oldest = omitted
@@ -93,7 +93,7 @@ fn count_of<'a>(
         .min_by_key(|one| (one.since, one.symptom.kind))?;
     let count = omitted.len();
     let message = format!(
-        "{count} more problems do not fit into this list; solve the others first, or run `hivemind problems` {place}"
+        "{count} more problems do not fit into this list; solve the others first, or run `hivemind problems` {location}"
     );
     let severity = omitted.iter().map(|one| one.symptom.severity).max()?;
     let mut symptom =
@@ -412,7 +412,7 @@ impl ProblemMonitor {
         self.reported.contains_key(&member)
     }
 
-    /// Stores the problems of a member on a voter. Returns whether there was room.
+    /// Stores the problems of a member on a voter. Returns whether they fit.
     pub(crate) fn on_report(
         &mut self,
         member: NodeId,

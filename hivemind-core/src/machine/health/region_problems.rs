@@ -132,9 +132,9 @@ fn too_few_voters(state: &ClusterState, region: &RegionInfo) -> Option<String> {
         .hosts_of_region(region)
         .any(|node| state.is_aboard(node))
     {
-        let places = places_of(state, state.hosts_of_region(region));
+        let locations = locations_of(state, state.hosts_of_region(region));
         message += &format!(
-            ". They must be online, and all ashore or all on one ship. Now they are {places}"
+            ". They must be online, and all ashore or all on one ship. Now they are {locations}"
         );
     }
     Some(message)
@@ -201,8 +201,8 @@ fn hosts_out_of_reach(
             "{} is {}, so it and the voters of {title} ({}) cannot all connect to each other. {consequence}; correct `site`, \
              `behind_nat` or `addresses` in its settings, or remove \"{name}\" from its `regions`, and restart it",
             name_of(state, host),
-            places_of(state, [host]),
-            places_of(state, others(host)),
+            locations_of(state, [host]),
+            locations_of(state, others(host)),
         );
         of_region(
             name,
@@ -239,13 +239,13 @@ fn how_to_add_host(state: &ClusterState, name: &RegionName) -> String {
 }
 
 /// Where hosts are, such as "ashore and on the ship aurora".
-fn places_of(state: &ClusterState, hosts: impl IntoIterator<Item = NodeId>) -> String {
-    let place = |node: NodeId| match state.site_of(node) {
+fn locations_of(state: &ClusterState, hosts: impl IntoIterator<Item = NodeId>) -> String {
+    let location = |node: NodeId| match state.site_of(node) {
         Some(site) if state.is_aboard(node) => format!("on the ship {site}"),
         _ => "ashore".to_owned(),
     };
-    let places: BTreeSet<String> = hosts.into_iter().map(place).collect();
-    Vec::from_iter(places).join(" and ")
+    let locations: BTreeSet<String> = hosts.into_iter().map(location).collect();
+    Vec::from_iter(locations).join(" and ")
 }
 
 pub(super) fn name_of(state: &ClusterState, node: NodeId) -> String {

@@ -27,8 +27,8 @@ const _: () = assert!(
     SAVE_INTERVAL_MS < MAX_CLOCK_STEP_MS,
     "the age of the saved date alone is not a jump"
 );
-/// The time between two questions to one member.
-const QUESTION_INTERVAL: Duration = Duration::from_mins(5);
+/// The time between two requests to one member.
+const REQUEST_INTERVAL: Duration = Duration::from_mins(5);
 
 #[derive(Debug)]
 pub(crate) struct SteadyClock {
@@ -37,7 +37,7 @@ pub(crate) struct SteadyClock {
     last: Now,
     /// The date in the cache, or else that of the start.
     saved: Timestamp,
-    /// The members that were asked within [`QUESTION_INTERVAL`].
+    /// The members that were asked within [`REQUEST_INTERVAL`].
     asked: BTreeMap<NodeId, Time>,
 }
 
@@ -102,7 +102,7 @@ impl SteadyClock {
     pub(crate) fn ask(&mut self, members: impl Iterator<Item = NodeId>, ctx: &mut Context<'_>) {
         let now = ctx.now.time;
         self.asked
-            .retain(|_, asked| now.since(*asked) < QUESTION_INTERVAL);
+            .retain(|_, asked| now.since(*asked) < REQUEST_INTERVAL);
         for member in members {
             self.asked.entry(member).or_insert_with(|| {
                 ctx.transmit(

@@ -164,6 +164,7 @@ pub enum MachineInput {
     /// The driver has tried the ports of silent hosts. Without this input, clients do not keep
     /// their instances.
     #[doc(hidden)]
+    #[doc(alias = "probe")]
     PortsTried(std::sync::Arc<hivemind_types::internal::PortTrials>),
     /// Replaces the host's sections of these kinds. A section with an empty body is removed.
     Publish {
@@ -190,6 +191,7 @@ pub enum MachineInput {
     },
     /// The same, but the node goes on for 15 s more before it says that the outcome is unknown. The
     /// command is still applied at most once.
+    #[doc(alias = "extended_timeout")]
     ProposePatiently {
         /// Identifies the [`Reply`](crate::machine::Reply).
         request: RequestId,
@@ -253,7 +255,7 @@ pub enum MachineInput {
         request: RequestId,
         /// What the caller wants to know about runs.
         question: RunQuestion,
-        /// `None`: the question has the rights of the node.
+        /// `None`: the request has the rights of the node.
         credential: Option<PresentedSecret>,
     },
     /// The executor answers an [`Effect::Order`](crate::machine::Effect::Order), or its command has

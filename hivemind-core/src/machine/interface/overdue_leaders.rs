@@ -11,13 +11,13 @@ pub fn overdue_leaders(machine: &Machine) -> Vec<&MemberInfo> {
     };
     let raft = &machine.settings.raft;
     // The timer of the leader can be a little late.
-    let patience =
+    let timeout =
         raft.tick * u32::try_from(raft.heartbeat_ticks).unwrap_or(u32::MAX) + raft.tick / 5;
     let mut overdue: Vec<&MemberInfo> = Vec::new();
     for leader in machine
         .groups
         .overview()
-        .silent_leaders(patience, machine.now.time)
+        .silent_leaders(timeout, machine.now.time)
     {
         // The addresses of a node behind another NAT can belong to other machines here.
         if let Some(member) = log.cluster_state().member(leader)

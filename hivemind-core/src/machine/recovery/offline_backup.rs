@@ -371,7 +371,7 @@ impl OfflineBackup {
                 "the log of {name} is damaged, so the backup lacks {loss}"
             ));
         }
-        // A mended copy has a snapshot after the entry at which it was set aside.
+        // A repaired copy has a snapshot after the entry at which it was set aside.
         if copies.iter().any(|other| {
             other.differs
                 && other.group == copy.group

@@ -135,7 +135,7 @@ mod tests {
     use crate::wire::codec::MAX_MESSAGE;
 
     #[test]
-    fn a_notice_has_room_for_its_end_whatever_was_discarded() {
+    fn a_notice_has_space_for_its_end_whatever_was_discarded() {
         let epoch = Epoch {
             generation: u16::MAX,
             number: 1,

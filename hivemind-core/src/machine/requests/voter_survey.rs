@@ -223,7 +223,7 @@ impl Surveys {
         })
     }
 
-    /// Answers the question for a report, or records a report. Returns whether the message is one
+    /// Answers the request for a report, or records a report. Returns whether the message is one
     /// of these.
     pub(crate) fn handle_report_message(
         &mut self,

@@ -47,7 +47,7 @@ impl Machine {
         Ok(())
     }
 
-    /// All answers take one channel, so an empty piece never overtakes a large one.
+    /// All answers take one channel, so an empty chunk never overtakes a large one.
     fn transmit_backup(&mut self, to: NodeId, message: BackupMessage) {
         let channel = if message.is_request() {
             Channel::Ordered

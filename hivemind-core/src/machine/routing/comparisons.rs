@@ -51,14 +51,14 @@ pub fn continues_outvoted_copy(machine: &Machine, recovery: &Recovery) -> bool {
                 && verdict.differing.contains(&machine.node())
         })
     };
-    // Records are mended, so their last verdict may be outdated. The other groups set nothing
+    // Records are repaired, so their last verdict may be outdated. The other groups set nothing
     // aside, so only their verdicts tell.
-    let mut unmended = recovery
+    let mut unrepaired = recovery
         .kept_until
         .keys()
         .copied()
         .filter(|group| !group.has_records());
-    unmended.any(has_lost_vote)
+    unrepaired.any(has_lost_vote)
         || machine
             .region_copies()
             .copies

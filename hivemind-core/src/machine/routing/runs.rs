@@ -11,7 +11,7 @@ use crate::machine::requests::control_plane::ProposalOrigin;
 use crate::machine::{Effect, Machine, Phase, Reply};
 use crate::message::RunsMessage;
 use crate::regions::GLOBAL;
-use crate::runs::{OutputRequest, VacatedNames, VoterView, answer_question, send_response};
+use crate::runs::{OutputRequest, VacatedNames, VoterView, answer_request, send_response};
 use crate::wire::access::PresentedSecret;
 use crate::wire::control_operation::ControlOperation;
 use crate::wire::region::RegionName;
@@ -76,7 +76,7 @@ impl Machine {
         if let Some(command) = self.runs.dispatcher.handle_timer(view, &mut context!(self)) {
             let call = Call {
                 request: DISPATCHER_REQUEST,
-                is_patient: false,
+                has_extended_timeout: false,
             };
             self.groups.propose(
                 call,
@@ -125,7 +125,7 @@ impl Machine {
         {
             Some(voter) => {
                 self.runs
-                    .questions
+                    .requests
                     .ask(request, voter, question, credential, &mut context!(self))
             }
             None => self.effects.reply(
@@ -135,22 +135,27 @@ impl Machine {
         }
     }
 
-    fn finish_question(&mut self, number: u64, response: RunResponse) {
-        if let Some(asker) = self
+    fn finish_run_request(&mut self, number: u64, response: RunResponse) {
+        if let Some(requester) = self
             .runs
-            .questions
-            .first_asker(number)
-            .filter(|asker| *asker != self.node())
+            .requests
+            .original_requester(number)
+            .filter(|requester| *requester != self.node())
         {
-            return send_response(asker, (asker, number), response, &mut context!(self));
+            return send_response(
+                requester,
+                (requester, number),
+                response,
+                &mut context!(self),
+            );
         }
-        for request in self.runs.questions.finish(number) {
+        for request in self.runs.requests.finish(number) {
             self.effects.reply(request, Reply::Runs(response.clone()));
         }
     }
 
-    pub(crate) fn expire_question(&mut self, number: u64) {
-        for request in self.runs.questions.expire(number, &mut context!(self)) {
+    pub(crate) fn expire_run_request(&mut self, number: u64) {
+        for request in self.runs.requests.expire(number, &mut context!(self)) {
             self.effects.reply(
                 request,
                 Reply::Runs(RunResponse::Failed(QuestionError::NoAnswer)),
@@ -182,10 +187,10 @@ impl Machine {
                 .collect()
         };
         let mut ctx = context!(self);
-        if let Some(detour) =
-            answer_question((from, number), question, &access, view, enrolled, &mut ctx)
+        if let Some(forwarded) =
+            answer_request((from, number), question, &access, view, enrolled, &mut ctx)
         {
-            self.runs.questions.pass_on(detour, credential, &mut ctx);
+            self.runs.requests.pass_on(forwarded, credential, &mut ctx);
         }
     }
 
@@ -237,7 +242,7 @@ impl Machine {
                 credential,
             } => self.serve_run_request(from, number, question, credential),
             RunsMessage::ReadOutput {
-                asker,
+                asker: requester,
                 number,
                 nonce,
                 offset,
@@ -246,12 +251,12 @@ impl Machine {
                     nonce,
                     offset,
                     voter: from,
-                    asker,
+                    asker: requester,
                     number,
                 }));
             }
             RunsMessage::Response {
-                asker,
+                asker: requester,
                 number,
                 response,
             } => {
@@ -260,10 +265,15 @@ impl Machine {
                     RunResponse::Output(_) | RunResponse::Failed(QuestionError::NoOutput)
                 );
                 let is_for_voter = is_output && self.control.is_some();
-                if asker == own && (is_from_voter || is_for_voter) {
-                    self.finish_question(number, response);
+                if requester == own && (is_from_voter || is_for_voter) {
+                    self.finish_run_request(number, response);
                 } else if is_for_voter {
-                    send_response(asker, (asker, number), response, &mut context!(self));
+                    send_response(
+                        requester,
+                        (requester, number),
+                        response,
+                        &mut context!(self),
+                    );
                 }
             }
             // This node may not know a new voter yet.

@@ -6,8 +6,8 @@
 //! write.
 //!
 //! In hivemind, a voter first asks whether it would win an election (pre-vote). A voter that hears
-//! the leader says no (check-quorum): see `hivemind-core/raft/src/raft_node/mod.rs`. So the term does not change, and
-//! proposals are committed.
+//! the leader says no (check-quorum): see `hivemind-core/raft/src/raft_node/mod.rs`. So the term
+//! does not change, and proposals are committed.
 
 use hivemind_core::ids::NodeId;
 use hivemind_core::wire::command::{Command, Outcome};

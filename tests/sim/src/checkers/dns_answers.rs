@@ -123,9 +123,9 @@ impl DnsAnswerChecker {
 
 /// The last result for the only port of a host that is down, or has just returned.
 fn port_state(view: &View, node: NodeId) -> Option<PortState> {
-    let trials = PortTrials::of(view)?;
+    let probes = PortTrials::of(view)?;
     view.last_configs().get(&node)?;
-    trials
+    probes
         .hosts
         .get(&view.cluster_state.host(node)?.name)?
         .ports

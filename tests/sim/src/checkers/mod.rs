@@ -4,6 +4,7 @@
 //! test with a made-up history that breaks its invariant.
 
 mod availability;
+mod chunks;
 mod config_seqs;
 mod config_versions;
 mod dns_answers;
@@ -22,7 +23,6 @@ mod kept_copies;
 mod linearizability;
 mod local_hosts;
 mod log_agreement;
-mod pieces;
 mod programs;
 mod regions;
 mod runs;
@@ -37,6 +37,7 @@ use hivemind_core::ids::{Index, NodeName};
 use hivemind_core::time::Time;
 
 pub use availability::{AvailabilityChecker, ClientRequest};
+pub use chunks::ChunkChecker;
 pub use config_seqs::ConfigSeqChecker;
 pub use config_versions::ConfigVersionChecker;
 pub use dns_answers::DnsAnswerChecker;
@@ -58,7 +59,6 @@ pub(crate) use kept_copies::has_record;
 pub use linearizability::{LinearizabilityChecker, RegisterOperation};
 pub use local_hosts::check_local_hosts;
 pub use log_agreement::LogAgreementChecker;
-pub use pieces::PieceChecker;
 pub use programs::ProgramChecker;
 pub use regions::{ConsumerChecker, RecordHistory, RegionChecker, RegionReply, RegionRequest};
 pub(crate) use regions::{ask as ask_region, content_of};
@@ -120,7 +120,7 @@ pub enum Invariant {
     S16,
     /// A subscriber never stops serving a healthy host of its own site.
     S17,
-    /// A difference between copies is found and mended in bounded time. Equal copies are never
+    /// A difference between copies is found and repaired in bounded time. Equal copies are never
     /// reported.
     S18,
     /// A state machine has each acknowledged command once, with the result that was acknowledged,

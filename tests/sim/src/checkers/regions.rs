@@ -51,9 +51,9 @@ pub enum RegionRequest {
     Later(LaterCommand),
     /// Propose a change that has no released shape. Its client checks the reply.
     Operation(Operation),
-    /// Ask a question, with or without a linearizable read.
+    /// Send a query, with or without a linearizable read.
     Ask {
-        /// The question.
+        /// The query.
         query: RegionQuery,
         /// Whether the answer must include everything that was acknowledged before.
         is_linearizable: bool,
@@ -67,7 +67,7 @@ pub enum RegionReply {
     Result(RegionResult),
     /// The result of a transaction.
     Outcome(Outcome),
-    /// The answer to a question.
+    /// The answer to a query.
     Answer(RegionAnswer),
     /// Nothing was changed, or there is no answer.
     Failed,

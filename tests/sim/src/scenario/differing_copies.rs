@@ -26,7 +26,7 @@ use crate::world::World;
 /// The voters report a difference within this time.
 pub(super) const REPORT_LIMIT: Duration = Duration::from_secs(10);
 /// All copies are equal within this time after the report.
-pub(super) const MENDING_LIMIT: Duration = Duration::from_secs(60);
+pub(super) const REPAIR_TIMEOUT: Duration = Duration::from_secs(60);
 /// An operator repeats a request to compare after this time.
 pub(super) const REQUEST_INTERVAL: Duration = Duration::from_secs(2);
 /// It is not a multiple of the intervals of the clients, so that some checks fall between their
@@ -47,8 +47,8 @@ impl ScenarioRun<'_> {
             self.set_busy(is_busy);
             let difference = self.cause_difference(&voters, self.in_turn(&CAUSES, rounds))?;
             self.sometimes_restart_a_voter(&voters)?;
-            self.wait_for_mending(&voters, &difference)?;
-            self.check_mended_copies(&voters, &difference)?;
+            self.wait_for_repair(&voters, &difference)?;
+            self.check_repaired_copies(&voters, &difference)?;
             self.sometimes_restart_a_voter(&voters)?;
             self.verify_copies(&voters, GLOBAL)?;
             self.world.expect_equal_copies();
@@ -86,7 +86,7 @@ impl ScenarioRun<'_> {
                 verdict.index > before && verdict.finding == ComparisonFinding::Equal
             })
         };
-        let end = self.world.now() + MENDING_LIMIT;
+        let end = self.world.now() + REPAIR_TIMEOUT;
         while self.world.now() < end {
             self.world
                 .compare_copies(self.rng.sample(voters, 1)[0], group, None)?;
@@ -144,12 +144,12 @@ impl ScenarioRun<'_> {
         }
     }
 
-    fn wait_for_mending(
+    fn wait_for_repair(
         &mut self,
         voters: &[Slot],
         difference: &Difference,
     ) -> Result<(), Violation> {
-        let end = self.world.now() + MENDING_LIMIT;
+        let end = self.world.now() + REPAIR_TIMEOUT;
         let mut next_request = self.world.now();
         while group_by_content(&self.world, voters).is_none_or(|groups| groups.len() > 1) {
             if self.world.now() >= end {
@@ -189,7 +189,7 @@ impl ScenarioRun<'_> {
     }
 
     /// The region must have lost the wrong text, and the disks must have kept an acknowledged one.
-    fn check_mended_copies(
+    fn check_repaired_copies(
         &self,
         voters: &[Slot],
         difference: &Difference,

@@ -64,7 +64,7 @@ pub enum Scenario {
     /// The disks of a minority misplace blocks, lose the end of a log, go back or fill. Keys and
     /// locks must go on, with no wrong answer.
     SickDisks,
-    /// A bug changes copies of the region. The voters must find and mend them.
+    /// A bug changes copies of the region. The voters must find and repair them.
     DifferingCopies,
     /// Large writes and many large reads cross slow links. All must succeed, and no body may be
     /// sent again and again.

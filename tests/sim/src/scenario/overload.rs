@@ -24,7 +24,7 @@ const CPU_PERCENT: (u64, u64) = (4, 20);
 /// Largest number of nodes that start at the same time.
 const MAX_STARTING: usize = 16;
 /// A node that takes longer to join no longer counts as starting.
-const JOIN_PATIENCE: Duration = Duration::from_secs(5);
+const JOIN_TIMEOUT: Duration = Duration::from_secs(5);
 /// Time limit until all nodes are members.
 const START_TIMEOUT: Duration = Duration::from_secs(600);
 
@@ -114,7 +114,7 @@ impl ScenarioRun<'_> {
             .filter(|process| {
                 process
                     .joining_since
-                    .is_some_and(|since| now.since(since) < JOIN_PATIENCE)
+                    .is_some_and(|since| now.since(since) < JOIN_TIMEOUT)
             })
             .count()
     }

@@ -13,7 +13,7 @@ use hivemind_records::internal::{Piece, PieceSize, Request as _, requests, wire}
 use hivemind_records::later::{QueuedBatch, QueuedEvent};
 
 use super::{POLL_INTERVAL, ScenarioRun};
-use crate::checkers::{Invariant, PieceChecker, RegionRequest, Violation};
+use crate::checkers::{ChunkChecker, Invariant, RegionRequest, Violation};
 use crate::network::Slot;
 use crate::region_clients::ClientBug;
 use crate::world::World;
@@ -41,7 +41,7 @@ struct Transfer {
     sent: Option<SentPiece>,
 }
 
-/// The queue of a host, with one piece under way.
+/// The queue of a host, with one chunk under way.
 struct Queue {
     host: Slot,
     events: Vec<Bytes>,
@@ -49,7 +49,7 @@ struct Queue {
     /// The id of the next event.
     id: u128,
     transfer: Transfer,
-    checker: PieceChecker,
+    checker: ChunkChecker,
 }
 
 impl Queue {
@@ -156,7 +156,7 @@ impl ScenarioRun<'_> {
             delivered: 0,
             id: 1,
             transfer: Transfer::default(),
-            checker: PieceChecker::default(),
+            checker: ChunkChecker::default(),
         };
         let before = self.world.node(host).bytes_beyond_site;
         let mut victims = [self.world.region_leader(), Some(host)]

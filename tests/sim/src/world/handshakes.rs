@@ -176,7 +176,7 @@ impl World {
                 if self.network.dialer(slot).finish_handshake(self.now, peer) =>
             {
                 self.charge(|costs| costs.handshake);
-                if !self.make_room(slot, peer) {
+                if !self.free_connection_slot(slot, peer) {
                     self.send_step(slot, Duration::ZERO, next(StepKind::Refused));
                     return Ok(());
                 }
@@ -188,7 +188,7 @@ impl World {
                 self.send_backlog(slot, peer);
             }
             StepKind::Done if self.network.dialer(slot).is_active(peer, number) => {
-                self.make_room(slot, peer);
+                self.free_connection_slot(slot, peer);
                 self.network.connect(slot, peer, self.now);
                 self.send_backlog(slot, peer);
                 self.network.dialer(slot).mark_connected(peer);
@@ -239,7 +239,7 @@ impl World {
     }
 
     /// Like the real transport, a node prefers its connections to voters and neighbors.
-    fn make_room(&mut self, slot: Slot, peer: Slot) -> bool {
+    fn free_connection_slot(&mut self, slot: Slot, peer: Slot) -> bool {
         let is_essential = |other: Slot| {
             self.nodes[slot.index()].view().is_some_and(|view| {
                 let state = &view.cluster_state;
@@ -253,7 +253,8 @@ impl World {
                     .is_some_and(|member| state.is_voter(member.node) || is_neighbor(&member.node))
             })
         };
-        self.network.make_room(self.now, slot, peer, is_essential)
+        self.network
+            .free_connection_slot(self.now, slot, peer, is_essential)
     }
 
     fn handshake_finished(&mut self, slot: Slot, number: u64) {

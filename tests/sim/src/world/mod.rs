@@ -447,16 +447,16 @@ impl World {
         })
     }
 
-    /// Gives a running node the results of its trials of ports.
+    /// Gives a running node the results of its port probes.
     ///
     /// # Errors
     /// A violation that a checker found.
     pub fn report_ports(
         &mut self,
         slot: Slot,
-        trials: hivemind_sections::internal::PortTrials,
+        probes: hivemind_sections::internal::PortTrials,
     ) -> Result<(), Violation> {
-        self.handle_input(slot, MachineInput::PortsTried(Arc::new(trials)), None)
+        self.handle_input(slot, MachineInput::PortsTried(Arc::new(probes)), None)
     }
 
     /// Makes a node propose a command. `None` if no process runs, or if it is paused.

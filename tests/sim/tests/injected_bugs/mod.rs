@@ -275,7 +275,7 @@ fn a_repeated_transaction_has_one_effect_through_crashes_partitions_and_clock_ju
 }
 
 #[test]
-fn a_forgotten_receipt_is_found() {
+fn a_forgotten_idempotency_record_is_found() {
     let violation = run_with_repetitions(0, true).expect_err("it is found");
     assert!(
         violation.details.contains("a repeated transaction"),
@@ -366,7 +366,7 @@ fn assert_found_in(scenario: Scenario, bug: InjectedBug, invariants: &[Invariant
 }
 
 #[test]
-fn a_transfer_that_skips_a_piece_or_starts_over_is_found() {
+fn a_transfer_that_skips_a_chunk_or_starts_over_is_found() {
     assert_found_in(
         Scenario::Pieces,
         InjectedBug::UnconfirmedPieceCounts,
@@ -548,7 +548,7 @@ fn one_low_disk_that_stops_keys_and_locks_is_found() {
 }
 
 #[test]
-fn a_difference_that_is_not_reported_or_not_mended_is_found() {
+fn a_difference_that_is_not_reported_or_not_repaired_is_found() {
     assert_found_in(
         Scenario::DifferingCopies,
         InjectedBug::EffectsIgnored,

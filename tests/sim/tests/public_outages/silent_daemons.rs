@@ -22,7 +22,7 @@ fn report_ports(cluster: &mut SimCluster, state: PortState) -> Result<(), SimClu
         has_just_stopped: false,
         ports: [(SocketAddr::from(([10, 0, 0, number], 1024)), state)].into(),
     };
-    let trials = PortTrials {
+    let probes = PortTrials {
         is_starting: false,
         routed_services: Arc::new(
             (1..=HOSTS.len())
@@ -36,7 +36,7 @@ fn report_ports(cluster: &mut SimCluster, state: PortState) -> Result<(), SimClu
             .collect(),
     };
     DNS.iter()
-        .try_for_each(|dns| cluster.report_ports(dns, trials.clone()))
+        .try_for_each(|dns| cluster.report_ports(dns, probes.clone()))
 }
 
 fn assert_all_answered(cluster: &SimCluster) {

@@ -17,8 +17,8 @@ const MAX_ROUND: Duration = Duration::from_secs(14);
 const MAX_PAUSE: Duration = Duration::from_secs(2);
 /// The maximum number of files of a voter that one fault damages.
 const MAX_DAMAGED: u64 = 4;
-/// A disk that is almost full has less room than this, in bytes.
-const MAX_ROOM: u64 = 4 << 10;
+/// A disk that is almost full has less free space than this, in bytes.
+const MAX_FREE_SPACE: u64 = 4 << 10;
 /// The faults of `chaos` that cost no voter its id.
 const OTHER_FAULTS: [FaultKind; 8] = [
     FaultKind::CrashAndRestart,
@@ -169,7 +169,7 @@ impl ScenarioRun<'_> {
         let capacity = if self.rng.below(2) == 0 {
             0
         } else {
-            files.bytes() + self.rng.below(MAX_ROOM)
+            files.bytes() + self.rng.below(MAX_FREE_SPACE)
         };
         files.set_capacity(Some(capacity));
         self.world.count_incidents(Incident::FullDisk, 1);

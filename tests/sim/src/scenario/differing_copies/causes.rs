@@ -3,7 +3,7 @@
 use hivemind_core::regions::GLOBAL;
 use memchr::memmem;
 
-use super::{CHECK_INTERVAL, MENDING_LIMIT};
+use super::{CHECK_INTERVAL, REPAIR_TIMEOUT};
 use crate::checkers::{Violation, content_of};
 use crate::ledger::MarkedPart;
 use crate::network::Slot;
@@ -92,7 +92,7 @@ impl ScenarioRun<'_> {
     }
 
     fn wait_for_region_leader(&mut self, voters: &[Slot]) -> Result<Slot, Violation> {
-        self.wait_until(MENDING_LIMIT, |world| world.region_leader().is_some())?;
+        self.wait_until(REPAIR_TIMEOUT, |world| world.region_leader().is_some())?;
         self.world
             .region_leader()
             .ok_or_else(|| self.repair_violation(voters, "the region has no leader"))
@@ -177,7 +177,7 @@ impl ScenarioRun<'_> {
         voters: &[Slot],
         slot: Slot,
     ) -> Result<String, Violation> {
-        let end = self.world.now() + MENDING_LIMIT;
+        let end = self.world.now() + REPAIR_TIMEOUT;
         let mut marks = Vec::new();
         while self.world.now() < end {
             marks.push(self.write_mark()?);

@@ -12,7 +12,7 @@ use crate::network::Slot;
 use crate::program::Program;
 use crate::roles::region_name;
 use crate::scenario::ScenarioRun;
-use crate::scenario::differing_copies::{MENDING_LIMIT, REPORT_LIMIT, REQUEST_INTERVAL};
+use crate::scenario::differing_copies::{REPAIR_TIMEOUT, REPORT_LIMIT, REQUEST_INTERVAL};
 use crate::world::World;
 
 /// The time between two hosts of a rollout. A version could rise within it.
@@ -135,7 +135,7 @@ impl ScenarioRun<'_> {
                 .filter(|copy| !copy.is_in_use)
                 .any(|copy| copy.differs)
         };
-        let end = self.world.now() + MENDING_LIMIT;
+        let end = self.world.now() + REPAIR_TIMEOUT;
         while !is_set_aside(&self.world) {
             if self.world.now() >= end {
                 return Err(self.world.context(faulty).violation(

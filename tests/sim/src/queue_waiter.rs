@@ -1,5 +1,5 @@
-//! A simulated client that waits in a line. It has no timeout, so a lost wake-up leaves its work
-//! undone.
+//! A simulated client that waits in a wait queue. It has no timeout, so a lost wake-up leaves its
+//! work undone.
 
 use hivemind_core::ids::RequestId;
 use hivemind_core::machine::Reply;
@@ -11,7 +11,7 @@ use crate::network::Slot;
 use crate::world::World;
 
 #[derive(Debug)]
-pub(crate) struct LineWaiter {
+pub(crate) struct QueueWaiter {
     slot: Slot,
     wanted: Wanted,
     id: u128,
@@ -19,9 +19,9 @@ pub(crate) struct LineWaiter {
     pending: Option<RequestId>,
 }
 
-impl LineWaiter {
+impl QueueWaiter {
     pub(crate) fn new(slot: Slot, wanted: Wanted, id: u128) -> Self {
-        LineWaiter {
+        QueueWaiter {
             slot,
             wanted,
             id,

@@ -1,12 +1,12 @@
-//! Asks a voter about hosts and output, and answers such questions on a voter.
+//! Asks a voter about hosts and output, and answers such requests on a voter.
 //!
 //! Output passes through a voter, because only voters know the grants of all hosts and reach all of
 //! them. It is never stored there. For a target on a ship, that voter asks the home voter of the
 //! target.
 //!
-//! The asker does not know the link between the voter and the target, so it may give up too early.
-//! It then repeats the question under the same number. The target does not send that output again
-//! while it is on its way, and the late answer counts.
+//! The requester does not know the link between the voter and the target, so it may give up too
+//! early. It then repeats the request under the same number. The target does not send that output
+//! again while it is on its way, and the late answer counts.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -30,11 +30,11 @@ use crate::wire::codec;
 use crate::wire::host_selector::{HostDescription, HostSelector, SITE_LABEL};
 use crate::wire::run_order::{KnownHost, OutputChunk, QuestionError, RunQuestion, RunResponse};
 
-/// A question without an answer after this time has failed, if the link to the voter is fast.
+/// A request without an answer after this time has failed, if the link to the voter is fast.
 const TIMEOUT: Duration = Duration::from_secs(3);
 /// The size above which a list gets no further hosts, in bytes.
 const MAX_LIST_BYTES: usize = 512 << 10;
-/// A question for output keeps its number for this long after it has failed.
+/// A request for output keeps its number for this long after it has failed.
 const REPEAT_TIME: Duration = Duration::from_secs(10);
 /// A link with a longer round trip gets output in smaller chunks, so that each arrives within the
 /// timeout of an HTTP request.
@@ -43,7 +43,7 @@ const SLOW_ROUND_TRIP: Duration = Duration::from_millis(250);
 const SLOW_CHUNK_BYTES: usize = 48 << 10;
 /// The number of sent chunks that a target remembers.
 const MAX_SENT_CHUNKS: usize = 64;
-/// The number of questions to home voters whose askers a voter remembers.
+/// The number of requests to home voters whose requesters a voter remembers.
 const MAX_PASSED_ON: usize = 1_024;
 
 /// A voter wants output of this host for another node.
@@ -58,38 +58,38 @@ pub struct OutputRequest {
     pub(crate) number: u64,
 }
 
-/// A question for output that only another voter can bring to its target.
-pub(crate) struct Detour {
+/// A request for output that only another voter can bring to its target.
+pub(crate) struct ForwardedRequest {
     home_voter: NodeId,
-    asker: NodeId,
+    requester: NodeId,
     number: u64,
     question: RunQuestion,
 }
 
-/// The questions of this node that have no answer yet, and its answers that may be on their way.
+/// The requests of this node that have no answer yet, and its answers that may be on their way.
 #[derive(Debug, Default)]
-pub(crate) struct Questions {
+pub(crate) struct RunRequests {
     /// By a random number, so that no other member can answer in the name of a target.
-    pending: BTreeMap<u64, PendingQuestion>,
-    /// By asker and number: the voter that a large chunk was sent to, and when.
+    pending: BTreeMap<u64, PendingRequest>,
+    /// By requester and number: the voter that a large chunk was sent to, and when.
     sent_chunks: BoundedMap<(NodeId, u64), (NodeId, Time), MAX_SENT_CHUNKS>,
-    /// By number: the askers of the questions that this voter has passed on to a home voter.
+    /// By number: the requesters of the requests that this voter has passed on to a home voter.
     passed_on: BoundedMap<u64, NodeId, MAX_PASSED_ON>,
 }
 
 #[derive(Debug)]
-struct PendingQuestion {
+struct PendingRequest {
     question: RunQuestion,
     credential: Option<PresentedSecret>,
     voter: NodeId,
     asked_at: Time,
-    /// Empty after the question has failed.
+    /// The driver's calls that share the answer. Empty after the request has failed.
     requests: Vec<RequestId>,
     /// When the timer that counts is due.
     check_at: Time,
 }
 
-impl Questions {
+impl RunRequests {
     pub(crate) fn ask(
         &mut self,
         request: RequestId,
@@ -99,7 +99,7 @@ impl Questions {
         ctx: &mut Context<'_>,
     ) {
         let now = ctx.now.time;
-        let is_repeated = |known: &PendingQuestion| {
+        let is_repeated = |known: &PendingRequest| {
             let is_output = matches!(question, RunQuestion::Output { .. });
             is_output
                 && known.question == question
@@ -125,7 +125,7 @@ impl Questions {
         ctx.timers.set(check_at, Timer::RunQuestion { number });
         self.pending.insert(
             number,
-            PendingQuestion {
+            PendingRequest {
                 question,
                 credential,
                 voter,
@@ -137,28 +137,28 @@ impl Questions {
     }
 
     /// Asks the home voter of a target, with the same credential. This voter has checked the rights
-    /// of the asker.
+    /// of the requester.
     pub(crate) fn pass_on(
         &mut self,
-        detour: Detour,
+        forwarded: ForwardedRequest,
         credential: Option<PresentedSecret>,
         ctx: &mut Context<'_>,
     ) {
-        let Detour {
+        let ForwardedRequest {
             home_voter,
-            asker,
+            requester,
             number,
             question,
-        } = detour;
+        } = forwarded;
         // The target knows the number, and must not draw the answer to itself.
         if self
             .passed_on
             .get(&number)
-            .is_some_and(|known| *known != asker)
+            .is_some_and(|known| *known != requester)
         {
             return;
         }
-        self.passed_on.insert(number, asker);
+        self.passed_on.insert(number, requester);
         ctx.transmit(
             home_voter,
             Channel::Ordered,
@@ -170,12 +170,12 @@ impl Questions {
         );
     }
 
-    /// The member for which this voter has passed a question on.
-    pub(crate) fn first_asker(&self, number: u64) -> Option<NodeId> {
+    /// The member for which this voter has passed a request on.
+    pub(crate) fn original_requester(&self, number: u64) -> Option<NodeId> {
         self.passed_on.get(&number).copied()
     }
 
-    /// Removes a question that was answered. Returns the requests that wait for it.
+    /// Removes a request that was answered. Returns the driver's calls that wait for it.
     pub(crate) fn finish(&mut self, number: u64) -> Vec<RequestId> {
         self.pending
             .remove(&number)
@@ -183,7 +183,7 @@ impl Questions {
             .unwrap_or_default()
     }
 
-    /// Handles the timer of a question. Returns the requests that have failed.
+    /// Handles the timer of a request. Returns the driver's calls that have failed.
     pub(crate) fn expire(&mut self, number: u64, ctx: &mut Context<'_>) -> Vec<RequestId> {
         let now = ctx.now.time;
         let Some(pending) = self
@@ -244,10 +244,10 @@ impl Questions {
     }
 }
 
-/// Sends a response to its asker, or to the voter that passes it on.
+/// Sends a response to its requester, or to the voter that passes it on.
 pub(crate) fn send_response(
     to: NodeId,
-    (asker, number): (NodeId, u64),
+    (requester, number): (NodeId, u64),
     mut response: RunResponse,
     ctx: &mut Context<'_>,
 ) {
@@ -260,24 +260,24 @@ pub(crate) fn send_response(
         to,
         Channel::Ordered,
         NodeMessage::Runs(RunsMessage::Response {
-            asker,
+            asker: requester,
             number,
             response,
         }),
     );
 }
 
-/// Answers a question of the member `asker`, or passes it to the target. `enrolled` returns the
-/// admitted hosts. The result is for [`Questions::pass_on`].
-pub(crate) fn answer_question(
-    (asker, number): (NodeId, u64),
+/// Answers a request of the member `requester`, or passes it to the target. `enrolled` returns the
+/// admitted hosts. The result is for [`RunRequests::pass_on`].
+pub(crate) fn answer_request(
+    (requester, number): (NodeId, u64),
     question: RunQuestion,
     access: &Access<'_>,
     view: VoterView<'_>,
     enrolled: impl FnOnce() -> Vec<EnrolledKey>,
     ctx: &mut Context<'_>,
-) -> Option<Detour> {
-    let mut detour = None;
+) -> Option<ForwardedRequest> {
+    let mut forwarded = None;
     // Output can contain secrets of the host, and by default all hosts may read all streams.
     let right = if matches!(question, RunQuestion::Output { .. }) {
         Right::Write
@@ -314,21 +314,21 @@ pub(crate) fn answer_question(
                     .sender_to(target, ctx.node)
                     .ok_or_else(|| QuestionError::Absent(host.clone()))?;
                 if sender != ctx.node {
-                    // Two voters that disagree about the home voter must not pass the question back
+                    // Two voters that disagree about the home voter must not pass the request back
                     // and forth.
-                    if asker != ctx.node && view.cluster_state.is_voter(asker) {
+                    if requester != ctx.node && view.cluster_state.is_voter(requester) {
                         return Err(QuestionError::NoAnswer);
                     }
-                    detour = Some(Detour {
+                    forwarded = Some(ForwardedRequest {
                         home_voter: sender,
-                        asker,
+                        requester,
                         number,
                         question: RunQuestion::Output { id, host, offset },
                     });
                     return Ok(None);
                 }
                 let message = RunsMessage::ReadOutput {
-                    asker,
+                    asker: requester,
                     number,
                     nonce: run.summary().signed.request.nonce,
                     offset,
@@ -339,9 +339,9 @@ pub(crate) fn answer_question(
         }))
     };
     if let Some(response) = answer().unwrap_or_else(|error| Some(RunResponse::Failed(error))) {
-        send_response(asker, (asker, number), response, ctx);
+        send_response(requester, (requester, number), response, ctx);
     }
-    detour
+    forwarded
 }
 
 /// The admitted hosts that match a selector.

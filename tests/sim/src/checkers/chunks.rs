@@ -1,4 +1,4 @@
-//! S8, S9 and L6 for events that cross in pieces: no confirmed piece is lost, each event is written
+//! S8, S9 and L6 for events that cross in chunks: no confirmed chunk is lost, each event is written
 //! once and whole, and each contact counts.
 
 use bytes::Bytes;
@@ -14,12 +14,12 @@ struct Position {
 
 /// The checker of the queue of one host.
 #[derive(Debug, Default)]
-pub struct PieceChecker {
+pub struct ChunkChecker {
     confirmed: Position,
     after_last_contact: Position,
 }
 
-impl PieceChecker {
+impl ChunkChecker {
     /// The region has replied that it has this many bytes of an event.
     ///
     /// # Errors
@@ -55,7 +55,7 @@ impl PieceChecker {
         delivered: &[Bytes],
         written: &[Bytes],
     ) -> Result<(), Violation> {
-        // The reply to the last piece may be on its way.
+        // The reply to the last chunk may be on its way.
         if !written.starts_with(delivered) || written.len() > delivered.len() + 1 {
             let details = format!(
                 "the {} records of the log are not its {} delivered events",
@@ -84,10 +84,10 @@ mod tests {
     use crate::checkers::test_history::{at, name};
 
     #[test]
-    fn a_lost_piece_a_wrong_event_and_a_useless_contact_are_found() {
+    fn a_lost_chunk_a_wrong_event_and_a_useless_contact_are_found() {
         let ship = name("ship");
         let events = [Bytes::from("whole")];
-        let mut checker = PieceChecker::default();
+        let mut checker = ChunkChecker::default();
         assert_eq!(checker.check_reply(at(&ship), 1, 2_000), Ok(()));
         assert_eq!(checker.check_contact(at(&ship), &events, &events), Ok(()));
         for (result, invariant) in [

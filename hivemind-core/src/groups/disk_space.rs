@@ -1,13 +1,13 @@
-//! Compares the disks of the voters of a group, so that one which is short of room costs no more
-//! than one which is off.
+//! Compares the disks of the voters of a group, so that one which is low on disk space costs no
+//! more than one which is off.
 //!
-//! | a voter | reports its room each second | effect |
+//! | a voter | reports its free space each second | effect |
 //! |---|---|---|
-//! | follows, and uses files or is short of room | to the leader | the group may grow by the room that a majority has |
-//! | leads, and is short of room | to the other voters | one with clearly more room [asks for leadership](super::leader_moves) |
+//! | follows, and uses files or is low on disk space | to the leader | the group may grow by the free space that a majority has |
+//! | leads, and is low on disk space | to the other voters | one with clearly more free space [asks for leadership](super::leader_moves) |
 //!
-//! Leadership only moves to more room, so it comes to rest. Reports never change how a command is
-//! applied, so losing one is safe.
+//! Leadership only moves to more free space, so it comes to rest. Reports never change how a
+//! command is applied, so losing one is safe.
 
 use std::cmp::Ordering;
 use std::collections::{BTreeMap, BTreeSet};
@@ -31,13 +31,14 @@ const REPORT_INTERVAL: Duration = Duration::from_secs(1);
 const REPORT_LIFETIME: Duration = Duration::from_secs(10);
 /// The time that a change of the leader may take.
 const HANDOVER_TIME: Duration = Duration::from_secs(2);
-/// The limits of the difference from which a disk has clearly more room than another, in bytes.
+/// The limits of the difference from which a disk has clearly more free space than another, in
+/// bytes.
 const MIN_MARGIN: u64 = 1 << 20;
 const MAX_MARGIN: u64 = 32 << 20;
 
 /// The [`Files::room`] of a voter.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-struct Room(i64);
+struct FreeSpace(i64);
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 enum Level {
@@ -49,14 +50,14 @@ enum Level {
     Full,
 }
 
-impl Room {
-    const UNLIMITED: Room = Room(i64::MAX);
-    const FULL: Room = Room(-(DISK_RESERVE as i64));
-    const NO_DISK: Room = Room(i64::MIN);
+impl FreeSpace {
+    const UNLIMITED: FreeSpace = FreeSpace(i64::MAX);
+    const FULL: FreeSpace = FreeSpace(-(DISK_RESERVE as i64));
+    const NO_DISK: FreeSpace = FreeSpace(i64::MIN);
 
     /// The bytes that are left until the disk counts as full.
     fn left(self) -> u64 {
-        if self == Room::NO_DISK {
+        if self == FreeSpace::NO_DISK {
             DISK_RESERVE
         } else {
             DISK_RESERVE.saturating_add_signed(self.0)
@@ -72,11 +73,11 @@ impl Room {
     }
 
     /// Voters measure at different times, so equal disks differ a little.
-    fn is_clearly_above(self, other: Room) -> bool {
+    fn is_clearly_above(self, other: FreeSpace) -> bool {
         self.left().saturating_sub(other.left()) > other.left().clamp(MIN_MARGIN, MAX_MARGIN)
     }
 
-    fn should_replace(self, leader: Room) -> bool {
+    fn should_replace(self, leader: FreeSpace) -> bool {
         leader.level() != Level::Ample && self.is_clearly_above(leader)
     }
 }
@@ -88,13 +89,13 @@ struct Situation {
     level: Level,
 }
 
-pub(super) struct DiskRoom {
-    own: Room,
+pub(super) struct DiskSpace {
+    own: FreeSpace,
     situation: Situation,
     changed_at: Time,
     reported_at: Time,
     /// The last report of each other voter or learner.
-    reports: BTreeMap<NodeId, (Room, Time)>,
+    reports: BTreeMap<NodeId, (FreeSpace, Time)>,
 }
 
 /// Whether all voters understand the reports of a shortage, and the request for leadership that
@@ -114,10 +115,10 @@ fn other_voters<D: ReplicatedData>(group: &RaftGroup<ReplicatedState<D>>) -> BTr
     voters
 }
 
-impl DiskRoom {
+impl DiskSpace {
     pub(super) fn new() -> Self {
-        DiskRoom {
-            own: Room::UNLIMITED,
+        DiskSpace {
+            own: FreeSpace::UNLIMITED,
             situation: Situation::default(),
             changed_at: Time::ZERO,
             reported_at: Time::ZERO,
@@ -125,8 +126,8 @@ impl DiskRoom {
         }
     }
 
-    /// Notes the room of this node. A leader that cannot write its files has none, whatever the
-    /// cause.
+    /// Notes the free space of this node. A leader that cannot write its files has none, whatever
+    /// the cause.
     pub(super) fn measure<D: ReplicatedData>(
         &mut self,
         group: &RaftGroup<ReplicatedState<D>>,
@@ -139,9 +140,9 @@ impl DiskRoom {
                 .and_then(ReplicatedState::file_backed)
                 .is_some_and(|data| data.failure().is_some());
         self.own = if is_disk_full || has_failed {
-            Room::FULL
+            FreeSpace::FULL
         } else {
-            files.map_or(Room::UNLIMITED, |files| Room(files.room()))
+            files.map_or(FreeSpace::UNLIMITED, |files| FreeSpace(files.room()))
         };
     }
 
@@ -192,19 +193,19 @@ impl DiskRoom {
     }
 
     pub(super) fn on_report(&mut self, from: NodeId, bytes: i64, now: Time) {
-        self.reports.insert(from, (Room(bytes), now));
+        self.reports.insert(from, (FreeSpace(bytes), now));
     }
 
-    fn room_of(&self, other: NodeId) -> Room {
+    fn free_space_of(&self, other: NodeId) -> FreeSpace {
         self.reports
             .get(&other)
-            .map_or(Room::UNLIMITED, |(room, _)| *room)
+            .map_or(FreeSpace::UNLIMITED, |(free_space, _)| *free_space)
     }
 
-    /// `Greater` if this node should replace the leader because of its room, and `Less` if it would
-    /// be replaced again.
+    /// `Greater` if this node should replace the leader because of its free space, and `Less` if it
+    /// would be replaced again.
     pub(super) fn compare_with(&self, leader: NodeId) -> Ordering {
-        let of_leader = self.room_of(leader);
+        let of_leader = self.free_space_of(leader);
         if self.own.should_replace(of_leader) {
             Ordering::Greater
         } else if of_leader.should_replace(self.own) {
@@ -214,7 +215,8 @@ impl DiskRoom {
         }
     }
 
-    /// Whether this leader has just run short of room, and another voter may take over in a moment.
+    /// Whether this leader has just run low on disk space, and another voter may take over in a
+    /// moment.
     pub(super) fn awaits_successor<D: ReplicatedData>(
         &self,
         group: &RaftGroup<ReplicatedState<D>>,
@@ -229,7 +231,7 @@ impl DiskRoom {
         }
         other_voters(group)
             .intersection(&group.reachable_nodes(ctx))
-            .any(|voter| self.room_of(*voter).should_replace(self.own))
+            .any(|voter| self.free_space_of(*voter).should_replace(self.own))
     }
 
     fn has_just_changed<D: ReplicatedData>(
@@ -244,8 +246,8 @@ impl DiskRoom {
         present != self.situation || ctx.now.time.since(self.changed_at) < HANDOVER_TIME
     }
 
-    /// The room of the other voters that this leader needs for a majority, in bytes.
-    pub(super) fn room_of_others<D: ReplicatedData>(
+    /// The free space of the other voters that this leader needs for a majority, in bytes.
+    pub(super) fn free_space_of_others<D: ReplicatedData>(
         &self,
         group: &RaftGroup<ReplicatedState<D>>,
         ctx: &Context<'_>,
@@ -253,14 +255,14 @@ impl DiskRoom {
         let least = self
             .reports
             .values()
-            .map(|(room, _)| *room)
+            .map(|(free_space, _)| *free_space)
             .min()
-            .unwrap_or(Room::UNLIMITED);
-        if least == Room::UNLIMITED || !group.is_leader() {
-            return Room::UNLIMITED.0;
+            .unwrap_or(FreeSpace::UNLIMITED);
+        if least == FreeSpace::UNLIMITED || !group.is_leader() {
+            return FreeSpace::UNLIMITED.0;
         }
         // A voter without a disk keeps all records in memory, and cannot stop when that is full.
-        if least == Room::NO_DISK || ctx.settings.has_bug(InjectedBug::ShortVoterStopsWrites) {
+        if least == FreeSpace::NO_DISK || ctx.settings.has_bug(InjectedBug::ShortVoterStopsWrites) {
             return least.0;
         }
         let Some(configuration) = group.state().map(ReplicatedState::configuration) else {
@@ -271,40 +273,44 @@ impl DiskRoom {
         if self.has_just_changed(group, ctx) {
             running.extend(&configuration.incoming);
         }
-        self.room_of_majority(&configuration, &running).0
+        self.free_space_of_majority(&configuration, &running).0
     }
 
-    /// The most room that each voter of a running majority has. Without a majority, it is not the
-    /// room that stops writes.
-    fn room_of_majority(&self, configuration: &Configuration, running: &BTreeSet<NodeId>) -> Room {
-        let nodes_with = |room: Room| {
+    /// The most free space that each voter of a running majority has. Without a majority, it is not
+    /// the free space that stops writes.
+    fn free_space_of_majority(
+        &self,
+        configuration: &Configuration,
+        running: &BTreeSet<NodeId>,
+    ) -> FreeSpace {
+        let nodes_with = |free_space: FreeSpace| {
             running
                 .iter()
                 .copied()
-                .filter(|node| self.room_of(*node) >= room)
+                .filter(|node| self.free_space_of(*node) >= free_space)
                 .collect()
         };
-        let rooms = running.iter().map(|node| self.room_of(*node));
-        rooms
-            .filter(|room| configuration.has_quorum(&nodes_with(*room)))
+        let free_spaces = running.iter().map(|node| self.free_space_of(*node));
+        free_spaces
+            .filter(|free_space| configuration.has_quorum(&nodes_with(*free_space)))
             .max()
-            .unwrap_or(Room::UNLIMITED)
+            .unwrap_or(FreeSpace::UNLIMITED)
     }
 
     /// The nodes whose disks limit the group. It lists all that are about as full, so that the list
     /// rarely changes.
-    pub(super) fn limiting_nodes(&self, own: NodeId, room_of_others: i64) -> Vec<NodeId> {
-        let limit = self.own.min(Room(room_of_others));
-        if limit == Room::UNLIMITED {
+    pub(super) fn limiting_nodes(&self, own: NodeId, free_space_of_others: i64) -> Vec<NodeId> {
+        let limit = self.own.min(FreeSpace(free_space_of_others));
+        if limit == FreeSpace::UNLIMITED {
             return Vec::new();
         }
-        let rooms = self
+        let free_spaces = self
             .reports
             .iter()
-            .map(|(node, (room, _))| (*node, *room))
+            .map(|(node, (free_space, _))| (*node, *free_space))
             .chain([(own, self.own)]);
-        rooms
-            .filter(|(_, room)| !room.is_clearly_above(limit))
+        free_spaces
+            .filter(|(_, free_space)| !free_space.is_clearly_above(limit))
             .map(|(node, _)| node)
             .collect()
     }
@@ -316,34 +322,34 @@ mod tests {
     use crate::fixture::id;
 
     #[test]
-    fn a_voter_with_any_room_limits_a_group_no_more_than_one_that_is_off() {
+    fn a_voter_with_any_space_limits_a_group_no_more_than_one_that_is_off() {
         let mut configuration = Configuration::of_voters((1..=5).map(id).collect());
         configuration.learners.insert(id(6));
-        let mut disks = DiskRoom::new();
+        let mut disks = DiskSpace::new();
         for (node, bytes) in [(2, 20), (3, 30), (4, 40), (6, 60)] {
             disks.on_report(id(node), bytes, Time::ZERO);
         }
         assert_eq!(
-            disks.room_of_majority(&configuration, &[1, 2, 3, 4, 6].map(id).into()),
-            Room(30)
+            disks.free_space_of_majority(&configuration, &[1, 2, 3, 4, 6].map(id).into()),
+            FreeSpace(30)
         );
-        for (of_fifth, expected) in [(Room::FULL.0, 30), (35, 35), (50, 40)] {
+        for (of_fifth, expected) in [(FreeSpace::FULL.0, 30), (35, 35), (50, 40)] {
             disks.on_report(id(5), of_fifth, Time::ZERO);
             assert_eq!(
-                disks.room_of_majority(&configuration, &(1..=6).map(id).collect()),
-                Room(expected)
+                disks.free_space_of_majority(&configuration, &(1..=6).map(id).collect()),
+                FreeSpace(expected)
             );
         }
     }
 
     #[test]
-    fn only_clearly_more_room_replaces_a_leader_and_only_one_that_is_short() {
-        let with_mib = |left: i64| Room(Room::FULL.0 + (left << 20));
+    fn only_clearly_more_space_replaces_a_leader_and_only_one_that_is_short() {
+        let with_mib = |left: i64| FreeSpace(FreeSpace::FULL.0 + (left << 20));
         for (leader, too_little, enough) in [(-5, 1, 2), (10, 20, 21), (255, 287, 288)] {
             assert!(!with_mib(too_little).should_replace(with_mib(leader)));
             assert!(with_mib(enough).should_replace(with_mib(leader)));
         }
-        assert!(!Room::UNLIMITED.should_replace(with_mib(256)));
-        assert!(!Room::UNLIMITED.should_replace(Room::NO_DISK));
+        assert!(!FreeSpace::UNLIMITED.should_replace(with_mib(256)));
+        assert!(!FreeSpace::UNLIMITED.should_replace(FreeSpace::NO_DISK));
     }
 }

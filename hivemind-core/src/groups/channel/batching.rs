@@ -26,13 +26,13 @@ const RETURN_TIME_PER_CALLER: Duration = Duration::from_micros(60);
 /// The waiting ends after this many batches in a row that were out of step. A crowd needs two to
 /// come together.
 const ATTEMPTS: u32 = 3;
-/// The time until the next trial.
-const TRIAL_PAUSE: Duration = Duration::from_secs(1);
+/// The time until the next probe.
+const PROBE_INTERVAL: Duration = Duration::from_secs(1);
 /// No call waits longer.
 const MAX_WAIT: Duration = Duration::from_millis(8);
 
 #[derive(Debug, Default)]
-pub(super) struct Gathering {
+pub(super) struct Batching {
     /// The number of calls since the last batch.
     waiting: u32,
     /// The number of calls whose answers are expected soon.
@@ -44,7 +44,7 @@ pub(super) struct Gathering {
     calls_since_answer: u32,
     /// Set while callers wait for each other.
     crowd: Option<Crowd>,
-    next_trial: Time,
+    next_probe: Time,
 }
 
 /// What the callers have done since the last batch.
@@ -60,7 +60,7 @@ struct Crowd {
     failures: u32,
 }
 
-impl Gathering {
+impl Batching {
     pub(super) fn on_call(&mut self) {
         self.waiting = self.waiting.saturating_add(1);
         match &mut self.crowd {
@@ -91,13 +91,13 @@ impl Gathering {
                 ..Crowd::default()
             });
         } else {
-            self.next_trial = now + TRIAL_PAUSE;
+            self.next_probe = now + PROBE_INTERVAL;
         }
     }
 
     /// One call has got its answer.
     pub(super) fn on_answer(&mut self, now: Time) {
-        if self.unanswered.saturating_add(self.waiting) >= CROWD && now >= self.next_trial {
+        if self.unanswered.saturating_add(self.waiting) >= CROWD && now >= self.next_probe {
             self.crowd.get_or_insert_default();
         }
         self.unanswered = self.unanswered.saturating_sub(1);
@@ -138,43 +138,43 @@ mod tests {
     const NOW: Time = Time::ZERO;
 
     /// Makes calls one by one, and returns the sizes of the batches that leave meanwhile.
-    fn call(gathering: &mut Gathering, calls: u32) -> Vec<u32> {
+    fn call(batching: &mut Batching, calls: u32) -> Vec<u32> {
         let mut batches = Vec::new();
         for _ in 0..calls {
-            gathering.on_call();
-            if gathering.end(NOW) <= NOW {
-                batches.push(gathering.waiting);
-                gathering.on_sent(NOW);
+            batching.on_call();
+            if batching.end(NOW) <= NOW {
+                batches.push(batching.waiting);
+                batching.on_sent(NOW);
             }
         }
         batches
     }
 
     /// Answers all calls that have left, and returns their number.
-    fn answer(gathering: &mut Gathering) -> u32 {
-        let calls = gathering.unanswered;
+    fn answer(batching: &mut Batching) -> u32 {
+        let calls = batching.unanswered;
         for _ in 0..calls {
-            gathering.on_answer(NOW);
+            batching.on_answer(NOW);
         }
         calls
     }
 
-    fn in_step(callers: u32) -> Gathering {
-        let mut gathering = Gathering::default();
-        assert_eq!(call(&mut gathering, callers), [1, 1, 2]);
+    fn in_step(callers: u32) -> Batching {
+        let mut batching = Batching::default();
+        assert_eq!(call(&mut batching, callers), [1, 1, 2]);
         for _ in 0..2 * ATTEMPTS {
-            let answered = answer(&mut gathering);
-            assert_eq!(call(&mut gathering, answered), [callers]);
+            let answered = answer(&mut batching);
+            assert_eq!(call(&mut batching, answered), [callers]);
         }
-        gathering
+        batching
     }
 
     #[test]
     fn a_few_callers_never_wait_for_each_other() {
-        let mut gathering = Gathering::default();
+        let mut batching = Batching::default();
         for _ in 0..10 {
-            assert_eq!(call(&mut gathering, 2), [1, 1]);
-            answer(&mut gathering);
+            assert_eq!(call(&mut batching, 2), [1, 1]);
+            answer(&mut batching);
         }
     }
 
@@ -185,32 +185,32 @@ mod tests {
             (50, RETURN_TIME * 3),
             (1_000, ANSWER_TIME),
         ] {
-            let mut gathering = in_step(callers);
-            answer(&mut gathering);
-            gathering.on_call();
-            assert_eq!(gathering.end(NOW), NOW + wait, "{callers} callers");
+            let mut batching = in_step(callers);
+            answer(&mut batching);
+            batching.on_call();
+            assert_eq!(batching.end(NOW), NOW + wait, "{callers} callers");
         }
     }
 
     #[test]
     fn calls_that_follow_no_answer_end_the_waiting() {
-        let mut gathering = in_step(16);
+        let mut batching = in_step(16);
         for _ in 0..ATTEMPTS {
-            assert!(call(&mut gathering, 16).is_empty());
-            let answered = answer(&mut gathering);
-            assert_eq!(call(&mut gathering, answered), [answered + 16]);
+            assert!(call(&mut batching, 16).is_empty());
+            let answered = answer(&mut batching);
+            assert_eq!(call(&mut batching, answered), [answered + 16]);
         }
-        answer(&mut gathering);
-        assert_eq!(call(&mut gathering, 1), [1]);
+        answer(&mut batching);
+        assert_eq!(call(&mut batching, 1), [1]);
     }
 
     #[test]
     fn a_caller_that_stays_alone_waits_only_once_for_the_others() {
-        let mut gathering = in_step(64);
-        answer(&mut gathering);
-        assert!(call(&mut gathering, 1).is_empty());
-        gathering.on_sent(gathering.end(NOW));
-        answer(&mut gathering);
-        assert_eq!(call(&mut gathering, 1), [1]);
+        let mut batching = in_step(64);
+        answer(&mut batching);
+        assert!(call(&mut batching, 1).is_empty());
+        batching.on_sent(batching.end(NOW));
+        answer(&mut batching);
+        assert_eq!(call(&mut batching, 1), [1]);
     }
 }
