@@ -74,19 +74,19 @@ pub mod internal {
     pub use crate::copies::region_backup::{RegionBackup, SavedRegion};
     pub use crate::copies::stored_copy::FoundLog;
     pub use crate::groups::health::surveyed_comparisons;
-    pub use crate::groups::history::with_required_version;
-    pub use crate::groups::json_digest::{dropped_values, json_hash};
-    pub use crate::groups::program::{GRANTED_STREAM, StateMark};
+    pub use crate::groups::replica::program::{GRANTED_STREAM, StateMark};
+    pub use crate::groups::state::history::with_required_version;
+    pub use crate::groups::state::json_digest::{dropped_values, json_hash};
     pub use crate::links::may_overtake;
     pub use crate::machine::health::clock_monitor::common_time;
-    pub use crate::machine::health::problem_exchange::last_problem_list;
-    pub use crate::machine::health::replica_panics::{
+    pub use crate::machine::health::problems::exchange::last_problem_list;
+    pub use crate::machine::health::problems::replica_panics::{
         assert_no_replica_panicked, entry_panic, stopped_state_machine,
     };
-    pub use crate::machine::interface::applied_state::{AppliedState, applied_state};
-    pub use crate::machine::interface::overdue_leaders::overdue_leaders;
+    pub use crate::machine::interface::inspection::{
+        AppliedState, applied_state, is_ready_to_stop, overdue_leaders, unsaved_state_machines,
+    };
     pub use crate::machine::interface::source::{Source, SourceState};
-    pub use crate::machine::interface::stop_readiness::{is_ready_to_stop, unsaved_state_machines};
     pub use crate::machine::recovery::backup::{
         SavedStateMachine, held_backup, unconfirmed_backup,
     };

@@ -10,10 +10,10 @@ use hivemind_types::internal::{ProblemSubject, Symptom};
 use imbl::{OrdMap, OrdSet};
 
 use super::channel::Incoming;
+use super::replica::worker::LentReplica;
 use super::replica::{Replica, ReplicaInput, ReplicaOutput};
 use super::requests::{GroupParts, Requests};
 use super::silent_hosts::SilentHosts;
-use super::worker::LentReplica;
 use super::{AccessRules, GroupsOutput, InstalledGroup};
 use crate::context::Context;
 use crate::error::UnknownData;

@@ -8,7 +8,7 @@ use hivemind_types::error::SnapshotError;
 
 use super::group::Group;
 use super::replica::Replica;
-use super::replica_slot::ReplicaSlot;
+use super::replica::slot::ReplicaSlot;
 use super::{FrozenCopy, ReplicatedData, snapshot_time};
 use crate::context::Context;
 use crate::ids::{GroupId, NodeId};

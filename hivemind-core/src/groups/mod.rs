@@ -23,40 +23,25 @@
 //!         RaftGroup      the Raft library, on voters and learners only
 //!           ReplicatedState<D>
 //! ```
+//!
+//! | directory | content |
+//! |---|---|
+//! | `channel` | carries commands and queries from any member to the voters |
+//! | `state` | the replicated state, also as a copy outside a replica |
+//! | `replica` | what a voter or learner does besides Raft, and the worker that runs it |
+//! | `lifecycle` | creates, starts and stops groups |
+//! | `inspection` | read-only views of all groups |
 
-mod admission;
 mod channel;
-mod clock_guard;
-mod contents;
-mod disk_space;
-mod environment;
-mod failures;
-mod frozen_copy;
 mod group;
 pub(crate) mod health;
-pub(crate) mod history;
+mod inspection;
 mod installed_group;
-mod installed_lifecycle;
-mod interests;
-pub(crate) mod json_digest;
-mod leader_moves;
-mod opaque_copy;
-mod opaque_state;
-mod orderly_stop;
-mod overview;
-pub(crate) mod program;
-mod record_storage;
-mod region_lifecycle;
-mod repairs;
-mod replica;
-mod replica_slot;
-mod replicated_state;
+mod lifecycle;
+pub(crate) mod replica;
 mod requests;
 mod silent_hosts;
-mod state_machines;
-mod versions;
-mod voter_changes;
-mod worker;
+pub(crate) mod state;
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::Arc;
@@ -70,32 +55,32 @@ use hivemind_records::store::{FileId, Files};
 
 use self::channel::Query;
 pub(crate) use self::channel::{Call, Incoming};
-use self::clock_guard::JumpStatus;
-use self::contents::Contents;
-pub use self::contents::RegionCopy;
-use self::environment::Environment;
-use self::failures::Failures;
-pub(crate) use self::frozen_copy::FrozenCopy;
-pub(crate) use self::frozen_copy::{files_of_copy, replay_of_copy, replay_of_log};
 use self::group::{FailureKind, Group};
 pub(crate) use self::health::probe;
 pub use self::health::{CopyState, GroupHealth, StopObstacle};
+use self::inspection::contents::Contents;
+pub use self::inspection::contents::RegionCopy;
+use self::inspection::failures::Failures;
+pub use self::inspection::overview::GroupStatus;
+pub(crate) use self::inspection::overview::Leadership;
+use self::inspection::overview::Overview;
 pub use self::installed_group::InstalledGroup;
-use self::installed_lifecycle::InstalledLifecycle;
-use self::leader_moves::LeaderPreferences;
-pub(crate) use self::opaque_copy::{OpaqueCopy, OpaqueLog, SavedCopy};
-pub use self::overview::GroupStatus;
-pub(crate) use self::overview::Leadership;
-use self::overview::Overview;
-use self::region_lifecycle::RegionLifecycle;
-pub(crate) use self::region_lifecycle::RegionPart;
+use self::lifecycle::environment::Environment;
+use self::lifecycle::installed::InstalledLifecycle;
+use self::lifecycle::regions::RegionLifecycle;
+pub(crate) use self::lifecycle::regions::RegionPart;
+use self::lifecycle::state_machines::Program;
 use self::replica::ReplicaInput;
-pub(crate) use self::replicated_state::{
+use self::replica::clock_guard::JumpStatus;
+use self::replica::leader_moves::LeaderPreferences;
+pub(crate) use self::replica::worker::WorkerContext;
+pub use self::replica::worker::{Task, Workers};
+pub(crate) use self::state::frozen_copy::FrozenCopy;
+pub(crate) use self::state::frozen_copy::{files_of_copy, replay_of_copy, replay_of_log};
+pub(crate) use self::state::opaque_copy::{OpaqueCopy, OpaqueLog, SavedCopy};
+pub(crate) use self::state::replicated_state::{
     empty_snapshot, files_of_snapshot, snapshot_data, snapshot_time,
 };
-use self::state_machines::Program;
-pub(crate) use self::worker::WorkerContext;
-pub use self::worker::{Task, Workers};
 use crate::cluster_state::ClusterState;
 use crate::context::Context;
 use crate::ids::{GroupId, NodeId, RequestId};

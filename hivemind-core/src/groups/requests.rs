@@ -27,15 +27,15 @@ use hivemind_records::query_queue::{Asker, MAX_WAITING};
 use imbl::OrdMap;
 
 use super::GroupsOutput;
-use super::admission::StatusRequest;
 use super::channel::{
     self, BatchMessage, BatchOutcome, ChannelMessage as _, HeldWatches, Incoming, Lane, Query,
     ReadOutput, Readers, Reads, Request, Response, Status, VoterChoice, Voters, WriteOutput,
     Writes,
 };
-use super::program::MAX_JOB_TIME;
 use super::replica::ReplicaInput;
-use super::worker::LentReplica;
+use super::replica::admission::StatusRequest;
+use super::replica::program::MAX_JOB_TIME;
+use super::replica::worker::LentReplica;
 use crate::context::Context;
 use crate::frame::Channel;
 use crate::ids::{GroupId, Index, NodeId, ProposalId, RequestId};

@@ -111,7 +111,7 @@ use self::health::clock_monitor::ClockMonitor;
 use self::health::completeness::Completeness;
 use self::health::condition_monitor::ConditionMonitor;
 use self::health::leadership_log::LeadershipLog;
-use self::health::problem_monitor::ProblemMonitor;
+use self::health::problems::monitor::ProblemMonitor;
 use self::health::steady_clock::SteadyClock;
 use self::recovery::operator_changes::OperatorChanges;
 use self::requests::control_plane::{ControlClient, ProposalOrigin};

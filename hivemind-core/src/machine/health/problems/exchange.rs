@@ -1,0 +1,285 @@
+//! Tells the voters the problems of this node, and lists those of the whole cluster.
+
+use hivemind_types::internal::{
+    Outage, ProblemList, ProblemSubject, QUORUM_PROBLEM, SymptomReport,
+};
+
+use super::monitor::{MAX_LISTED, limit_report};
+use super::outages::SilentHostList;
+use crate::cluster_state::ClusterState;
+use crate::context::{DropReason, Report};
+use crate::control::ControlPlane;
+use crate::events::EventLog;
+use crate::frame::Channel;
+use crate::ids::{NodeId, RequestId};
+use crate::machine::Machine;
+use crate::machine::interface::effect::Reply;
+use crate::node_message::NodeMessage;
+use crate::node_message::symptoms::{LastingSymptom, SymptomsMessage};
+use crate::problem::{MAX_PROBLEMS, ProblemKind};
+use crate::wire::feature::V0_1_3;
+
+/// The whole list behind the last [`Reply::Problems`], which has room only for kinds and texts.
+pub fn last_problem_list(machine: &Machine) -> ProblemList {
+    machine.problems.last_list.clone()
+}
+
+impl Machine {
+    /// Sends the problems of this node to the voters, if a report is due.
+    pub(super) fn report_problems(&mut self) {
+        let own = self.node();
+        let Some(state) = self.event_log.as_ref().map(EventLog::cluster_state) else {
+            return;
+        };
+        let home_voter = self.sites.home_voter();
+        if state.is_aboard(own) && home_voter.is_none() {
+            return;
+        }
+        let is_large = state.turns_at_voters() > 1;
+        let Some(symptoms) = self
+            .problems
+            .report(is_large || home_voter.is_some(), self.now.time)
+        else {
+            return;
+        };
+        let mut voters: Vec<NodeId> = state
+            .voters()
+            .filter(|voter| *voter != own && home_voter.is_none_or(|home| home == *voter))
+            .collect();
+        // In a large cluster, each report needs a new connection. The voter passes it on.
+        if is_large {
+            voters = self.rng.sample(&voters, 1);
+        }
+        self.send_symptoms(&voters, SymptomsMessage::Report(symptoms));
+    }
+
+    fn send_symptoms(&mut self, recipients: &[NodeId], message: SymptomsMessage) {
+        let has_feature = self
+            .event_log
+            .as_ref()
+            .is_some_and(|log| log.cluster_state().has_feature(V0_1_3));
+        let message = if has_feature && !message.is_empty() {
+            NodeMessage::Symptoms(message)
+        } else {
+            NodeMessage::Problems(message.texts())
+        };
+        for &node in recipients {
+            context!(self).transmit(node, Channel::Ordered, message.clone());
+        }
+    }
+
+    /// Answers a request of the driver, or asks the voters.
+    pub(crate) fn list_problems(&mut self, request: RequestId) {
+        if self.knows_all_problems() {
+            return self.reply_with_problems(&[request], self.known_problems(MAX_LISTED));
+        }
+        self.problems.wait_for_answer(request, self.now.time);
+        let voters: Vec<NodeId> = self
+            .event_log
+            .iter()
+            .flat_map(|log| log.cluster_state().voters())
+            .collect();
+        self.send_symptoms(&voters, SymptomsMessage::Request);
+    }
+
+    /// Answers the requests for which no voter has answered in time.
+    pub(super) fn expire_problem_requests(&mut self) {
+        let expired = self
+            .problems
+            .take_expired(&self.timers.links, self.now.time);
+        if !expired.is_empty() {
+            self.reply_with_problems(
+                &expired,
+                ProblemList {
+                    is_complete: false,
+                    ..self.known_problems(MAX_LISTED)
+                },
+            );
+        }
+    }
+
+    fn reply_with_problems(&mut self, requests: &[RequestId], mut list: ProblemList) {
+        // No member reports this kind to others, so it is from this node, or from the voter that
+        // has answered. If that voter has no quorum either, the link of a ship is not the cause.
+        let without_quorum = list
+            .reports
+            .iter()
+            .filter(|report| report.symptom.kind == ProblemKind::NoQuorum);
+        if let Some(report) = without_quorum.max_by_key(|report| {
+            (
+                report.id() == QUORUM_PROBLEM,
+                report.member == self.profile.name,
+            )
+        }) {
+            list.outages.push(Outage {
+                report: report.clone(),
+                lost: [ProblemSubject::Cluster].into(),
+                part_of: None,
+                is_lasting: true,
+            });
+        }
+        for &request in requests {
+            self.effects.reply(
+                request,
+                Reply::Problems {
+                    problems: list.member_problems(),
+                    is_complete: list.is_complete,
+                },
+            );
+        }
+        self.problems.last_list = list;
+    }
+
+    fn knows_all_problems(&self) -> bool {
+        self.state_as_voter().is_some() && self.problems.is_complete(self.now.time)
+    }
+
+    /// What this node knows without asking, with at most `own_limit` problems of its own.
+    fn known_problems(&self, own_limit: usize) -> ProblemList {
+        let Some((state, control)) = self.state_as_voter().zip(self.control.as_deref()) else {
+            return ProblemList {
+                reports: self.own_reports(),
+                outages: Vec::new(),
+                is_complete: false,
+            };
+        };
+        let leader = control.leader().and_then(|leader| state.member(leader));
+        let mut silent = SilentHostList::new(
+            state,
+            control,
+            &self.problems.missed_aboard(state, self.now.time),
+            self.now,
+        );
+        if let Some(view) = self.view() {
+            silent.add_hidden_sites(view);
+        }
+        let mut outages = silent.outages(leader.map_or(&self.profile.name, |leader| &leader.name));
+        outages.sort_by_key(|outage| (outage.part_of.is_some(), outage.report.symptom.is_notice()));
+        let is_complete = self.knows_all_problems()
+            && outages.get(MAX_LISTED).is_none_or(|omitted| {
+                omitted.part_of.is_some() || omitted.report.symptom.is_notice()
+            });
+        outages.truncate(MAX_LISTED);
+        let reports = self
+            .problems
+            .of_cluster(self.node(), own_limit, state, self.now.time);
+        ProblemList {
+            reports,
+            outages,
+            is_complete,
+        }
+    }
+
+    fn own_reports(&self) -> Vec<SymptomReport> {
+        let own = self.problems.own_up_to(MAX_LISTED).into_iter();
+        own.map(|LastingSymptom { since, symptom }| SymptomReport {
+            member: self.profile.name.clone(),
+            since,
+            symptom,
+        })
+        .collect()
+    }
+
+    /// The cluster state, if this node is a voter.
+    fn state_as_voter(&self) -> Option<&ClusterState> {
+        self.control
+            .as_ref()
+            .filter(|control| ControlPlane::is_voter_or_learner(control))?;
+        self.event_log
+            .as_ref()
+            .map(EventLog::cluster_state)
+            .filter(|state| state.is_voter(self.node()))
+    }
+
+    /// Stores the problems of a member, if this node is a voter and has capacity. Returns whether
+    /// it did.
+    fn store_report(&mut self, member: NodeId, symptoms: Vec<LastingSymptom>) -> bool {
+        if self.state_as_voter().is_none() {
+            return false;
+        }
+        let is_stored = self.problems.on_report(member, symptoms, self.now.time);
+        if !is_stored {
+            context!(self).report(Report::Limit("members whose problems a voter keeps"));
+        }
+        is_stored
+    }
+
+    /// Handles messages about problems.
+    ///
+    /// # Errors
+    /// The reason why the message was dropped.
+    pub(crate) fn handle_symptoms_message(
+        &mut self,
+        from: NodeId,
+        message: SymptomsMessage,
+    ) -> Result<(), DropReason> {
+        match message {
+            SymptomsMessage::Report(symptoms) => {
+                let symptoms = limit_report(symptoms);
+                let is_news = !symptoms.is_empty() || self.problems.has_report_of(from);
+                if self.store_report(from, symptoms.clone()) && is_news {
+                    let voters = self
+                        .event_log
+                        .iter()
+                        .flat_map(|log| log.cluster_state().voters());
+                    let others: Vec<NodeId> = voters
+                        .filter(|voter| ![self.node(), from].contains(voter))
+                        .collect();
+                    self.send_symptoms(
+                        &others,
+                        SymptomsMessage::Forwarded {
+                            member: from,
+                            symptoms,
+                        },
+                    );
+                }
+            }
+            SymptomsMessage::Forwarded { member, symptoms } => {
+                // Another sender is not at fault: it may be a voter by an event that this node does
+                // not have yet.
+                if self
+                    .state_as_voter()
+                    .is_some_and(|state| state.is_voter(from))
+                {
+                    self.store_report(member, limit_report(symptoms));
+                }
+            }
+            SymptomsMessage::Request if self.knows_all_problems() => {
+                let mut list = self.known_problems(MAX_PROBLEMS);
+                // A ship must not pay for the voyages of all others.
+                if self
+                    .state_as_voter()
+                    .is_some_and(|state| state.is_aboard(from))
+                {
+                    list.reports.retain(|report| !report.symptom.is_notice());
+                    list.outages
+                        .retain(|outage| !outage.report.symptom.is_notice());
+                }
+                self.send_symptoms(&[from], SymptomsMessage::Response(list));
+            }
+            SymptomsMessage::Request => {}
+            SymptomsMessage::Response(mut list) => {
+                let is_from_voter = self
+                    .event_log
+                    .as_ref()
+                    .is_some_and(|log| log.cluster_state().is_voter(from));
+                if !is_from_voter || list.reports.len().max(list.outages.len()) > MAX_LISTED {
+                    return Err(DropReason::Invalid(
+                        "a list of problems from a node that is not a voter, or a list that is too long",
+                    ));
+                }
+                // The voters may not know the latest problems of this node yet.
+                list.reports
+                    .retain(|report| report.member != self.profile.name);
+                list.reports.extend(self.own_reports());
+                list.reports
+                    .sort_by_key(|report| (report.since, report.member.clone()));
+                let waiting = self.problems.take_waiting();
+                if !waiting.is_empty() {
+                    self.reply_with_problems(&waiting, list);
+                }
+            }
+        }
+        Ok(())
+    }
+}
