@@ -674,10 +674,7 @@ impl Machine {
                     .handle_timer(state, &mut self.effects, &mut context!(self));
             }
             Timer::CheckCondition { round } => {
-                // Also logs what the rate limit has held back.
-                self.log_control_leadership();
-                self.log_group_leadership();
-                self.leadership_log.forget_removed(&self.groups);
+                self.review_leadership();
                 self.update_condition();
                 self.check_problems();
                 self.continue_condition_checks(round);
@@ -744,6 +741,13 @@ impl Machine {
             Timer::RunReports => self.runs.relay.flush(&mut context!(self)),
             Timer::RunQuestion { number } => self.expire_run_request(number),
         }
+    }
+
+    /// Runs periodically, to log what the rate limit has held back.
+    fn review_leadership(&mut self) {
+        self.log_control_leadership();
+        self.log_group_leadership();
+        self.leadership_log.forget_removed(&self.groups);
     }
 
     fn log_control_leadership(&mut self) {

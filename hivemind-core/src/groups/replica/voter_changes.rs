@@ -74,7 +74,8 @@ pub(super) fn follow<D: ReplicatedData>(
         .collect();
     match next_step(&configuration, &wanted, &caught_up, &reachable, ctx.node) {
         Some(Step::Change(changes)) => {
-            if group.change_voters(&changes, ctx) {
+            let is_proposed = group.change_voters(&changes, ctx);
+            if is_proposed {
                 tracing::debug!(
                     group_id = %group.id(),
                     ?changes,
