@@ -110,13 +110,15 @@ use self::frames::peer_table::PeerTable;
 use self::health::clock_monitor::ClockMonitor;
 use self::health::completeness::Completeness;
 use self::health::condition_monitor::ConditionMonitor;
-use self::health::problem_monitor::ProblemMonitor;
+use self::health::leadership_log::LeadershipLog;
+use self::health::problems::monitor::ProblemMonitor;
 use self::health::steady_clock::SteadyClock;
 use self::recovery::operator_changes::OperatorChanges;
 use self::requests::control_plane::{ControlClient, ProposalOrigin};
 use self::requests::publish_requests::{self, PublishRequests};
 use self::requests::voter_confirmations::VoterConfirmations;
 use self::requests::voter_survey::Surveys;
+use self::routing::comparisons::LogScrubs;
 use self::routing::outputs::gossip_peers;
 use self::view_builder::ViewBuilder;
 use crate::admission::{Admission, RefusedJoins, RefusedShips};
@@ -126,8 +128,8 @@ use crate::context::{DropReason, Outbox};
 use crate::control::{ControlPlane, FeatureRollout};
 use crate::copies::RegionCopies;
 use crate::events::EventLog;
-use crate::groups::{Call, GroupStatus, Groups, ReplicatedData, Workplace};
-use crate::ids::{BootNonce, GroupId, NodeId, Position, SectionKind};
+use crate::groups::{Call, GroupStatus, Groups, ReplicatedData, WorkerContext};
+use crate::ids::{BootNonce, GroupId, NodeId, Position, PublicKey, SectionKind};
 use crate::injected_bug::InjectedBug;
 use crate::keys::Keys;
 use crate::membership::Membership;
@@ -189,6 +191,7 @@ pub struct Machine {
     completeness: Completeness,
     feature_rollout: FeatureRollout,
     problems: ProblemMonitor,
+    leadership_log: LeadershipLog,
     clocks: ClockMonitor,
     steady_clock: SteadyClock,
     operator_changes: OperatorChanges,
@@ -198,10 +201,7 @@ pub struct Machine {
     surveys: Surveys,
     /// What the current frame has for the driver.
     received_backup: Option<BackupMessage>,
-    /// How often operators have asked this node to compare a copy.
-    requested_verifications: u64,
-    /// For how many of these requests the driver has checked the logs.
-    finished_verifications: u64,
+    log_scrubs: LogScrubs,
     /// See `lifecycle/legacy_groups.rs`.
     awaits_founders: bool,
 
@@ -225,10 +225,6 @@ impl Machine {
         if self.phase == Phase::Stopped {
             return None;
         }
-        let member_with_key = |key| {
-            let state = self.event_log.as_ref().map(EventLog::cluster_state)?;
-            state.member_by_key(key).map(|member| member.node)
-        };
         let is_for_group = matches!(
             input,
             MachineInput::ProposeToGroup { .. }
@@ -274,21 +270,12 @@ impl Machine {
                 }
             }
             MachineInput::Disconnected { peer } => {
-                let node = member_with_key(&peer);
-                if let Some(node) = node {
-                    self.membership
-                        .handle_disconnected(node, &mut context!(self));
-                    self.sites.handle_disconnected(node);
-                    self.configs.handle_disconnected(node);
-                    self.groups.abandon_watches(node);
-                }
-                if let Some((control, node)) = self.control.as_mut().zip(node) {
-                    control.handle_unreachable(node);
-                    self.groups.handle_unreachable(node);
+                if let Some(node) = self.member_with_key(&peer) {
+                    self.handle_disconnected(node);
                 }
             }
             MachineInput::PortClosed { peer } => {
-                if let Some(node) = member_with_key(&peer) {
+                if let Some(node) = self.member_with_key(&peer) {
                     self.groups.handle_closed_port(node);
                 }
             }
@@ -300,17 +287,17 @@ impl Machine {
                 self.timers
                     .links
                     .report(peer, round_trip, has_progress, self.now.time);
-                if let Some(node) = member_with_key(&peer) {
+                if let Some(node) = self.member_with_key(&peer) {
                     self.timers.links.identify(node, peer);
                 }
             }
             MachineInput::Unsent { peer } => {
-                if let Some(node) = member_with_key(&peer) {
+                if let Some(node) = self.member_with_key(&peer) {
                     self.membership.handle_send_failure(node);
                 }
             }
             MachineInput::DialUnanswered { peer } => {
-                if let Some(node) = member_with_key(&peer) {
+                if let Some(node) = self.member_with_key(&peer) {
                     if self.must_reach(node) {
                         self.problems.on_unanswered_ping(node, self.now.time);
                     }
@@ -331,12 +318,12 @@ impl Machine {
             MachineInput::RoleSettingsChanged => self.views.changed.everything = true,
             MachineInput::SourceChanged { source, state } => self.on_source_changed(source, state),
             MachineInput::LogsChecked { damaged, requests } => {
-                self.finished_verifications = requests;
+                self.log_scrubs.finished = requests;
                 self.on_logs_checked(&damaged);
             }
             MachineInput::SeedsChanged { addresses } => self.admission.set_seeds(addresses),
             MachineInput::Registered { hosts } => self.views.set_registered(hosts),
-            MachineInput::PortsTried(trials) => self.views.set_port_trials(trials, &self.settings),
+            MachineInput::PortsTried(probes) => self.views.set_port_probes(probes, &self.settings),
             MachineInput::Publish { request, sections } => {
                 let outcome = publish_requests::publish(
                     &sections,
@@ -370,30 +357,22 @@ impl Machine {
                 group,
                 command,
             } => {
-                self.groups.propose(
-                    Call {
-                        request,
-                        is_patient: false,
-                    },
-                    group,
-                    command,
-                    &context!(self),
-                );
+                let call = Call {
+                    request,
+                    has_extended_timeout: false,
+                };
+                self.groups.propose(call, group, command, &context!(self));
             }
             MachineInput::ProposePatiently {
                 request,
                 group,
                 command,
             } => {
-                self.groups.propose(
-                    Call {
-                        request,
-                        is_patient: true,
-                    },
-                    group,
-                    command,
-                    &context!(self),
-                );
+                let call = Call {
+                    request,
+                    has_extended_timeout: true,
+                };
+                self.groups.propose(call, group, command, &context!(self));
             }
             MachineInput::ReadGroup { request, group } => {
                 self.groups.read(request, group, &mut context!(self))
@@ -436,7 +415,7 @@ impl Machine {
             }
             MachineInput::Output { request, chunk } => {
                 self.runs
-                    .questions
+                    .requests
                     .respond(request, chunk, &mut context!(self))
             }
             MachineInput::TasksFinished => {
@@ -501,7 +480,7 @@ impl Machine {
     /// encode their snapshots. Otherwise, the machine does that itself, and detects no failures
     /// meanwhile. Call this before the first input.
     pub fn use_workers(&mut self, workers: Arc<dyn Workers>) {
-        self.groups.set_workplace(Workplace {
+        self.groups.set_worker_context(WorkerContext {
             workers,
             settings: self.settings.clone(),
             keys: Arc::clone(&self.keys),
@@ -517,6 +496,7 @@ impl Machine {
                 return effect;
             }
             self.groups.process(&mut context!(self));
+            self.log_group_leadership();
             self.process_outputs();
         }
     }
@@ -572,7 +552,7 @@ impl Machine {
         self.roles.statuses()
     }
 
-    /// Answers questions of operators.
+    /// Answers requests of operators.
     pub fn queries(&self) -> Queries<'_> {
         Queries {
             control: self.control.as_deref(),
@@ -644,6 +624,23 @@ impl Machine {
         node_id(self.phase, self.identity.as_ref())
     }
 
+    fn member_with_key(&self, key: &PublicKey) -> Option<NodeId> {
+        let state = self.event_log.as_ref()?.cluster_state();
+        state.member_by_key(key).map(|member| member.node)
+    }
+
+    fn handle_disconnected(&mut self, node: NodeId) {
+        self.membership
+            .handle_disconnected(node, &mut context!(self));
+        self.sites.handle_disconnected(node);
+        self.configs.handle_disconnected(node);
+        self.groups.abandon_watches(node);
+        if let Some(control) = &mut self.control {
+            control.handle_unreachable(node);
+            self.groups.handle_unreachable(node);
+        }
+    }
+
     fn handle_timer(&mut self, timer: Timer) {
         match timer {
             Timer::RaftTick { group } if group != GroupId::CONTROL => {
@@ -677,6 +674,7 @@ impl Machine {
                     .handle_timer(state, &mut self.effects, &mut context!(self));
             }
             Timer::CheckCondition { round } => {
+                self.review_leadership();
                 self.update_condition();
                 self.check_problems();
                 self.continue_condition_checks(round);
@@ -741,7 +739,31 @@ impl Machine {
             Timer::Roles => self.update_roles(),
             Timer::RunSteps => self.dispatch_runs(),
             Timer::RunReports => self.runs.relay.flush(&mut context!(self)),
-            Timer::RunQuestion { number } => self.expire_question(number),
+            Timer::RunQuestion { number } => self.expire_run_request(number),
+        }
+    }
+
+    /// Runs periodically, to log what the rate limit has held back.
+    fn review_leadership(&mut self) {
+        self.log_control_leadership();
+        self.log_group_leadership();
+        self.leadership_log.forget_removed(&self.groups);
+    }
+
+    fn log_control_leadership(&mut self) {
+        let control = self.control.as_deref();
+        self.leadership_log
+            .observe_control(control, &self.profile.name, self.now.time);
+    }
+
+    fn log_group_leadership(&mut self) {
+        if let Some(log) = &self.event_log {
+            self.leadership_log.observe_groups(
+                &self.groups,
+                log.cluster_state(),
+                &self.profile.name,
+                self.now.time,
+            );
         }
     }
 

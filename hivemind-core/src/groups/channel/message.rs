@@ -1,6 +1,7 @@
 //! Addresses the messages of the channel, and checks those that arrive.
 
 use bytes::Bytes;
+use hivemind_raft::{NotApplied, channel_for_size, map_message};
 use hivemind_records::internal::wire;
 use serde::Serialize;
 
@@ -12,13 +13,12 @@ use crate::node_message::batch::{Batch, BatchOutcome, Form, MAX_COMMAND_BYTES};
 use crate::node_message::channel::{BatchInquiry, Lane, Query, Request, Response};
 use crate::node_message::items::ITEM_OVERHEAD;
 use crate::node_message::{EncodedPeerMessage, Interest, NodeMessage};
-use crate::raft::NotApplied;
 use crate::time::Timestamp;
 use crate::wire::codec;
 use crate::wire::command::Proposal;
 
-/// The maximum number of queries in one inquiry, so that its response is a small frame.
-pub(super) const MAX_INQUIRED: usize = 1024;
+/// The maximum number of queries in one status request, so that its response is a small frame.
+pub(super) const MAX_STATUS_QUERIES: usize = 1024;
 
 /// The messages of a group as its replica sees them.
 pub(crate) type BatchMessage = GroupMessage<Batch, BatchOutcome>;
@@ -32,7 +32,7 @@ pub(crate) trait ChannelMessage: Serialize + Sized {
     fn into_message(self, group: GroupId, asker: ProposalId) -> (Channel, NodeMessage) {
         let channel = match self.lane() {
             // One more byte names the kind of the message.
-            Lane::Fast => Channel::for_size(1 + codec::size(&self)),
+            Lane::Fast => channel_for_size(1 + codec::size(&self)),
             Lane::BehindBulk => Channel::Bulk,
         };
         (
@@ -158,9 +158,9 @@ pub(super) fn take_frame<T>(
     (frame, bytes)
 }
 
-/// Whether a query should go to the leader. Each voter has its own lines, so waiters at several
-/// voters would wake together.
-pub(crate) fn is_about_line(group: GroupId, query: &Query) -> bool {
+/// Whether a query should go to the leader. Each voter has its own wait queues, so waiters at
+/// several voters would wake together.
+pub(crate) fn is_about_wait_queue(group: GroupId, query: &Query) -> bool {
     !query.is_linearizable && wire::is_about_line(&query.request.body) && group.has_records()
 }
 
@@ -215,7 +215,7 @@ pub(crate) fn wrap(
                 channel,
                 NodeMessage::Group {
                     group,
-                    message: message.map(command, outcome),
+                    message: map_message(message, command, outcome),
                 },
             )
         }
@@ -233,7 +233,7 @@ pub(crate) enum Incoming {
 
 impl From<GroupMessage<GroupRequest, GroupOutcome>> for Incoming {
     fn from(message: GroupMessage<GroupRequest, GroupOutcome>) -> Self {
-        Incoming::Replica(message.map(Batch::from, BatchOutcome::Whole))
+        Incoming::Replica(map_message(message, Batch::from, BatchOutcome::Whole))
     }
 }
 
@@ -264,7 +264,7 @@ impl Incoming {
         match self {
             Incoming::Request(id, request) => match request.decompressed().ok_or(MALFORMED)? {
                 Request::Batch { batch, .. } if !batch.is_valid() => Err(MALFORMED),
-                Request::AboutQueries { numbers, .. } if numbers.len() > MAX_INQUIRED => {
+                Request::AboutQueries { numbers, .. } if numbers.len() > MAX_STATUS_QUERIES => {
                     Err(MALFORMED)
                 }
                 Request::Batch {

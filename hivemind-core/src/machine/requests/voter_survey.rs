@@ -9,6 +9,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use hivemind_raft::Configuration;
 use imbl::OrdSet;
 
 use crate::cluster_state::ClusterState;
@@ -22,7 +23,6 @@ use crate::message::GroupMessage;
 use crate::node_message::comparison::{ComparisonMessage, ComparisonStatus};
 use crate::node_message::{ControlGroupMessage, NodeMessage, PeerMessage};
 use crate::own_membership::is_down;
-use crate::raft::configuration::Configuration;
 use crate::regions::GLOBAL;
 use crate::wire::feature;
 
@@ -223,7 +223,7 @@ impl Surveys {
         })
     }
 
-    /// Answers the question for a report, or records a report. Returns whether the message is one
+    /// Answers the request for a report, or records a report. Returns whether the message is one
     /// of these.
     pub(crate) fn handle_report_message(
         &mut self,
