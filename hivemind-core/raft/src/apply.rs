@@ -298,7 +298,8 @@ impl<S: StateMachine> ApplyHandler<'_, S> {
         events: Option<Vec<S::Event>>,
         result: &mut ApplyResult<S>,
     ) {
-        let (Some(events), Some(state)) = (events, &self.core.state) else {
+        let Some(events) = events else { return };
+        let Some(state) = &self.core.state else {
             return;
         };
         result.events.extend(events);

@@ -19,7 +19,7 @@ pub struct GroupPanic {
 }
 
 impl GroupPanic {
-    /// Like [`catch_panic`], with the entry from [`GroupPanic::name_entry`].
+    /// Like [`catch_panic`], with the index of the entry that was being applied.
     pub fn catch<T>(call: impl FnOnce() -> T) -> Result<T, GroupPanic> {
         match catch_unwind(AssertUnwindSafe(call))
             .map_err(|payload| payload.downcast::<GroupPanic>())

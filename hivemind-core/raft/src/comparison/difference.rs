@@ -1,5 +1,8 @@
 //! What a replica does if its state differs from that of a majority which agrees.
 //!
+//! Raft sends a snapshot only to a follower that lacks entries. This replica has them all, so it
+//! must stop using its state, and ask for a later one itself.
+//!
 //! | what differs | the replica |
 //! |---|---|
 //! | only records | treats their ranges as damaged: a query that reads one goes to other voters, and such a command stalls |
@@ -10,7 +13,7 @@
 //! [caught up](crate::transfer) to a later snapshot of the leader.
 //!
 //! The clone has the index of the state. So after a restart, a snapshot up to that index still
-//! differs, and a later one is mended.
+//! differs, and a later one is repaired.
 
 use std::collections::BTreeSet;
 

@@ -66,8 +66,8 @@ impl EffectLog {
     }
 
     fn sum_at(&self, index: u64) -> Option<u64> {
-        let place = usize::try_from(index.checked_sub(self.first)?).ok()?;
-        self.sums.get(place).copied()
+        let offset = usize::try_from(index.checked_sub(self.first)?).ok()?;
+        self.sums.get(offset).copied()
     }
 
     fn span(&self, after: u64, through: u64) -> Option<EffectSpan> {

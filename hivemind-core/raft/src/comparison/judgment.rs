@@ -221,7 +221,7 @@ mod tests {
     use super::*;
 
     /// Each letter is the content of a voter's copy. A capital has another version, `-` gives no
-    /// digest, and the last round has not seen `u`. Returns the finding, and the places of the
+    /// digest, and the last round has not seen `u`. Returns the finding, and the positions of the
     /// voters that must replace their copies.
     fn judge(copies: &str, trusted: Option<u64>) -> (ComparisonFinding, Vec<u64>) {
         let trusted = trusted.map(NodeId::from_u64);

@@ -11,7 +11,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::Environment;
 
-/// `index` names a round: it is the place of its marker in the Raft log.
+/// `index` names a round: it is the index of its marker in the Raft log.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[expect(missing_docs, reason = "each variant describes its fields")]
 pub enum ComparisonMessage {
@@ -39,7 +39,7 @@ pub enum ComparisonMessage {
     /// From a voter of the group or of the cluster: an operator wants a round now. Without a
     /// majority, the copy of `trusted` counts.
     Request { trusted: Option<CopyChoice> },
-    /// From any member: the question of its survey with this number.
+    /// From any member: the request of its survey with this number.
     StatusWanted { survey: u64 },
     Status {
         survey: u64,

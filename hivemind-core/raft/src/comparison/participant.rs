@@ -12,7 +12,7 @@ use crate::{ComparisonMessage, StateMachine};
 /// A clone keeps files and memory. It is dropped if no leader has asked for its digest for this
 /// time.
 const SAMPLE_LIFETIME: Duration = Duration::from_secs(10);
-/// A digest can be large, so it is not sent again for each question.
+/// A digest can be large, so it is not sent again for each request.
 const RESEND_DELAY: Duration = Duration::from_secs(5);
 /// After this many incomplete digests in a row, the voter asks for no further round, and reports a
 /// problem.
@@ -31,7 +31,7 @@ pub(super) struct Participant<S: StateMachine> {
     /// The voter needs the verdict of a round with at least this index.
     pub(super) wanted: Option<u64>,
     sample: Option<Sample<S>>,
-    /// The leader that has asked last, and its round. The question can arrive before the marker is
+    /// The leader that has asked last, and its round. The request can arrive before the marker is
     /// applied.
     asked: Option<(NodeId, u64)>,
     /// The number of incomplete digests since the last complete one.
@@ -61,7 +61,7 @@ impl<S: StateMachine> Participant<S> {
         });
     }
 
-    /// Answers the question of a leader. The voter has applied its log up to `applied`.
+    /// Answers the request of a leader. The voter has applied its log up to `applied`.
     pub(super) fn answer(
         &mut self,
         leader: NodeId,

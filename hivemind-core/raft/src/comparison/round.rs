@@ -11,7 +11,7 @@ use hivemind_types::time::Time;
 use super::judgment::Evidence;
 use crate::CopyDigest;
 
-const QUESTION_INTERVAL: Duration = Duration::from_secs(1);
+const REQUEST_INTERVAL: Duration = Duration::from_secs(1);
 /// The round ends without a voter that has not answered for this time.
 const MAX_SILENCE: Duration = Duration::from_secs(6);
 /// The same for a voter that answers, but gets no further. The indexes of a stream show no progress
@@ -30,7 +30,7 @@ pub(super) struct Round {
     pub(super) evidence: Evidence,
     pub(super) began_at: Time,
     awaited: BTreeMap<NodeId, Awaited>,
-    next_question: Time,
+    next_request: Time,
 }
 
 impl Round {
@@ -54,22 +54,22 @@ impl Round {
             evidence,
             began_at: now,
             awaited,
-            next_question: now,
+            next_request: now,
         }
     }
 
     /// Returns the voters to ask now.
     pub(super) fn tick(&mut self, now: Time) -> Vec<NodeId> {
-        if now < self.next_question {
+        if now < self.next_request {
             return Vec::new();
         }
-        // If this node was paused, the others had no question to answer.
-        let last_question = self.next_question - QUESTION_INTERVAL;
+        // If this node was paused, the others had no request to answer.
+        let last_request = self.next_request - REQUEST_INTERVAL;
         self.awaited.retain(|_, voter| {
-            last_question.since(voter.heard_at) < MAX_SILENCE
+            last_request.since(voter.heard_at) < MAX_SILENCE
                 && now.since(voter.advanced_at) < MAX_STANDSTILL
         });
-        self.next_question = now + QUESTION_INTERVAL;
+        self.next_request = now + REQUEST_INTERVAL;
         self.awaited.keys().copied().collect()
     }
 

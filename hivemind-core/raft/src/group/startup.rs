@@ -60,7 +60,7 @@ impl<S: StateMachine> RaftGroup<S> {
     }
 
     /// Restores a group from its log on disk. It applies the committed entries after the last
-    /// snapshot again, and returns what they changed as [`GroupOutput::Applied`].
+    /// snapshot again, and returns what they changed as [`Applied`](crate::GroupOutput::Applied).
     ///
     /// # Errors
     /// [`RecoverError`] if the log is damaged, or a newer version wrote it.

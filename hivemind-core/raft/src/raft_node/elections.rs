@@ -45,7 +45,7 @@ impl RaftNode {
         let spread = (min_timeout as u64).saturating_sub(1).max(1);
         // The followers of a leader take turns, so the first one need not wait for chance.
         let raft = &self.raft.raft;
-        let place = raft
+        let rank = raft
             .prs()
             .conf()
             .voters()
@@ -56,9 +56,9 @@ impl RaftNode {
         let delay = if raft.leader_id == 0 || slow_disk_ticks > 0 {
             split_mix(&mut state) % spread
         } else if self.is_ahead_of_candidate {
-            place.saturating_sub(1)
+            rank.saturating_sub(1)
         } else {
-            place * spread / 3
+            rank * spread / 3
         };
         // One tick above the minimum: by then, the leases of the other voters on the old leader
         // have expired too.

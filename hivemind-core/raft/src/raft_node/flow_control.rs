@@ -55,7 +55,7 @@ impl BulkAppends {
                 bytes += entry.data.len();
                 bytes > BULK_BYTES
             });
-        if let Some(entry) = message.entries.last().filter(|_| is_bulk) {
+        if is_bulk && let Some(entry) = message.entries.last() {
             self.last.insert(message.to, entry.index);
         }
         is_bulk

@@ -56,7 +56,7 @@ impl RaftNode {
 
     /// Call this with new entries of a leader. Returns whether the hard state must be written with
     /// them, because the evidence has ended.
-    pub(crate) fn end_loss_if_refilled(&mut self) -> bool {
+    pub(crate) fn end_loss_if_repaired(&mut self) -> bool {
         let last = EntryId {
             term: self.last_term(),
             index: self.last_index(),

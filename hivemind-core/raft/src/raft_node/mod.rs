@@ -740,8 +740,8 @@ impl RaftNode {
         let voted = (hard_state.term, hard_state.vote) != (self.written.term, self.written.vote);
         let has_grown = !entries.is_empty() || snapshot.is_some();
         if voted || has_grown {
-            let is_refilled = has_grown && self.end_loss_if_refilled();
-            let has_changed = is_refilled || hard_state != self.written;
+            let is_repaired = has_grown && self.end_loss_if_repaired();
+            let has_changed = is_repaired || hard_state != self.written;
             self.written = hard_state;
             let changed = has_changed.then(|| self.hard_state_for_disk());
             writes.push(raft_log::log_write(changed.as_ref(), &entries));

@@ -240,17 +240,13 @@ impl SnapshotReceiver {
         total: usize,
         now: Time,
     ) -> SnapshotReceiver {
-        let head = chunk.head.clone();
-        let digest = chunk.digest;
-        let bytes = Vec::new();
-        let hasher = Hasher::default();
         SnapshotReceiver {
             from,
-            head,
-            digest,
+            head: chunk.head.clone(),
+            digest: chunk.digest,
             total,
-            bytes,
-            hasher,
+            bytes: Vec::new(),
+            hasher: Hasher::default(),
             timer: RequestTimer::new(now),
         }
     }
@@ -351,7 +347,7 @@ mod tests {
     /// Transfers a snapshot over a connection with `rate` bytes per second. Returns the number of
     /// bytes that were sent in chunks.
     fn transfer_over(total: usize, rate: u64) -> usize {
-        let data: Bytes = (0..total).map(|place| (place % 251) as u8).collect();
+        let data: Bytes = (0..total).map(|offset| (offset % 251) as u8).collect();
         let digest = keys::hash(&[&data]);
         let offer = |now| SnapshotSender::new(Bytes::new(), data.clone(), digest, 1, now);
         let mut now = Time::ZERO;

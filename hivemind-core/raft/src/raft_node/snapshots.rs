@@ -341,19 +341,15 @@ impl RaftNode {
 
     /// Frees old entries up to `through`, which must be applied. A leader keeps the entries that a
     /// follower lacks. All stay on disk.
-    pub(crate) fn release_entries(&mut self, through: u64) {
-        let replicated = self
-            .raft
-            .raft
-            .prs()
-            .iter()
-            .map(|(_, progress)| progress.matched)
-            .min()
-            .filter(|_| self.is_leader());
-        self.raft.mut_store().release_entries(
-            through.min(replicated.unwrap_or(through)),
-            SPARE_ENTRY_BYTES,
-        );
+    pub(crate) fn release_entries(&mut self, mut through: u64) {
+        if self.is_leader() {
+            for (_, progress) in self.raft.raft.prs().iter() {
+                through = through.min(progress.matched);
+            }
+        }
+        self.raft
+            .mut_store()
+            .release_entries(through, SPARE_ENTRY_BYTES);
     }
 
     /// Stores a snapshot of this node and compacts the log. It keeps the last `kept` entries. If an

@@ -37,8 +37,8 @@ const MAX_KEPT_FACTOR: u64 = 8;
 const MAX_ENTRY_BYTES: usize = 8 << 20;
 /// If the state may be large, the log has this many times the entries of the settings.
 const LARGE_STATE_FACTOR: u64 = 64;
-/// The manifest of a region usually has at most this many bytes. The receipts of many requests make
-/// it larger.
+/// The manifest of a region usually has at most this many bytes. The idempotency records of many
+/// requests make it larger.
 const USUAL_MANIFEST_BYTES: usize = 4 << 20;
 /// For each further byte, the next manifest waits until it frees this many more.
 const GAIN_FACTOR: usize = 4;
@@ -58,11 +58,11 @@ const ERASURE_INTERVAL: Duration = Duration::from_hours(1);
 /// quarter.
 const OBSOLETE_FRACTION: u64 = 4;
 
-/// A follower postpones a snapshot without room by this time. After a start, the leader offers its
-/// own state within it.
+/// A follower postpones a snapshot without disk space by this time. After a start, the leader
+/// offers its own state within it.
 const POSTPONEMENT: Duration = Duration::from_secs(10);
 /// A snapshot below this fraction of the memory for records is never postponed, because it frees
-/// more room than it takes.
+/// more disk space than it takes.
 const SMALL_FRACTION: u64 = 32;
 
 /// The reasons for a snapshot besides the length of the log.
@@ -78,7 +78,7 @@ struct Renewal {
     /// A follower begins no snapshot before this time.
     postponed_until: Time,
     /// The size of the records in the last snapshot, in bytes.
-    record_bytes: u64,
+    data_bytes: u64,
     /// The same for the largest snapshot that a follower may still be fetching.
     sent_bytes: u64,
 }
@@ -92,7 +92,7 @@ impl Renewal {
             reviewed_at: now,
             started_at: now,
             postponed_until: Time::ZERO,
-            record_bytes: 0,
+            data_bytes: 0,
             sent_bytes: 0,
         }
     }
@@ -200,18 +200,7 @@ impl<S: StateMachine> SnapshotHandler<'_, S> {
             .applied_index()
             .saturating_sub(self.core.raft.snapshot_index());
         let entry_bytes = self.core.raft.entry_bytes();
-        // A snapshot of a large state must be worth its time.
-        let is_worthwhile =
-            !S::HAS_LARGE_STATE || entry_bytes >= (self.core.raft.state_bytes() - entry_bytes) / 2;
-        // A state with files waits a little for the moment at which its snapshot is small.
-        let max_entry_bytes = if self.core.raft.snapshot_files().is_empty() {
-            MAX_ENTRY_BYTES
-        } else {
-            MAX_ENTRY_BYTES * 2 + self.extra_gain()
-        };
-        let is_due = behind >= self.snapshot_interval(&ctx.settings().raft)
-            || entry_bytes >= max_entry_bytes;
-        let is_log_long = is_due && is_worthwhile;
+        let is_log_long = self.is_log_long(behind, &ctx.settings().raft);
         let is_urgent = is_needed || self.snapshots.renewal.is_due;
         let is_due = match S::RUNS_PROGRAM {
             true => self
@@ -226,13 +215,33 @@ impl<S: StateMachine> SnapshotHandler<'_, S> {
         if !is_new || !is_due || is_postponed || self.snapshots.builder.is_some() {
             return;
         }
+        self.start_snapshot(behind, ctx);
+    }
+
+    /// `behind` is the number of applied entries since the last snapshot.
+    fn is_log_long(&self, behind: u64, settings: &RaftSettings) -> bool {
+        let entry_bytes = self.core.raft.entry_bytes();
+        // A snapshot of a large state must be worth its time.
+        let is_worthwhile =
+            !S::HAS_LARGE_STATE || entry_bytes >= (self.core.raft.state_bytes() - entry_bytes) / 2;
+        // A state with files waits a little for the moment at which its snapshot is small.
+        let max_entry_bytes = if self.core.raft.snapshot_files().is_empty() {
+            MAX_ENTRY_BYTES
+        } else {
+            MAX_ENTRY_BYTES * 2 + self.extra_gain()
+        };
+        let is_due = behind >= self.snapshot_interval(settings) || entry_bytes >= max_entry_bytes;
+        is_due && is_worthwhile
+    }
+
+    fn start_snapshot(&mut self, behind: u64, ctx: &S::Context<'_>) {
         let Some(state) = &self.core.state else {
             return;
         };
         // The same index is only encoded again for a follower, and is not stored.
         let erases_log = behind > 0 && std::mem::take(&mut self.snapshots.renewal.erases_log);
         self.snapshots.renewal.is_due &= behind == 0;
-        self.snapshots.renewal.record_bytes = state.data_bytes();
+        self.snapshots.renewal.data_bytes = state.data_bytes();
         if erases_log {
             self.snapshots.renewal.erased = (ctx.now().time, state.position());
         }
@@ -244,7 +253,7 @@ impl<S: StateMachine> SnapshotHandler<'_, S> {
             return self.continue_snapshot(ctx);
         }
         let expected_bytes = self.core.raft.state_bytes();
-        // The file of a postponed snapshot would only take room.
+        // The file of a postponed snapshot would only take disk space.
         let term = if self.must_postpone(expected_bytes as u64, ctx.now().time) {
             None
         } else {
@@ -355,19 +364,20 @@ impl<S: StateMachine> SnapshotHandler<'_, S> {
         self.store_snapshot(builder.finish(), erases_log, ctx);
     }
 
-    /// A write without room stops the replica, and the same snapshot is due at its next start. So a
-    /// follower would never get the state of the leader, which may have become much smaller.
+    /// A write without disk space stops the replica, and the same snapshot is due at its next
+    /// start. So a follower would never get the state of the leader, which may have become much
+    /// smaller.
     fn must_postpone(&self, bytes: u64, now: Time) -> bool {
         let Some(files) = &self.core.files else {
             return false;
         };
-        let lacks_room = bytes
+        let lacks_space = bytes
             > files
                 .room_with_reserve()
                 .max(files.sizes().memory_bytes / SMALL_FRACTION);
         let may_get_state = now.since(self.snapshots.renewal.started_at) < POSTPONEMENT
             || self.transfer.progress().is_some();
-        !S::RUNS_PROGRAM && lacks_room && may_get_state && !self.core.raft.is_leader()
+        !S::RUNS_PROGRAM && lacks_space && may_get_state && !self.core.raft.is_leader()
     }
 
     fn store_snapshot(
@@ -423,7 +433,7 @@ impl<S: StateMachine> SnapshotHandler<'_, S> {
     /// Takes the state of the snapshot with which the log begins.
     pub(crate) fn set_state(&mut self, mut state: S) {
         self.core.raft.set_snapshot_files(self.handles_of(&state));
-        self.snapshots.renewal.record_bytes = state.data_bytes();
+        self.snapshots.renewal.data_bytes = state.data_bytes();
         if let Some(files) = &self.core.files {
             state.open_files(files);
         }
@@ -438,19 +448,19 @@ impl<S: StateMachine> SnapshotHandler<'_, S> {
         };
         let renewal = &mut self.snapshots.renewal;
         if !self.core.raft.is_sending_snapshot() {
-            renewal.sent_bytes = renewal.record_bytes;
+            renewal.sent_bytes = renewal.data_bytes;
             return;
         }
         let bytes = state.data_bytes();
         let min_deleted = files.sizes().memory_bytes;
-        // A follower without room waits for the next offer.
-        renewal.is_due |= renewal.record_bytes.saturating_sub(bytes) >= min_deleted;
-        renewal.sent_bytes = renewal.sent_bytes.max(renewal.record_bytes);
+        // A follower without disk space waits for the next offer.
+        renewal.is_due |= renewal.data_bytes.saturating_sub(bytes) >= min_deleted;
+        renewal.sent_bytes = renewal.sent_bytes.max(renewal.data_bytes);
         if renewal.sent_bytes.saturating_sub(bytes)
             >= min_deleted.max(renewal.sent_bytes / OBSOLETE_FRACTION)
         {
             renewal.sent_bytes = bytes;
-            renewal.record_bytes = bytes;
+            renewal.data_bytes = bytes;
             self.core.raft.withdraw_snapshot();
         }
     }
@@ -468,7 +478,7 @@ impl<S: StateMachine> SnapshotHandler<'_, S> {
     }
 
     /// Lets the state write and merge its files. A new snapshot is due if it is small now, if it
-    /// frees much room, or if it is the first one with files.
+    /// frees much disk space, or if it is the first one with files.
     fn maintain_files(&mut self, ctx: &mut S::Context<'_>) {
         let now = ctx.now().time;
         let Some(state) = self
@@ -534,7 +544,7 @@ impl<S: StateMachine> SnapshotHandler<'_, S> {
 
     /// Continues the snapshot in progress, and frees what no follower needs.
     pub(crate) fn tick(&mut self, ctx: &mut S::Context<'_>) {
-        // The next state shares the files, so a merge would only take room.
+        // The next state shares the files, so a merge would only take disk space.
         if self.transfer.catch_up().is_none() {
             self.maintain_files(ctx);
             self.backlog.drop_checkpoint_if_damaged(self.core);

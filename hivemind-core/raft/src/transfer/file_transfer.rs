@@ -163,7 +163,10 @@ impl<T> FileReceiver<T> {
     }
 
     fn begin_next_file(&mut self) -> Result<(), FileError> {
-        let Some(waiting) = self.waiting.as_ref().filter(|_| self.current.is_none()) else {
+        if self.current.is_some() {
+            return Ok(());
+        }
+        let Some(waiting) = &self.waiting else {
             return Ok(());
         };
         // A file with another hash is fetched again. Then its sender reads all of it, and finds out

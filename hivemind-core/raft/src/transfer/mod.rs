@@ -1,6 +1,7 @@
 //! Brings a follower to the state of the leader's snapshot.
 //!
-//! The snapshot of a large region only names files. A new learner
+//! Plain Raft sends the whole state in a snapshot. That of a large state only names files, so the
+//! follower must fetch more before it may acknowledge it. A new learner
 //! [fetches these](file_transfer). A voter with a state of its own
 //! [fetches the records that it lacks, or that differ](crate::CatchUp). If that state has
 //! records which the leader never had, it is [set aside](crate::comparison).
