@@ -132,7 +132,7 @@ impl<S: StateMachine> RaftGroup<S> {
             .as_ref()
             .is_some_and(|state| state.configuration().has_quorum(&others))
         {
-            self.core.raft.step_down();
+            self.core.raft.step_down("a write of the log hangs");
         }
     }
 

@@ -104,7 +104,9 @@ impl<S: StateMachine> RaftGroup<S> {
             );
         }
         if self.core.members.is_removed {
-            self.core.raft.forget_leader();
+            self.core
+                .raft
+                .forget_leader("this node was removed from the group");
         }
         if self.backlog.is_log_full(&self.core) && message_validation::has_entries(bytes) {
             return Ok(());

@@ -6,6 +6,7 @@ use hivemind_types::time::Time;
 
 use crate::apply::ApplyResult;
 use crate::raft_node::Ready;
+use crate::raft_node::decisions::log_decision;
 use crate::{Backlog, Environment as _, GroupOutput, RaftGroup, StateMachine};
 
 impl<S: StateMachine> RaftGroup<S> {
@@ -68,6 +69,7 @@ impl<S: StateMachine> RaftGroup<S> {
             state.log_time(),
             now,
         );
+        log_decision!(self.core.raft, index, "installing a snapshot");
         self.core.raft.set_applied_index(index);
         let later_entries = std::mem::take(&mut self.backlog.entries);
         self.backlog = Backlog::new(index);

@@ -135,7 +135,7 @@ impl<S: StateMachine> RaftGroup<S> {
             .as_ref()
             .is_some_and(|state| state.configuration().is_sole_voter(self.core.node));
         if is_sole_voter {
-            self.core.raft.campaign();
+            self.core.raft.campaign("this node is the only voter");
             self.process(ctx);
         }
     }

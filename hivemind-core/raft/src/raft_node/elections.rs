@@ -3,6 +3,7 @@
 use hivemind_types::rng::split_mix;
 use raft::eraftpb::{Message, MessageType};
 
+use super::decisions::log_decision;
 use super::{RaftNode, config};
 
 /// An election waits for about this many writes, one after the other.
@@ -23,7 +24,7 @@ impl RaftNode {
         };
         *ticks += 1;
         if raft.promotable() && split_mix(&mut (self.seed ^ *ticks)).is_multiple_of(MEAN_INTERVAL) {
-            self.campaign();
+            self.campaign("this node has found no leader since its start");
         }
     }
 
@@ -71,6 +72,9 @@ impl RaftNode {
     /// Acts as if the leader had been silent for an election timeout. Its next message undoes that,
     /// and a candidate still needs a majority whose leases have ended. No read relies on a lease.
     pub(crate) fn end_lease(&mut self) {
+        if self.raft.raft.election_elapsed < self.raft.raft.election_timeout() {
+            log_decision!(self, reason = "its port is closed", "giving up the leader");
+        }
         let raft = &mut self.raft.raft;
         let timeout = raft.election_timeout();
         raft.election_elapsed = timeout.max(raft.election_elapsed);
@@ -94,7 +98,7 @@ impl RaftNode {
                     && raft.promotable()
                     && raft.pass_election_timeout();
                 if self.is_ahead_of_candidate && is_due && !self.is_writing_log() {
-                    self.campaign();
+                    self.campaign("this node is ahead of another candidate");
                     self.raft.raft.election_elapsed = 0;
                 }
             }

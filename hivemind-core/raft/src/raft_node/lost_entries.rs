@@ -16,7 +16,7 @@ impl RaftNode {
     pub(crate) fn tick_without_campaign(&mut self) {
         self.raft.raft.election_elapsed += 1;
         if self.raft.raft.election_elapsed >= self.raft.raft.election_timeout() {
-            self.forget_leader();
+            self.forget_leader("the election timeout has passed");
         }
     }
 

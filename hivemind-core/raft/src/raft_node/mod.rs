@@ -13,6 +13,7 @@
 //! only when that is durable.
 
 mod config;
+pub(crate) mod decisions;
 mod elections;
 mod flow_control;
 pub(crate) mod log_tail;
@@ -40,6 +41,7 @@ use raft::eraftpb::{Entry, EntryType, HardState, Message, MessageType, Snapshot}
 use raft::{RawNode, SnapshotStatus, StateRole};
 use slog::{Discard, Logger, o};
 
+use self::decisions::log_decision;
 use self::flow_control::BulkAppends;
 use self::message_validation::Receiver;
 use self::reads::ReadMessage;
@@ -122,7 +124,8 @@ pub(crate) enum StepResult {
 
 /// The Raft protocol state of one node.
 pub(crate) struct RaftNode {
-    id: NodeId,
+    pub(crate) group: GroupId,
+    pub(crate) id: NodeId,
     seed: u64,
     raft: RawNode<RaftLog>,
     /// The last seen role, leader and term. Election timeouts depend on the number of changes.
@@ -191,6 +194,7 @@ impl RaftNode {
             .expect("the configuration is valid, and a recovered log was checked");
         let last_role = (raft.raft.state, raft.raft.leader_id, raft.raft.term);
         RaftNode {
+            group,
             id,
             seed: config::election_seed(group, seed, id),
             raft,
@@ -420,8 +424,13 @@ impl RaftNode {
             return self.tick_without_campaign();
         }
         self.set_election_timeout();
+        let reason = if self.is_leader() {
+            "no quorum has responded within the election timeout"
+        } else {
+            "the election timeout has passed"
+        };
         self.raft.tick();
-        self.track_role();
+        self.track_role(reason, None);
         self.campaign_after_start();
     }
 
@@ -430,25 +439,26 @@ impl RaftNode {
         self.raft.ping();
     }
 
-    fn track_role(&mut self) {
+    fn track_role(&mut self, reason: &str, peer: Option<NodeId>) {
         let now = (
             self.raft.raft.state,
             self.raft.raft.leader_id,
             self.raft.raft.term,
         );
         if now != self.last_role {
+            self.log_role(self.last_role.0, reason, peer);
             self.last_role = now;
             self.role_changes += 1;
         }
     }
 
-    /// Starts an election immediately. Used by a node that is the only voter.
-    pub(crate) fn campaign(&mut self) {
+    /// Starts an election immediately.
+    pub(crate) fn campaign(&mut self, reason: &str) {
         if !self.is_writing_log() && self.loss.is_none() {
             // Fails if a committed configuration change is not applied yet. The next timeout tries
             // again.
             let _refused = self.raft.campaign();
-            self.track_role();
+            self.track_role(reason, None);
         }
     }
 
@@ -477,6 +487,8 @@ impl RaftNode {
         }
         self.end_loss_if_partner_is_whole(&message);
         if self.endangers_lost_entries(&message) {
+            let reason = "this node has lost entries that the next leader could lack";
+            log_decision!(self, peer = %from, reason, "refused to take part in an election");
             return Ok(StepResult::Ignored);
         }
         let last_sent = (message.get_msg_type() == MessageType::MsgAppend)
@@ -486,6 +498,8 @@ impl RaftNode {
         let term = message.term;
         let earlier_messages = self.raft.raft.msgs.len();
         self.note_candidate(&message);
+        let kind = message.get_msg_type();
+        let vote_request = self.as_vote_request(&message);
         let age = self.age_in_ticks(&message);
         let stepped = flow_control::intercept(&mut self.raft.raft, message)
             .and_then(|rest| rest.map_or(Ok(()), |message| self.raft.step(message)));
@@ -500,7 +514,10 @@ impl RaftNode {
                 .msgs
                 .pop_if(|response| !response.reject && response.term == term);
         }
-        self.track_role();
+        self.track_role(decisions::reason_of(kind), Some(from));
+        if let Some(request) = vote_request {
+            self.log_vote(request, earlier_messages);
+        }
         Ok(if stepped.is_ok() {
             StepResult::Handled
         } else {
@@ -597,12 +614,15 @@ impl RaftNode {
 
     /// Appends a configuration change. Returns false if raft-rs accepts none now.
     pub(crate) fn propose_change(&mut self, changes: &[VotingChange], time: Timestamp) -> bool {
-        self.raft
-            .propose_conf_change(
-                time.0.to_be_bytes().to_vec(),
-                log_entry::to_conf_change(changes),
-            )
-            .is_ok()
+        let result = self.raft.propose_conf_change(
+            time.0.to_be_bytes().to_vec(),
+            log_entry::to_conf_change(changes),
+        );
+        match &result {
+            Ok(()) => log_decision!(self, ?changes, "proposed a change of voters"),
+            Err(reason) => log_decision!(self, ?changes, %reason, "cannot change the voters"),
+        }
+        result.is_ok()
     }
 
     /// Applies a committed configuration change. An empty change leaves the joint configuration.
@@ -610,7 +630,7 @@ impl RaftNode {
     pub(crate) fn apply_change(&mut self, changes: &[VotingChange], is_removed: bool) {
         // raft-rs panics if the leader is not in its own configuration.
         if is_removed {
-            self.step_down();
+            self.step_down("this node was removed from the group");
         }
         self.raft
             .apply_conf_change(&log_entry::to_conf_change(changes))
@@ -620,27 +640,31 @@ impl RaftNode {
     /// Forgets the current leader. Called by a removed node, whose clock no longer advances. It may
     /// have to vote for a node that crashed before its removal was durable, and it refuses to vote
     /// while it knows a leader.
-    pub(crate) fn forget_leader(&mut self) {
+    pub(crate) fn forget_leader(&mut self, reason: &str) {
         if self.raft.raft.leader_id != raft::INVALID_ID && !self.is_leader() {
             self.raft
                 .raft
                 .become_follower(self.raft.raft.term, raft::INVALID_ID);
-            self.track_role();
+            self.track_role(reason, None);
         }
     }
 
     /// Gives up leadership. The other voters elect a new leader after an election timeout.
-    pub(crate) fn step_down(&mut self) {
+    pub(crate) fn step_down(&mut self, reason: &str) {
         if self.is_leader() {
             self.raft
                 .raft
                 .become_follower(self.raft.raft.term, raft::INVALID_ID);
-            self.track_role();
+            self.track_role(reason, None);
         }
     }
 
     pub(crate) fn transfer_leadership(&mut self, to: NodeId) {
+        let before = self.raft.raft.lead_transferee;
         self.raft.transfer_leader(to.as_u64());
+        if self.is_transferring_leadership() && self.raft.raft.lead_transferee != before {
+            log_decision!(self, peer = %to, "transferring leadership");
+        }
     }
 
     /// Tells raft-rs that messages to a node may be lost, so that it sends them again.

@@ -9,6 +9,7 @@ use hivemind_types::time::Time;
 use raft::eraftpb::{Message, MessageType};
 use raft::{ProgressState, Storage as _};
 
+use super::decisions::log_decision;
 use super::snapshot_transfer::{ChunkResult, SnapshotReceiver, SnapshotSender};
 use super::{RaftNode, message_validation};
 use crate::log::raft_log;
@@ -183,8 +184,9 @@ impl RaftNode {
     /// Returns whether it has accepted this one.
     pub(crate) fn step_snapshot(&mut self, message: Message) -> bool {
         let index = snapshot_index_of(&message);
+        let from = NodeId::from_u64(message.from);
         let _refused_if_late = self.raft.step(message);
-        self.track_role();
+        self.track_role("a leader has sent a snapshot", Some(from));
         self.raft
             .snap()
             .is_some_and(|accepted| accepted.get_metadata().index == index)
@@ -406,6 +408,7 @@ impl RaftNode {
         let digest = self.raft.store().digest_of(message.get_snapshot());
         let index = snapshot_index_of(&message);
         let data = std::mem::take(&mut message.mut_snapshot().data);
+        log_decision!(self, peer = %to, index, bytes = data.len(), "sending a snapshot");
         let mut sender =
             SnapshotSender::new(raft_log::protobuf_bytes(&message), data, digest, index, now);
         sender.files = self

@@ -23,6 +23,7 @@ use hivemind_types::time::Time;
 
 use self::file_transfer::{FileReceiver, Next};
 use crate::group_core::GroupCore;
+use crate::raft_node::decisions::log_decision;
 use crate::raft_node::snapshots::{ChunkError, Received};
 use crate::{
     Backlog, CatchUp, CatchUpOutcome, CatchUpProof, Channel, Environment as _, GroupMessage, Offer,
@@ -376,7 +377,10 @@ impl<S: StateMachine> TransferHandler<'_, S> {
                 self.core
                     .send(from, Channel::Bulk, GroupMessage::SnapshotChunk(chunk), ctx)
             }
-            Some(Err(_)) => self.abandon_transfer(from),
+            Some(Err(reason)) => {
+                log_decision!(self.core.raft, peer = %from, %reason, "cannot send a snapshot");
+                self.abandon_transfer(from);
+            }
             Some(Ok(None)) | None => {}
         }
         Ok(())

@@ -69,7 +69,7 @@ impl Group {
             sent_snapshots: 0,
             last_number: 0,
         };
-        group.leader().campaign();
+        group.leader().campaign("the test starts");
         group.release_all();
         assert!(group.has_caught_up());
         group
