@@ -3,6 +3,7 @@
 use hivemind_types::rng::split_mix;
 use raft::eraftpb::{Message, MessageType};
 
+use super::decisions::log_decision;
 use super::{RaftNode, config};
 
 /// An election waits for about this many writes, one after the other.
@@ -23,7 +24,7 @@ impl RaftNode {
         };
         *ticks += 1;
         if raft.promotable() && split_mix(&mut (self.seed ^ *ticks)).is_multiple_of(MEAN_INTERVAL) {
-            self.campaign();
+            self.campaign("this node has found no leader since its start");
         }
     }
 
@@ -45,7 +46,7 @@ impl RaftNode {
         let spread = (min_timeout as u64).saturating_sub(1).max(1);
         // The followers of a leader take turns, so the first one need not wait for chance.
         let raft = &self.raft.raft;
-        let place = raft
+        let rank = raft
             .prs()
             .conf()
             .voters()
@@ -56,9 +57,9 @@ impl RaftNode {
         let delay = if raft.leader_id == 0 || slow_disk_ticks > 0 {
             split_mix(&mut state) % spread
         } else if self.is_ahead_of_candidate {
-            place.saturating_sub(1)
+            rank.saturating_sub(1)
         } else {
-            place * spread / 3
+            rank * spread / 3
         };
         // One tick above the minimum: by then, the leases of the other voters on the old leader
         // have expired too.
@@ -71,6 +72,9 @@ impl RaftNode {
     /// Acts as if the leader had been silent for an election timeout. Its next message undoes that,
     /// and a candidate still needs a majority whose leases have ended. No read relies on a lease.
     pub(crate) fn end_lease(&mut self) {
+        if self.raft.raft.election_elapsed < self.raft.raft.election_timeout() {
+            log_decision!(self, reason = "its port is closed", "giving up the leader");
+        }
         let raft = &mut self.raft.raft;
         let timeout = raft.election_timeout();
         raft.election_elapsed = timeout.max(raft.election_elapsed);
@@ -94,7 +98,7 @@ impl RaftNode {
                     && raft.promotable()
                     && raft.pass_election_timeout();
                 if self.is_ahead_of_candidate && is_due && !self.is_writing_log() {
-                    self.campaign();
+                    self.campaign("this node is ahead of another candidate");
                     self.raft.raft.election_elapsed = 0;
                 }
             }

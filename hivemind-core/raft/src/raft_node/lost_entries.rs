@@ -16,7 +16,7 @@ impl RaftNode {
     pub(crate) fn tick_without_campaign(&mut self) {
         self.raft.raft.election_elapsed += 1;
         if self.raft.raft.election_elapsed >= self.raft.raft.election_timeout() {
-            self.forget_leader();
+            self.forget_leader("the election timeout has passed");
         }
     }
 
@@ -56,7 +56,7 @@ impl RaftNode {
 
     /// Call this with new entries of a leader. Returns whether the hard state must be written with
     /// them, because the evidence has ended.
-    pub(crate) fn end_loss_if_refilled(&mut self) -> bool {
+    pub(crate) fn end_loss_if_repaired(&mut self) -> bool {
         let last = EntryId {
             term: self.last_term(),
             index: self.last_index(),

@@ -9,6 +9,7 @@ use hivemind_types::time::Time;
 use raft::eraftpb::{Message, MessageType};
 use raft::{ProgressState, Storage as _};
 
+use super::decisions::log_decision;
 use super::snapshot_transfer::{ChunkResult, SnapshotReceiver, SnapshotSender};
 use super::{RaftNode, message_validation};
 use crate::log::raft_log;
@@ -183,8 +184,9 @@ impl RaftNode {
     /// Returns whether it has accepted this one.
     pub(crate) fn step_snapshot(&mut self, message: Message) -> bool {
         let index = snapshot_index_of(&message);
+        let from = NodeId::from_u64(message.from);
         let _refused_if_late = self.raft.step(message);
-        self.track_role();
+        self.track_role("a leader has sent a snapshot", Some(from));
         self.raft
             .snap()
             .is_some_and(|accepted| accepted.get_metadata().index == index)
@@ -341,19 +343,15 @@ impl RaftNode {
 
     /// Frees old entries up to `through`, which must be applied. A leader keeps the entries that a
     /// follower lacks. All stay on disk.
-    pub(crate) fn release_entries(&mut self, through: u64) {
-        let replicated = self
-            .raft
-            .raft
-            .prs()
-            .iter()
-            .map(|(_, progress)| progress.matched)
-            .min()
-            .filter(|_| self.is_leader());
-        self.raft.mut_store().release_entries(
-            through.min(replicated.unwrap_or(through)),
-            SPARE_ENTRY_BYTES,
-        );
+    pub(crate) fn release_entries(&mut self, mut through: u64) {
+        if self.is_leader() {
+            for (_, progress) in self.raft.raft.prs().iter() {
+                through = through.min(progress.matched);
+            }
+        }
+        self.raft
+            .mut_store()
+            .release_entries(through, SPARE_ENTRY_BYTES);
     }
 
     /// Stores a snapshot of this node and compacts the log. It keeps the last `kept` entries. If an
@@ -410,6 +408,7 @@ impl RaftNode {
         let digest = self.raft.store().digest_of(message.get_snapshot());
         let index = snapshot_index_of(&message);
         let data = std::mem::take(&mut message.mut_snapshot().data);
+        log_decision!(self, peer = %to, index, bytes = data.len(), "sending a snapshot");
         let mut sender =
             SnapshotSender::new(raft_log::protobuf_bytes(&message), data, digest, index, now);
         sender.files = self

@@ -1,6 +1,7 @@
 //! Brings a follower to the state of the leader's snapshot.
 //!
-//! The snapshot of a large region only names files. A new learner
+//! Plain Raft sends the whole state in a snapshot. That of a large state only names files, so the
+//! follower must fetch more before it may acknowledge it. A new learner
 //! [fetches these](file_transfer). A voter with a state of its own
 //! [fetches the records that it lacks, or that differ](crate::CatchUp). If that state has
 //! records which the leader never had, it is [set aside](crate::comparison).
@@ -22,6 +23,7 @@ use hivemind_types::time::Time;
 
 use self::file_transfer::{FileReceiver, Next};
 use crate::group_core::GroupCore;
+use crate::raft_node::decisions::log_decision;
 use crate::raft_node::snapshots::{ChunkError, Received};
 use crate::{
     Backlog, CatchUp, CatchUpOutcome, CatchUpProof, Channel, Environment as _, GroupMessage, Offer,
@@ -375,7 +377,10 @@ impl<S: StateMachine> TransferHandler<'_, S> {
                 self.core
                     .send(from, Channel::Bulk, GroupMessage::SnapshotChunk(chunk), ctx)
             }
-            Some(Err(_)) => self.abandon_transfer(from),
+            Some(Err(reason)) => {
+                log_decision!(self.core.raft, peer = %from, %reason, "cannot send a snapshot");
+                self.abandon_transfer(from);
+            }
             Some(Ok(None)) | None => {}
         }
         Ok(())
