@@ -55,10 +55,8 @@ pub fn parse(text: &str) -> Result<Duration, DurationError> {
         let sum = quantity
             .times(*factor)
             .and_then(|part| milliseconds.checked_add(part));
-        (rest, milliseconds) = (
-            after,
-            sum.ok_or_else(|| DurationError::TooLong(shown(text)))?,
-        );
+        milliseconds = sum.ok_or_else(|| DurationError::TooLong(shown(text)))?;
+        rest = after;
         if rest.is_empty() {
             return Ok(Duration::from_millis(milliseconds));
         }

@@ -269,9 +269,9 @@ impl CacheFile {
 /// Encodes a batch of changes with its length and its checksum.
 fn record(changes: &[Change]) -> Vec<u8> {
     let mut record = vec![0; HEADER];
-    changes
-        .iter()
-        .for_each(|change| codec::encode_into(change, &mut record));
+    for change in changes.iter() {
+        codec::encode_into(change, &mut record);
+    }
     let (header, body) = record.split_at_mut(HEADER);
     header[..LENGTH].copy_from_slice(&(body.len() as u64).to_le_bytes());
     header[LENGTH..].copy_from_slice(&crc32fast::hash(body).to_le_bytes());

@@ -12,9 +12,9 @@ pub(super) fn scramble(index: u64, bytes: &[u8]) -> Vec<u8> {
     for word in words {
         *word = (u64::from_le_bytes(*word) ^ split_mix(&mut state)).to_le_bytes();
     }
-    rest.iter_mut()
-        .zip(split_mix(&mut state).to_le_bytes())
-        .for_each(|(byte, key)| *byte ^= key);
+    for (byte, key) in rest.iter_mut().zip(split_mix(&mut state).to_le_bytes()) {
+        *byte ^= key;
+    }
     out
 }
 

@@ -27,6 +27,26 @@ pub(crate) enum Obstacle {
     NotDerivable,
 }
 
+/// What one step has achieved.
+#[derive(PartialEq, Eq)]
+enum RepairOutcome {
+    /// The stream has changed, so the next step can start at once.
+    Progress,
+    /// The step found nothing to restore, met further damage, or its result was stale.
+    NoProgress,
+    Blocked(Obstacle),
+}
+
+/// A step that runs as a job.
+#[derive(Clone)]
+struct RunningStep {
+    stream: StreamName,
+    /// As of the start of the job.
+    situation: Situation,
+    outcome: Outcome<Mending, MendingError>,
+}
+
+/// The wait of a stream after a step without progress.
 #[derive(Clone)]
 struct Setback {
     at: Time,
@@ -50,7 +70,7 @@ struct Situation {
 pub(crate) struct Mender {
     /// Whether the cluster has the feature `records-3`.
     pub(crate) may_miss_records: bool,
-    running: Option<(StreamName, Situation, Outcome<Mending, MendingError>)>,
+    running: Option<RunningStep>,
     setbacks: BTreeMap<StreamName, Setback>,
     has_suspects: bool,
     /// Whether all voters were asked in vain for what is missing.
@@ -83,26 +103,25 @@ impl Mender {
     }
 
     /// Applies the result of a step.
-    ///
-    /// # Errors
-    /// It made no progress.
-    fn apply(
-        &self,
-        stream: &mut Stream,
-        result: &Result<Mending, MendingError>,
-    ) -> Result<(), Option<Obstacle>> {
+    fn apply(&self, stream: &mut Stream, result: &Result<Mending, MendingError>) -> RepairOutcome {
         match result {
             Ok(Mending::Records { rescue, .. })
                 if rescue.unreadable.len() > 0 && !self.may_miss_records =>
             {
-                Err(Some(Obstacle::NeedsFeature))
+                RepairOutcome::Blocked(Obstacle::NeedsFeature)
             }
-            Ok(mending) => stream.finish_mending(mending).then_some(()).ok_or(None),
-            Err(MendingError::NotDerivable) => Err(Some(Obstacle::NotDerivable)),
+            Ok(step) => {
+                if stream.finish_mending(step) {
+                    RepairOutcome::Progress
+                } else {
+                    RepairOutcome::NoProgress
+                }
+            }
+            Err(MendingError::NotDerivable) => RepairOutcome::Blocked(Obstacle::NotDerivable),
             Err(MendingError::Unreadable(ReadError::File(error @ FileError::Failed(_)))) => {
-                Err(Some(Obstacle::Disk(error.clone())))
+                RepairOutcome::Blocked(Obstacle::Disk(error.clone()))
             }
-            Err(MendingError::Unreadable(_)) => Err(None),
+            Err(MendingError::Unreadable(_)) => RepairOutcome::NoProgress,
         }
     }
 }
@@ -117,7 +136,7 @@ impl FileJobs {
     }
 
     pub(super) fn tend_damage(&mut self, streams: &mut StreamMap, now: Time) {
-        self.finish_mending(streams, now);
+        self.finish_repair_step(streams, now);
         self.suspect_damaged_files(streams);
         let mender = &mut self.mender;
         let had_suspects = std::mem::replace(
@@ -127,9 +146,14 @@ impl FileJobs {
         if mender.has_suspects && !had_suspects && !self.verifier.is_running() {
             self.verifier.check_all();
         }
-        if mender.is_running() {
-            return;
+        if !mender.is_running() {
+            self.start_repair_step(streams, now);
         }
+    }
+
+    /// Starts a job for the first damaged stream that is not backing off.
+    fn start_repair_step(&mut self, streams: &StreamMap, now: Time) {
+        let mender = &mut self.mender;
         mender.is_last_resort = self.is_loss_confirmed;
         let mut setbacks = std::mem::take(&mut mender.setbacks);
         setbacks.retain(|name, setback| {
@@ -155,20 +179,22 @@ impl FileJobs {
         };
         let clone = stream.clone();
         let situation = mender.situation(stream);
-        mender.running = Some((
-            name.clone(),
+        mender.running = Some(RunningStep {
+            stream: name.clone(),
             situation,
-            start_job(&self.files, move |files| {
+            outcome: start_job(&self.files, move |files| {
                 clone.mend(situation.evidence, files)
             }),
-        ));
+        });
     }
 
-    fn finish_mending(&mut self, streams: &mut StreamMap, now: Time) {
+    fn finish_repair_step(&mut self, streams: &mut StreamMap, now: Time) {
         let mender = &mut self.mender;
-        let Some((name, situation, outcome)) = mender
-            .running
-            .take_if(|(_, _, outcome)| outcome.get().is_some())
+        let Some(RunningStep {
+            stream: name,
+            situation,
+            outcome,
+        }) = mender.running.take_if(|step| step.outcome.get().is_some())
         else {
             return;
         };
@@ -180,26 +206,30 @@ impl FileJobs {
             // No voter was asked for these records yet.
             self.is_loss_confirmed = false;
         }
-        match mender.apply(stream, outcome.wait()) {
-            Ok(()) => self.is_outdated = true,
-            Err(obstacle) => {
-                let max_pause = if stream.records.missing.may_return() && !self.is_fault_lasting {
-                    MAX_PAUSE_BEFORE_LOSS
-                } else {
-                    MAX_PAUSE
-                };
-                let pause = former.map_or(MIN_PAUSE, |former| (former.pause * 2).min(max_pause));
-                mender.setbacks.insert(
-                    name,
-                    Setback {
-                        at: now,
-                        pause,
-                        situation,
-                        obstacle,
-                    },
-                );
+        let obstacle = match mender.apply(stream, outcome.wait()) {
+            RepairOutcome::Progress => {
+                self.is_outdated = true;
+                return;
             }
-        }
+            RepairOutcome::NoProgress => None,
+            RepairOutcome::Blocked(reason) => Some(reason),
+        };
+
+        let max_pause = if stream.records.missing.may_return() && !self.is_fault_lasting {
+            MAX_PAUSE_BEFORE_LOSS
+        } else {
+            MAX_PAUSE
+        };
+        let pause = former.map_or(MIN_PAUSE, |former| (former.pause * 2).min(max_pause));
+        mender.setbacks.insert(
+            name,
+            Setback {
+                at: now,
+                pause,
+                situation,
+                obstacle,
+            },
+        );
     }
 
     /// Mends a clone that continues without the other voters, and takes the records that it misses
@@ -212,7 +242,7 @@ impl FileJobs {
             let stream = &mut streams[&name];
             loop {
                 let step = stream.clone().mend(Evidence::Plausible, &*self.files);
-                if self.mender.apply(stream, &step).is_err() {
+                if self.mender.apply(stream, &step) != RepairOutcome::Progress {
                     // The mark would also hide the records that return, so it comes last.
                     if stream
                         .records

@@ -248,26 +248,10 @@ impl<'a> Admission<'a> {
                     .map_err(denied)?;
                 check_author(author, SESSIONS_TABLE, access)
             }
-            Operation::Transact { transaction, .. } if transaction.only_reads() => {
-                Err(GroupOutcome::Invalid)
-            }
             Operation::Transact {
                 transaction,
                 author,
-            } => {
-                transaction::check_access(streams, transaction, access).map_err(denied)?;
-                transaction
-                    .acquiring_sessions()
-                    .try_for_each(|id| sessions.owners.check(streams, id, author, access))
-                    .map_err(denied)?;
-                check_name(&transaction.table)?;
-                check_author(author, transaction.table.as_str(), access)?;
-                if transaction.adds_data() {
-                    self.room.check(Some(&transaction.table))
-                } else {
-                    Ok(())
-                }
-            }
+            } => self.check_transaction(transaction, author),
             Operation::TransactFenced {
                 fences,
                 transaction,
@@ -279,12 +263,74 @@ impl<'a> Admission<'a> {
                     author: author.clone(),
                 })
             }
+            Operation::Runs { .. }
+            | Operation::UploadRunFile { .. }
+            | Operation::DiscardRunFile { .. }
+            | Operation::ReportReceived { .. }
+            | Operation::KeepOutput { .. } => self.check_run_rules(operation),
+            Operation::RestoreLost { stream, .. } | Operation::GiveUpLost { stream, .. } => {
+                losses::check_salvage(streams, self.jobs, stream).map_err(denied)
+            }
+            Operation::WriteQueuedPiece { .. }
+            | Operation::WriteQueued { .. }
+            | Operation::ReportQueue { .. }
+            | Operation::ReportQueueCredential { .. } => self.check_queue_rules(operation),
+            // A wrong date also removes the records of protected logs, which no grant to write
+            // covers.
+            Operation::ConfirmDate { .. } => {
+                let needed = if access.is_admin("") {
+                    Right::Write
+                } else {
+                    Right::Admin
+                };
+                access.check(needed, "*").map_err(denied)
+            }
+            _ => match operation.needed_right() {
+                NeededRight::On(..) => Ok(()),
+                // An operation whose own rules are missing above must not be open to all.
+                NeededRight::OwnRules | NeededRight::Leader => Err(GroupOutcome::Invalid),
+            },
+        }
+    }
+
+    fn check_transaction(
+        &self,
+        transaction: &Transaction,
+        author: &str,
+    ) -> Result<(), GroupOutcome> {
+        if transaction.only_reads() {
+            return Err(GroupOutcome::Invalid);
+        }
+        let RegionData {
+            streams, sessions, ..
+        } = self.data;
+        let access = self.access;
+        transaction::check_access(streams, transaction, access).map_err(denied)?;
+        transaction
+            .acquiring_sessions()
+            .try_for_each(|id| sessions.owners.check(streams, id, author, access))
+            .map_err(denied)?;
+        check_name(&transaction.table)?;
+        check_author(author, transaction.table.as_str(), access)?;
+        if transaction.adds_data() {
+            self.room.check(Some(&transaction.table))
+        } else {
+            Ok(())
+        }
+    }
+
+    /// Checks an operation on runs, or on their files and output.
+    fn check_run_rules(&self, operation: &Operation) -> Result<(), GroupOutcome> {
+        let access = self.access;
+        match operation {
             // Runs have limits of their own, and may be needed to free a disk.
-            Operation::Runs { command } => command
-                .check_access(access)
-                .map_err(denied)?
-                .then_some(())
-                .ok_or(GroupOutcome::Invalid),
+            Operation::Runs { command } => {
+                if command.check_access(access).map_err(denied)? {
+                    Ok(())
+                } else {
+                    Err(GroupOutcome::Invalid)
+                }
+            }
             Operation::UploadRunFile { piece, .. } if !piece.is_valid(RunFile::MAX_BYTES) => {
                 Err(GroupOutcome::Invalid)
             }
@@ -308,9 +354,14 @@ impl<'a> Admission<'a> {
             Operation::ReportReceived { .. } | Operation::KeepOutput { .. } => {
                 self.room.check(Some(&parcels::TABLE))
             }
-            Operation::RestoreLost { stream, .. } | Operation::GiveUpLost { stream, .. } => {
-                losses::check_salvage(streams, self.jobs, stream).map_err(denied)
-            }
+            _ => Err(GroupOutcome::Invalid),
+        }
+    }
+
+    /// Checks an operation that a host sends from its queue of events.
+    fn check_queue_rules(&self, operation: &Operation) -> Result<(), GroupOutcome> {
+        let access = self.access;
+        match operation {
             Operation::WriteQueuedPiece { batch, piece } => {
                 if !matches!(&batch.events[..], [event] if event.body.is_empty())
                     || !piece.is_valid(MAX_BODY_BYTES as u64)
@@ -340,27 +391,14 @@ impl<'a> Admission<'a> {
                 batch.check_sendable(access).map_err(denied)?;
                 Admission { access, ..*self }.admit(&batch.to_write())
             }
-            // A wrong date also removes the records of protected logs, which no grant to write
-            // covers.
-            Operation::ConfirmDate { .. } => {
-                let needed = if access.is_admin("") {
-                    Right::Write
-                } else {
-                    Right::Admin
-                };
-                access.check(needed, "*").map_err(denied)
-            }
             Operation::ReportQueue { host, .. } | Operation::ReportQueueCredential { host, .. } => {
-                access
-                    .is_from_queue_of(host)
-                    .then_some(())
-                    .ok_or(GroupOutcome::Invalid)
+                if access.is_from_queue_of(host) {
+                    Ok(())
+                } else {
+                    Err(GroupOutcome::Invalid)
+                }
             }
-            _ => match operation.needed_right() {
-                NeededRight::On(..) => Ok(()),
-                // An operation whose own rules are missing above must not be open to all.
-                NeededRight::OwnRules | NeededRight::Leader => Err(GroupOutcome::Invalid),
-            },
+            _ => Err(GroupOutcome::Invalid),
         }
     }
 }

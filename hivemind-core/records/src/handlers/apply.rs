@@ -1,20 +1,25 @@
 //! Applies operations to a region.
 
+use std::sync::Arc;
+
 use bytes::Bytes;
 use hivemind_types::time::Timestamp;
 use hivemind_types::wire::run::RunId;
+use smallvec::SmallVec;
+use smol_str::SmolStr;
 
 use super::{losses, queued_writes, run_parcels, transaction};
 use crate::file_jobs::FileJobs;
 use crate::model::{
-    MAX_ANSWER_BYTES, RUNS_STREAM, RegionTopic, Revision, RevisionExt as _, RevisionSet, Run,
-    StreamConfig, StreamName,
+    ConsumerConfig, MAX_ANSWER_BYTES, NewRecord, RUNS_STREAM, ReadStart, RegionTopic, Revision,
+    RevisionExt as _, RevisionSet, Run, StreamConfig, StreamName, Subject,
 };
 use crate::request::error::Fault;
 use crate::request::operations::{
-    ConfirmDate, CreateConsumer, KeepOutput, UploadRunFile, WriteQueuedPiece,
+    ConfirmDate, CreateConsumer, Fetch, KeepOutput, UploadRunFile, WriteQueuedPiece,
 };
 use crate::request::retry::RequestStep;
+use crate::request::runs::RunCommand;
 use crate::request::transaction::Outcome;
 use crate::request::{Fetched, Operation, Refusal, Reply, Rules, Written, wire};
 use crate::state::data::RegionData;
@@ -26,6 +31,10 @@ use crate::stream::consumer::DeliveryLimits;
 
 /// The size of the stream [`RUNS_STREAM`] in bytes, unless an operator changes it.
 const RUNS_STREAM_BYTES: u64 = 32 << 20;
+
+fn encode_written(first: Revision, count: u32) -> Vec<u8> {
+    wire::encode_result(Ok(Reply::Written(Written { first, count })))
+}
 
 /// Passes each operation to the subject that it changes.
 pub(crate) struct Applier<'a> {
@@ -55,13 +64,7 @@ impl Applier<'_> {
             self.data.last_time = now;
         }
         within_limits?;
-        let written = |first, count| {
-            Ok(wire::encode_result(Ok(Reply::Written(Written {
-                first,
-                count,
-            }))))
-        };
-        let mut last = self.data.streams.revision();
+        let last = self.data.streams.revision();
         match operation {
             Operation::ConfigureStream {
                 stream,
@@ -78,21 +81,7 @@ impl Applier<'_> {
                 records,
                 author,
                 batch,
-            } => {
-                if let Some((first, count)) = batch.and_then(|batch| self.data.batches.get(batch)) {
-                    return written(first, count);
-                }
-                let author = self.data.last_author.share(&author);
-                let count = self.data.streams.change(&stream, |stream| {
-                    stream.write(records, &author, &mut last, now)
-                })?;
-                let first = Revision(last.0 + 1 - u64::from(count));
-                self.data.finish_writes(&stream, last)?;
-                if let Some(batch) = batch {
-                    self.data.batches.insert(batch, (first, count));
-                }
-                return written(first, count);
-            }
+            } => return self.write(stream, records, author, batch, now),
             Operation::Renew {
                 stream,
                 subject,
@@ -131,17 +120,7 @@ impl Applier<'_> {
                 stream,
                 key,
                 author,
-            } => {
-                let count = self
-                    .data
-                    .streams
-                    .change(&stream, |stream| stream.purge(&key, author, &mut last, now))?;
-                self.data.finish_writes(&stream, last)?;
-                self.data.receipts.erase_contents();
-                if count > 0 {
-                    return written(last, count);
-                }
-            }
+            } => return self.purge(stream, key, author, now),
             Operation::Session {
                 command,
                 author,
@@ -167,67 +146,26 @@ impl Applier<'_> {
                 answer,
                 has_values,
             } => {
-                return written(
+                return Ok(encode_written(
                     last,
                     self.data
                         .receipts
                         .save_answer(&request, answer, has_values, now)
                         .into(),
-                );
+                ));
             }
             Operation::ConfigureConsumer {
                 stream,
                 consumer,
                 config,
                 start,
-            } => {
-                if self.data.streams.are_consumers_full()
-                    && self
-                        .data
-                        .streams
-                        .find(&stream)?
-                        .consumer(&consumer)
-                        .is_err()
-                {
-                    return Err(Refusal::TooMany {
-                        what: "bytes in the consumers of this region".into(),
-                        limit: MAX_CONSUMER_BYTES,
-                    }
-                    .into());
-                }
-                self.data
-                    .streams
-                    .change_consumer(stream, consumer, |stream, consumer| {
-                        stream.configure_consumer(consumer.clone(), config, start)
-                    })?;
-            }
+            } => self.configure_consumer(stream, consumer, config, start)?,
             Operation::CreateConsumer {
                 stream,
                 consumer,
                 config,
                 start,
-            } => {
-                let is_new = self
-                    .data
-                    .streams
-                    .find(&stream)?
-                    .consumer(&consumer)
-                    .is_err();
-                if is_new {
-                    self.decide(
-                        Operation::ConfigureConsumer {
-                            stream,
-                            consumer,
-                            config,
-                            start,
-                        },
-                        now,
-                    )?;
-                }
-                return Ok(wire::encode_result(Ok(Reply::to::<CreateConsumer>(
-                    &is_new,
-                ))));
-            }
+            } => return self.create_consumer(stream, consumer, config, start, now),
             Operation::DeleteConsumer { stream, consumer } => {
                 self.data
                     .streams
@@ -243,39 +181,15 @@ impl Applier<'_> {
                 max,
                 with_records,
             } => {
-                let bytes = if with_records {
-                    MAX_ANSWER_BYTES
-                } else {
-                    u64::MAX
-                };
-                let limits = DeliveryLimits {
-                    records: max,
-                    bytes,
-                    room: self.data.streams.consumer_room(),
-                };
-                let timeout_ms = self
-                    .data
-                    .streams
-                    .find(&stream)?
-                    .consumer(&consumer)?
-                    .timeout_ms();
-                let (deliveries, has_gap) = self.data.streams.change_consumer(
-                    stream.clone(),
+                let request = Fetch {
+                    stream,
                     consumer,
-                    |stream, consumer| stream.fetch(consumer, &reader, &settled, limits, now),
-                )?;
-                let fetched = Fetched {
-                    deliveries,
-                    records: Vec::new(),
-                    has_gap,
-                    timeout_ms,
+                    reader,
+                    settled,
+                    max,
+                    with_records,
                 };
-                let reply = if with_records {
-                    Reply::FetchedWithRecords { stream, fetched }
-                } else {
-                    Reply::Fetched(fetched)
-                };
-                return Ok(wire::encode_result(Ok(reply)));
+                return self.fetch(request, now);
             }
             Operation::Extend {
                 stream,
@@ -289,19 +203,7 @@ impl Applier<'_> {
                         Ok(stream.extend(consumer, &reader, &revisions, now)?)
                     })?;
             }
-            Operation::Runs { command } => {
-                run_parcels::check_file(self.data, &command)?;
-                let mut effects = RunEffects::default();
-                let sent =
-                    self.data
-                        .runs
-                        .apply(command, RunId(last.next().0), now, &mut effects)?;
-                self.record_runs(effects, now)?;
-                if let Some(id) = sent {
-                    run_parcels::claim_file(self.data, id, now)?;
-                    return written(Revision(id.0), 1);
-                }
-            }
+            Operation::Runs { command } => return self.change_runs(command, now),
             Operation::UploadRunFile { upload, piece } => {
                 let length = run_parcels::upload(self.data, upload, piece, now)?;
                 return Ok(wire::encode_result(Ok(Reply::to::<UploadRunFile>(&length))));
@@ -317,14 +219,17 @@ impl Applier<'_> {
             Operation::RestoreLost { stream, entries } => {
                 let count = losses::restore(&mut self.data.streams, &stream, entries)?;
                 self.note_loss_changed(stream);
-                return written(last, count);
+                return Ok(encode_written(last, count));
             }
             Operation::GiveUpLost { stream, revisions } => {
                 losses::give_up(self.data, &stream, &revisions, now)?;
                 self.note_loss_changed(stream);
             }
             Operation::WriteQueued { batch } => {
-                return written(last.next(), queued_writes::apply(self.data, *batch, now)?);
+                return Ok(encode_written(
+                    last.next(),
+                    queued_writes::apply(self.data, *batch, now)?,
+                ));
             }
             Operation::WriteQueuedPiece { batch, piece } => {
                 let arrived = queued_writes::apply_piece(self.data, *batch, piece, now)?;
@@ -357,6 +262,170 @@ impl Applier<'_> {
             Operation::TrimHistory { bytes } => self.data.streams.trim_history(bytes)?,
             Operation::MarkLost { streams } => self.mark_lost(streams),
             Operation::RenewTies { ties } => self.data.sessions.set_ties(ties),
+        }
+        Ok(wire::encode_result(Ok(Reply::Done)))
+    }
+
+    fn write(
+        &mut self,
+        stream: StreamName,
+        records: SmallVec<[NewRecord; 1]>,
+        author: SmolStr,
+        batch: Option<u128>,
+        now: Timestamp,
+    ) -> Result<Vec<u8>, Fault> {
+        let mut last = self.data.streams.revision();
+        if let Some((first, count)) = batch.and_then(|batch| self.data.batches.get(batch)) {
+            return Ok(encode_written(first, count));
+        }
+        let author = self.data.last_author.share(&author);
+        let count = self.data.streams.change(&stream, |stream| {
+            stream.write(records, &author, &mut last, now)
+        })?;
+        let first = Revision(last.0 + 1 - u64::from(count));
+        self.data.finish_writes(&stream, last)?;
+        if let Some(batch) = batch {
+            self.data.batches.insert(batch, (first, count));
+        }
+        Ok(encode_written(first, count))
+    }
+
+    fn purge(
+        &mut self,
+        stream: StreamName,
+        key: Subject,
+        author: Arc<str>,
+        now: Timestamp,
+    ) -> Result<Vec<u8>, Fault> {
+        let mut last = self.data.streams.revision();
+        let count = self
+            .data
+            .streams
+            .change(&stream, |stream| stream.purge(&key, author, &mut last, now))?;
+        self.data.finish_writes(&stream, last)?;
+        self.data.receipts.erase_contents();
+        if count > 0 {
+            return Ok(encode_written(last, count));
+        }
+        Ok(wire::encode_result(Ok(Reply::Done)))
+    }
+
+    fn configure_consumer(
+        &mut self,
+        stream: StreamName,
+        consumer: StreamName,
+        config: ConsumerConfig,
+        start: Option<ReadStart>,
+    ) -> Result<(), Fault> {
+        if self.data.streams.are_consumers_full()
+            && self
+                .data
+                .streams
+                .find(&stream)?
+                .consumer(&consumer)
+                .is_err()
+        {
+            return Err(Refusal::TooMany {
+                what: "bytes in the consumers of this region".into(),
+                limit: MAX_CONSUMER_BYTES,
+            }
+            .into());
+        }
+        self.data
+            .streams
+            .change_consumer(stream, consumer, |stream, consumer| {
+                stream.configure_consumer(consumer.clone(), config, start)
+            })?;
+        Ok(())
+    }
+
+    fn create_consumer(
+        &mut self,
+        stream: StreamName,
+        consumer: StreamName,
+        config: ConsumerConfig,
+        start: Option<ReadStart>,
+        now: Timestamp,
+    ) -> Result<Vec<u8>, Fault> {
+        let is_new = self
+            .data
+            .streams
+            .find(&stream)?
+            .consumer(&consumer)
+            .is_err();
+        if is_new {
+            self.decide(
+                Operation::ConfigureConsumer {
+                    stream,
+                    consumer,
+                    config,
+                    start,
+                },
+                now,
+            )?;
+        }
+        Ok(wire::encode_result(Ok(Reply::to::<CreateConsumer>(
+            &is_new,
+        ))))
+    }
+
+    fn fetch(&mut self, request: Fetch, now: Timestamp) -> Result<Vec<u8>, Fault> {
+        let Fetch {
+            stream,
+            consumer,
+            reader,
+            settled,
+            max,
+            with_records,
+        } = request;
+        let bytes = if with_records {
+            MAX_ANSWER_BYTES
+        } else {
+            u64::MAX
+        };
+        let limits = DeliveryLimits {
+            records: max,
+            bytes,
+            room: self.data.streams.consumer_room(),
+        };
+        let timeout_ms = self
+            .data
+            .streams
+            .find(&stream)?
+            .consumer(&consumer)?
+            .timeout_ms();
+        let (deliveries, has_gap) =
+            self.data
+                .streams
+                .change_consumer(stream.clone(), consumer, |stream, consumer| {
+                    stream.fetch(consumer, &reader, &settled, limits, now)
+                })?;
+        let fetched = Fetched {
+            deliveries,
+            records: Vec::new(),
+            has_gap,
+            timeout_ms,
+        };
+        let reply = if with_records {
+            Reply::FetchedWithRecords { stream, fetched }
+        } else {
+            Reply::Fetched(fetched)
+        };
+        Ok(wire::encode_result(Ok(reply)))
+    }
+
+    fn change_runs(&mut self, command: RunCommand, now: Timestamp) -> Result<Vec<u8>, Fault> {
+        let last = self.data.streams.revision();
+        run_parcels::check_file(self.data, &command)?;
+        let mut effects = RunEffects::default();
+        let sent = self
+            .data
+            .runs
+            .apply(command, RunId(last.next().0), now, &mut effects)?;
+        self.record_runs(effects, now)?;
+        if let Some(id) = sent {
+            run_parcels::claim_file(self.data, id, now)?;
+            return Ok(encode_written(Revision(id.0), 1));
         }
         Ok(wire::encode_result(Ok(Reply::Done)))
     }

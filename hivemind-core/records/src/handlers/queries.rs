@@ -19,7 +19,9 @@ use crate::request::queries::{
     StartPage,
 };
 use crate::request::reply_parts::PageStart;
+use crate::request::retry::RequestStep;
 use crate::request::runs::RunQuery;
+use crate::request::transaction::Transaction;
 use crate::request::{NeededRight, Page, Query, Readiness, Refusal, Reply, wire};
 use crate::state::data::RegionData;
 use crate::state::streams::Streams;
@@ -246,6 +248,8 @@ impl<'a> Reader<'a> {
         Ok(rights)
     }
 
+    /// Checks the rights, answers, and writes the audit log.
+    ///
     /// `at`: the revision at which [`Query::Newest`] reads, if it is not the last one.
     fn answer_at(
         &self,
@@ -254,8 +258,6 @@ impl<'a> Reader<'a> {
         at: Option<Revision>,
     ) -> Result<Option<Reply>, Fault> {
         let access = self.access;
-        let may_read =
-            |stream: &StreamName| self.streams.rights(access, Right::Read, stream).map(drop);
         let needed = match query.needed_right() {
             NeededRight::On(stream, right) => Some((stream.clone(), right)),
             NeededRight::OwnRules => None,
@@ -273,6 +275,31 @@ impl<'a> Reader<'a> {
                     || (asks_for_marks && rights.is_concerned_by(key.as_str()))
             })
         };
+        let answer = self.dispatch(query, may_wait, at, is_visible)?;
+        if let Some((stream, _)) = &needed
+            && let Some(Reply::Page(Page { records, .. })) = &answer
+        {
+            audit::log_read(
+                self.streams,
+                stream,
+                records.iter().map(|record| record.subject.as_str()),
+                access,
+            );
+        }
+        Ok(answer)
+    }
+
+    /// Answers a query whose declared right has been checked.
+    fn dispatch(
+        &self,
+        query: &mut Query,
+        may_wait: bool,
+        at: Option<Revision>,
+        is_visible: &dyn Fn(&Subject) -> bool,
+    ) -> Result<Option<Reply>, Fault> {
+        let access = self.access;
+        let may_read =
+            |stream: &StreamName| self.streams.rights(access, Right::Read, stream).map(drop);
         let answer = match query {
             Query::Newest {
                 stream,
@@ -291,7 +318,9 @@ impl<'a> Reader<'a> {
                 };
                 let stream = self.streams.find(stream)?;
                 stream.check_filter(filter)?;
-                at.map_or(Ok(()), |_| stream.require_table("a history"))?;
+                if at.is_some() {
+                    stream.require_table("a history")?;
+                }
                 match self.newest(stream, (filter, prefix), after.as_ref(), found, at)? {
                     Search::Ended(answer) => answer,
                     Search::Paused(last) => {
@@ -364,41 +393,12 @@ impl<'a> Reader<'a> {
                 revision,
                 offset,
                 max,
-            } => {
-                let mut exact = Query::Exact {
-                    stream: stream.clone(),
-                    revisions: vec![*revision],
-                };
-                let Some(Reply::Page(page)) = self.answer_at(&mut exact, false, None)? else {
-                    unreachable!("its reply is a page")
-                };
-                Reply::to::<BodyPiece>(&page.records.first().map_or_else(Bytes::new, |record| {
-                    Piece::of(&record.body, *offset, *max).bytes
-                }))
-            }
+            } => Reply::to::<BodyPiece>(&self.body_chunk(stream, *revision, *offset, *max)?),
             Query::ConsumerReady {
                 stream,
                 consumer,
                 scan,
-            } => {
-                let stream = self.streams.find(stream)?;
-                let has_records =
-                    stream.consumer_has_records(consumer, scan, self.streams.consumer_room())?;
-                let had_gap = stream.consumer(consumer)?.had_gap();
-                let next = if has_records {
-                    stream.consumer_next_record(consumer, scan)?
-                } else {
-                    None
-                };
-                return Ok((has_records || !may_wait).then(|| {
-                    Reply::Ready(Readiness {
-                        has_records,
-                        scan: scan.clone(),
-                        next,
-                        had_gap,
-                    })
-                }));
-            }
+            } => return self.consumer_readiness(stream, consumer, scan, may_wait),
             // The lines of a replica take these before they get here. The data alone cannot answer
             // them.
             Query::AwaitTurn { .. } | Query::LeaveLine { .. } => return Ok(None),
@@ -407,19 +407,7 @@ impl<'a> Reader<'a> {
                 consumer,
                 step,
             } => {
-                if let Some(step) = step {
-                    step.request().check_sender(access)?;
-                }
-                let is_repeated = step
-                    .as_ref()
-                    .is_some_and(|step| self.data.receipts.result_of(step).is_some());
-                let room = self.streams.consumer_room();
-                let is_useful = is_repeated
-                    || self.streams.find(stream)?.consumer_has_records(
-                        consumer,
-                        &mut ConsumerScan::default(),
-                        room,
-                    )?;
+                let is_useful = self.is_fetch_useful(stream, consumer, step.as_ref())?;
                 Reply::to::<IsFetchUseful>(&is_useful)
             }
             Query::ListRuns {
@@ -481,18 +469,7 @@ impl<'a> Reader<'a> {
                 *limit,
                 access,
             )?),
-            Query::ReadTransaction { transaction } => {
-                transaction::check_access(self.streams, transaction, access)?;
-                let outcome = transaction::outcome_of(self.data, transaction)?;
-                let entries = outcome.returned.iter().flat_map(|returned| &returned.entry);
-                audit::log_read(
-                    self.streams,
-                    &transaction.table,
-                    entries.map(|entry| entry.record.subject.as_str()),
-                    access,
-                );
-                Reply::Outcome(outcome)
-            }
+            Query::ReadTransaction { transaction } => self.read_transaction(transaction)?,
             Query::LastChanges { query } => {
                 Reply::Changes(browse::last_changes(self.streams, query, access)?)
             }
@@ -566,15 +543,89 @@ impl<'a> Reader<'a> {
                 )
             }
         };
-        if let (Some((stream, _)), Reply::Page(Page { records, .. })) = (&needed, &answer) {
-            audit::log_read(
-                self.streams,
-                stream,
-                records.iter().map(|record| record.subject.as_str()),
-                access,
-            );
-        }
         Ok(Some(answer))
+    }
+
+    /// Up to `max` bytes of a record's body. Empty if the record is gone, or hidden from the
+    /// sender.
+    fn body_chunk(
+        &self,
+        stream: &StreamName,
+        revision: Revision,
+        offset: u64,
+        max: u64,
+    ) -> Result<Bytes, Fault> {
+        let mut exact = Query::Exact {
+            stream: stream.clone(),
+            revisions: vec![revision],
+        };
+        let Some(Reply::Page(page)) = self.answer_at(&mut exact, false, None)? else {
+            unreachable!("its reply is a page")
+        };
+        Ok(page.records.first().map_or_else(Bytes::new, |record| {
+            Piece::of(&record.body, offset, max).bytes
+        }))
+    }
+
+    /// `None`: the consumer has nothing to deliver, and the query waits.
+    fn consumer_readiness(
+        &self,
+        stream: &StreamName,
+        consumer: &StreamName,
+        scan: &mut ConsumerScan,
+        may_wait: bool,
+    ) -> Result<Option<Reply>, Fault> {
+        let stream = self.streams.find(stream)?;
+        let has_records =
+            stream.consumer_has_records(consumer, scan, self.streams.consumer_room())?;
+        let had_gap = stream.consumer(consumer)?.had_gap();
+        let next = if has_records {
+            stream.consumer_next_record(consumer, scan)?
+        } else {
+            None
+        };
+        Ok((has_records || !may_wait).then(|| {
+            Reply::Ready(Readiness {
+                has_records,
+                scan: scan.clone(),
+                next,
+                had_gap,
+            })
+        }))
+    }
+
+    /// Whether a fetch would get records, or the saved result of an earlier attempt.
+    fn is_fetch_useful(
+        &self,
+        stream: &StreamName,
+        consumer: &StreamName,
+        step: Option<&RequestStep>,
+    ) -> Result<bool, Fault> {
+        if let Some(step) = step {
+            step.request().check_sender(self.access)?;
+        }
+        let is_repeated = step.is_some_and(|step| self.data.receipts.result_of(step).is_some());
+        let room = self.streams.consumer_room();
+        let is_useful = is_repeated
+            || self.streams.find(stream)?.consumer_has_records(
+                consumer,
+                &mut ConsumerScan::default(),
+                room,
+            )?;
+        Ok(is_useful)
+    }
+
+    fn read_transaction(&self, transaction: &Transaction) -> Result<Reply, Fault> {
+        transaction::check_access(self.streams, transaction, self.access)?;
+        let outcome = transaction::outcome_of(self.data, transaction)?;
+        let entries = outcome.returned.iter().flat_map(|returned| &returned.entry);
+        audit::log_read(
+            self.streams,
+            &transaction.table,
+            entries.map(|entry| entry.record.subject.as_str()),
+            self.access,
+        );
+        Ok(Reply::Outcome(outcome))
     }
 
     /// See [`Query::StartPage`]. The inner query checks the rights.

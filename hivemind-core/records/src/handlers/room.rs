@@ -9,6 +9,8 @@
 //! The limit is never below 256 MiB, which a small disk may not have. So the leader also compares
 //! each stream with the free space.
 
+use hivemind_types::internal::GroupOutcome;
+
 use crate::file_jobs::FileJobs;
 use crate::model::{NewRecord, StreamName, record_size};
 use crate::request::{Refusal, Rules};
@@ -16,7 +18,6 @@ use crate::state::parcels;
 use crate::state::streams::Streams;
 use crate::storage::DISK_RESERVE;
 use crate::stream::Stream;
-use hivemind_types::internal::GroupOutcome;
 
 /// The maximum number of streams that a problem names.
 const MAX_REPORTED_STREAMS: usize = 4;
@@ -198,7 +199,7 @@ impl<'a> Room<'a> {
         let list = format!("`hivemind stream list --region {name}`");
         // The free space changes all the time, and the text of a problem must not.
         let disks = self.limiting_disks();
-        let (room, limit, first_advice) =
+        let (capacity, limit, first_advice) =
             match is_set || self.disk.is_none_or(|disk| disk.room() == i64::MIN) {
                 true => (format!("its {limit}"), format!("its limit of {limit}"), ""),
                 false => (
@@ -217,7 +218,7 @@ impl<'a> Room<'a> {
             let is_almost_full = self.streams.bytes() - self.history_bytes() >= max_bytes / 10 * 9;
             return is_almost_full.then(|| {
                 format!(
-                    "the region {name} has used more than 90 % of {room}; {list} shows for what"
+                    "the region {name} has used more than 90 % of {capacity}; {list} shows for what"
                 )
             });
         };

@@ -324,117 +324,34 @@ fn head(region: &RegionData) -> Head {
 pub(crate) fn decode(mut rest: &[u8]) -> Result<RegionData, SnapshotError> {
     let identities = FileIdentities::take(&mut rest)?;
     let version = take_version(&mut rest)?;
-    let files: Vec<FileId> = if is_manifest(version) {
-        take::<_, MAX_HEAD_BYTES>(&mut rest)?
-    } else {
-        Vec::new()
-    };
+    let files: Vec<FileId> = take_if(is_manifest(version), &mut rest)?;
     let head = take::<Head, MAX_HEAD_BYTES>(&mut rest)?;
     let is_upgraded = version > FIRST_VERSION;
-    let additions: Vec<StreamAdditions> = if is_upgraded {
-        take::<_, MAX_HEAD_BYTES>(&mut rest)?
-    } else {
-        Vec::new()
-    };
-    let with_sessions = (version >= SESSIONS_VERSION)
-        .then(|| take::<(SessionTerms, Vec<Option<KeyState>>), MAX_HEAD_BYTES>(&mut rest));
-    let (terms, key_states) = with_sessions.transpose()?.unzip();
-    let (is_paced, removals): (bool, Vec<Removals>) = if version >= PACED_VERSION {
-        take::<_, MAX_HEAD_BYTES>(&mut rest)?
-    } else {
-        Default::default()
-    };
-    let guarantees: Guarantees = if version >= PACED_VERSION {
-        take::<_, MAX_HEAD_BYTES>(&mut rest)?
-    } else {
-        Guarantees::default()
-    };
-    let mut queues: HostQueues = if version >= QUEUES_VERSION {
-        take::<_, MAX_HEAD_BYTES>(&mut rest)?
-    } else {
-        HostQueues::default()
-    };
-    let clock_jumps = if version >= JUMPS_VERSION {
-        take::<_, MAX_HEAD_BYTES>(&mut rest)?
-    } else {
-        ClockJumps::default()
-    };
+    let additions: Vec<StreamAdditions> = take_if(is_upgraded, &mut rest)?;
+    let (terms, key_states): (SessionTerms, Vec<Option<KeyState>>) =
+        take_if(version >= SESSIONS_VERSION, &mut rest)?;
+    let (is_paced, removals): (bool, Vec<Removals>) = take_if(version >= PACED_VERSION, &mut rest)?;
+    let guarantees: Guarantees = take_if(version >= PACED_VERSION, &mut rest)?;
+    let mut queues: HostQueues = take_if(version >= QUEUES_VERSION, &mut rest)?;
+    let clock_jumps: ClockJumps = take_if(version >= JUMPS_VERSION, &mut rest)?;
     if version >= JUMPS_VERSION {
         queues.restore_credentials(take::<_, MAX_HEAD_BYTES>(&mut rest)?);
     }
+
     let mut removals = removals.into_iter();
-    let names: Vec<StreamName> = head
-        .streams
-        .iter()
-        .map(|stream| stream.name.clone())
-        .collect();
-    let mut authors = LastAuthor::default();
-    let Head {
-        revision,
-        last_time,
-        skipped,
-        batches,
-        runs,
-        ..
-    } = head;
     let mut streams = StreamMap::default();
-    for (
-        number,
-        StreamHead {
-            name,
-            config,
-            last,
-            removed_through,
-            consumers,
-        },
-    ) in head.streams.iter().enumerate()
-    {
-        let mut stream = Stream::new(*config, *removed_through, is_upgraded);
-        let additions = additions.get(number);
-        stream.history = History::new(
-            additions.map_or(HistoryHead::complete_from(*last), |additions| {
-                additions.history
-            }),
+    for (number, stream_head) in head.streams.iter().enumerate() {
+        let mut stream = empty_stream(
+            stream_head,
+            is_upgraded,
+            additions.get(number),
+            removals.next(),
         );
-        stream.versions = additions.and_then(|additions| additions.versions);
         stream.is_paced = is_paced;
-        if let Some(Removals {
-            lost,
-            gaps,
-            purges,
-            summed_after,
-        }) = removals.next()
-        {
-            stream.records.lost = lost;
-            stream.gaps = gaps;
-            stream.purges = purges;
-            stream.summed_after = summed_after;
-        }
-        for (number, (name, mut consumer)) in consumers.iter().cloned().enumerate() {
-            consumer.is_caught_up = additions
-                .is_some_and(|additions| additions.is_caught_up.get(number) == Some(&true));
-            stream.insert_consumer(name, consumer);
-        }
         if is_manifest(version) {
-            let manifest = take::<StreamManifest, MAX_HEAD_BYTES>(&mut rest)?;
-            stream
-                .restore(manifest)
-                .ok_or(SnapshotError::Inconsistent("a malformed entry"))?;
-            if version >= PACED_MANIFEST_VERSION {
-                let local = take::<LocalState, MAX_HEAD_BYTES>(&mut rest)?;
-                stream
-                    .restore_local_state(local)
-                    .ok_or(SnapshotError::Inconsistent(
-                        "a malformed list of missing records",
-                    ))?;
-            }
-            if !stream.has_consistent_counts() {
-                return Err(SnapshotError::Inconsistent(
-                    "indexes that do not fit the records",
-                ));
-            }
+            restore_manifest(&mut stream, version, &mut rest)?;
         }
-        streams.insert(name.clone(), stream);
+        streams.insert(stream_head.name.clone(), stream);
     }
     identities.assign_to(&streams);
     if files != streams.kept_file_ids() || (is_manifest(version) && !rest.is_empty()) {
@@ -442,13 +359,144 @@ pub(crate) fn decode(mut rest: &[u8]) -> Result<RegionData, SnapshotError> {
             "a manifest that differs from its list of files",
         ));
     }
+    let last_author = decode_records(rest, version, &head, &mut streams)?;
+    let mut key_states = key_states.into_iter();
+    for StreamHead { name, last, .. } in head.streams {
+        if let Some(stream) = streams.get_mut(&name) {
+            stream.last = last;
+            stream.keys = key_states.next().flatten();
+        }
+    }
+
+    let rules = match version {
+        ..UPGRADED_VERSION => Rules::First,
+        UPGRADED_VERSION..SESSIONS_VERSION => Rules::Versions,
+        _ if is_paced => Rules::Paced,
+        _ => Rules::Sessions,
+    };
+    let revisions = Revisions {
+        last: head.revision,
+        skipped: head.skipped,
+    };
+    let mut streams = Streams::new(streams, revisions, rules)
+        .ok_or(SnapshotError::Inconsistent("an impossible size"))?;
+    streams.set_clock_jumps(clock_jumps);
+    streams.debug_assert_invariants();
+    Ok(RegionData {
+        streams,
+        sessions: Sessions {
+            terms,
+            owners: guarantees.session_owners,
+        },
+        protected_logs: ProtectedLogs {
+            names: guarantees.protected_logs.into_iter().collect(),
+        },
+        runs: head.runs,
+        batches: head.batches,
+        receipts: guarantees.receipts,
+        queues,
+        last_author,
+        last_time: head.last_time,
+    })
+}
+
+/// Takes a section that only some formats have. The others get its default.
+fn take_if<T: DeserializeOwned + Default>(
+    is_present: bool,
+    rest: &mut &[u8],
+) -> Result<T, SnapshotError> {
+    if is_present {
+        take::<T, MAX_HEAD_BYTES>(rest)
+    } else {
+        Ok(T::default())
+    }
+}
+
+/// A stream with its settings and consumers, but still without records.
+fn empty_stream(
+    head: &StreamHead,
+    is_upgraded: bool,
+    additions: Option<&StreamAdditions>,
+    removals: Option<Removals>,
+) -> Stream {
+    let StreamHead {
+        name: _,
+        config,
+        last,
+        removed_through,
+        consumers,
+    } = head;
+    let mut stream = Stream::new(*config, *removed_through, is_upgraded);
+    stream.history = History::new(
+        additions.map_or(HistoryHead::complete_from(*last), |additions| {
+            additions.history
+        }),
+    );
+    stream.versions = additions.and_then(|additions| additions.versions);
+    if let Some(Removals {
+        lost,
+        gaps,
+        purges,
+        summed_after,
+    }) = removals
+    {
+        stream.records.lost = lost;
+        stream.gaps = gaps;
+        stream.purges = purges;
+        stream.summed_after = summed_after;
+    }
+    for (number, (name, mut consumer)) in consumers.iter().cloned().enumerate() {
+        consumer.is_caught_up =
+            additions.is_some_and(|additions| additions.is_caught_up.get(number) == Some(&true));
+        stream.insert_consumer(name, consumer);
+    }
+    stream
+}
+
+/// Takes the maps of one stream from a manifest.
+fn restore_manifest(
+    stream: &mut Stream,
+    version: u8,
+    rest: &mut &[u8],
+) -> Result<(), SnapshotError> {
+    let manifest = take::<StreamManifest, MAX_HEAD_BYTES>(rest)?;
+    stream
+        .restore(manifest)
+        .ok_or(SnapshotError::Inconsistent("a malformed entry"))?;
+    if version >= PACED_MANIFEST_VERSION {
+        let local = take::<LocalState, MAX_HEAD_BYTES>(rest)?;
+        stream
+            .restore_local_state(local)
+            .ok_or(SnapshotError::Inconsistent(
+                "a malformed list of missing records",
+            ))?;
+    }
+    if !stream.has_consistent_counts() {
+        return Err(SnapshotError::Inconsistent(
+            "indexes that do not fit the records",
+        ));
+    }
+    Ok(())
+}
+
+/// Inserts the records that end a snapshot without files.
+fn decode_records(
+    mut rest: &[u8],
+    version: u8,
+    head: &Head,
+    streams: &mut StreamMap,
+) -> Result<LastAuthor, SnapshotError> {
+    let mut authors = LastAuthor::default();
     while !rest.is_empty() {
         let (number, mut record) = take::<(u32, Record), MAX_RECORD_BYTES>(&mut rest)?;
-        let stream = names
+        let stream = head
+            .streams
             .get(number as usize)
-            .and_then(|name| streams.get_mut(name));
+            .and_then(|stream| streams.get_mut(&stream.name));
         let stream = stream.ok_or(SnapshotError::Inconsistent("a record of an unknown stream"))?;
-        if record.revision > revision || !matches!(stream.records.get(record.revision), Ok(None)) {
+        if record.revision > head.revision
+            || !matches!(stream.records.get(record.revision), Ok(None))
+        {
             return Err(SnapshotError::Inconsistent(
                 "a record after the last revision, or a repeated record",
             ));
@@ -461,43 +509,7 @@ pub(crate) fn decode(mut rest: &[u8]) -> Result<RegionData, SnapshotError> {
             .insert(record, attributes)
             .expect("the stream has no files");
     }
-    let mut key_states = key_states.into_iter().flatten();
-    for StreamHead { name, last, .. } in head.streams {
-        if let Some(stream) = streams.get_mut(&name) {
-            stream.last = last;
-            stream.keys = key_states.next().flatten();
-        }
-    }
-    let rules = match version {
-        ..UPGRADED_VERSION => Rules::First,
-        UPGRADED_VERSION..SESSIONS_VERSION => Rules::Versions,
-        _ if is_paced => Rules::Paced,
-        _ => Rules::Sessions,
-    };
-    let revisions = Revisions {
-        last: revision,
-        skipped,
-    };
-    let mut streams = Streams::new(streams, revisions, rules)
-        .ok_or(SnapshotError::Inconsistent("an impossible size"))?;
-    streams.set_clock_jumps(clock_jumps);
-    streams.debug_assert_invariants();
-    Ok(RegionData {
-        streams,
-        sessions: Sessions {
-            terms: terms.unwrap_or_default(),
-            owners: guarantees.session_owners,
-        },
-        protected_logs: ProtectedLogs {
-            names: guarantees.protected_logs.into_iter().collect(),
-        },
-        runs,
-        batches,
-        receipts: guarantees.receipts,
-        queues,
-        last_author: authors,
-        last_time,
-    })
+    Ok(authors)
 }
 
 #[cfg(test)]

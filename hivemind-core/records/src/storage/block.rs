@@ -282,10 +282,9 @@ impl BlockBuilder {
     /// Returns the block, and begins the next one.
     pub(super) fn take(&mut self) -> Vec<u8> {
         let len = self.ends.len() as u32;
-        self.ends
-            .drain(..)
-            .chain([len])
-            .for_each(|number| self.bytes.extend_from_slice(&number.to_le_bytes()));
+        for number in self.ends.drain(..).chain([len]) {
+            self.bytes.extend_from_slice(&number.to_le_bytes());
+        }
         let next = Vec::with_capacity(self.bytes.len().min(16 << 10));
         std::mem::replace(&mut self.bytes, next)
     }

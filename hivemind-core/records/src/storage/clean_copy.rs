@@ -130,7 +130,9 @@ pub(super) fn clean_copy(
     let mut hasher = Hasher::default();
     let top = loop {
         hasher.update(&original.take(&mut pass, FileReader::CHUNK_BYTES)?);
-        if let Some(top) = pass.top.filter(|_| pass.encoder.output.is_empty()) {
+        if let Some(top) = pass.top
+            && pass.encoder.output.is_empty()
+        {
             break top;
         }
     };

@@ -109,7 +109,9 @@ impl Encoder {
         let key = self.levels[level].last_key.clone();
         let place = Some(self.write(&block));
         let mut value = self.entries.to_le_bytes().to_vec();
-        if let Some(keys) = self.keys.as_mut().filter(|_| level == LEAF) {
+        if let Some(keys) = self.keys.as_mut()
+            && level == LEAF
+        {
             write_filter(keys, &mut value);
             keys.clear();
         }

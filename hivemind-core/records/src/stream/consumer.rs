@@ -489,9 +489,9 @@ impl Consumer {
             })
             .collect();
         deliveries.sort_by_key(|delivery| delivery.revision);
-        changed
-            .into_iter()
-            .for_each(|(revision, pending)| self.pending.set(revision, Some(pending)));
+        for (revision, pending) in changed {
+            self.pending.set(revision, Some(pending));
+        }
         self.update_next_due();
         Ok(deliveries)
     }

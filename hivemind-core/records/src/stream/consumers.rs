@@ -126,9 +126,9 @@ impl Stream {
         let mut consumer = match self.take_consumer(&name) {
             Ok(mut consumer) => {
                 consumer.configure(config);
-                position
-                    .into_iter()
-                    .for_each(|position| consumer.seek(position, self.removed_through));
+                if let Some(position) = position {
+                    consumer.seek(position, self.removed_through);
+                }
                 consumer
             }
             Err(_) if self.consumers.len() >= MAX_CONSUMERS => {

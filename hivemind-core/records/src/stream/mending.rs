@@ -241,9 +241,9 @@ impl Stream {
                     filling,
                 } in indexes
                 {
-                    rescues
-                        .iter()
-                        .for_each(|rescue| maps[*place].finish_rescue(rescue));
+                    for rescue in rescues.iter() {
+                        maps[*place].finish_rescue(rescue);
+                    }
                     maps[*place].add_part(filling.clone());
                 }
             }
@@ -378,7 +378,9 @@ impl Stream {
             let rescues = suspects(map)
                 .map(|part| rescue_index(part, map.has_filters(), evidence, files))
                 .collect::<Result<Vec<_>, _>>()?;
-            rescues.iter().for_each(|rescue| map.finish_rescue(rescue));
+            for rescue in rescues.iter() {
+                map.finish_rescue(rescue);
+            }
             let gaps: Vec<KeyRange> = rescues
                 .iter()
                 .flat_map(|rescue| rescue.gaps.iter().cloned())

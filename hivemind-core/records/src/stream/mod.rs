@@ -614,7 +614,9 @@ impl Stream {
         let former = match is_deletion {
             true => self.newest.remove(&record.subject)?,
             false => self.newest.replace(&record.subject, |former| {
-                if let Some(former) = former.filter(|_| keeps_attributes) {
+                if let Some(former) = former
+                    && keeps_attributes
+                {
                     attributes = former.attributes.at(former.revision);
                 }
                 newest(attributes)
@@ -630,7 +632,8 @@ impl Stream {
                 ),
             );
         }
-        if let Some(former) = former.filter(|_| self.config.is_table)
+        if let Some(former) = former
+            && self.config.is_table
             && let Some(end) = self.lifetimes.remove(former.revision)?
         {
             self.set_last_end(former.revision, end)?;

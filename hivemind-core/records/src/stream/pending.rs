@@ -240,9 +240,9 @@ impl<'de> Deserialize<'de> for PendingRecords {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
         let (records, mut indexed): (OrdMap<Revision, Pending>, _) =
             (imbl_serde::map::deserialize(deserializer)?, Self::default());
-        records
-            .into_iter()
-            .for_each(|(revision, pending)| indexed.set(revision, Some(pending)));
+        for (revision, pending) in records {
+            indexed.set(revision, Some(pending));
+        }
         Ok(indexed)
     }
 }

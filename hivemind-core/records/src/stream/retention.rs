@@ -309,7 +309,9 @@ impl Stream {
         for Version { replaced, size, .. } in removed {
             self.bytes -= size;
             self.removed_through = self.removed_through.max(replaced.revision);
-            if let Some(keys) = self.keys.as_mut().filter(|_| replaced.is_deletion()) {
+            if let Some(keys) = self.keys.as_mut()
+                && replaced.is_deletion()
+            {
                 keys.forgotten = keys.forgotten.max(replaced.revision);
             }
         }

@@ -157,9 +157,9 @@ impl Value for Newest {
 
     fn write(&self, bytes: &mut Vec<u8>) -> &[u8] {
         codec::encode_into(&self.revision, bytes);
-        self.size
-            .iter()
-            .for_each(|size| codec::encode_into(size, bytes));
+        if let Some(size) = &self.size {
+            codec::encode_into(size, bytes);
+        }
         match self.checksum {
             Some(checksum) => codec::encode_into(&(self.attributes, checksum.to_le_bytes()), bytes),
             None => write_attributes(self.attributes, bytes),

@@ -132,8 +132,12 @@ fn after_the_clock_is_set_back_only_the_time_up_to_its_date_counts() {
 #[test]
 fn steps_of_a_day_count_and_no_number_of_larger_ones_does() {
     let mut test = TestRegion::with_record_of_yesterday();
-    (0..100).for_each(|_| test.jump(DAY + 1));
-    (0..5).for_each(|_| test.jump(DAY));
+    for _ in 0..100 {
+        test.jump(DAY + 1);
+    }
+    for _ in 0..5 {
+        test.jump(DAY);
+    }
     assert_eq!(test.week(), ["old="]);
     test.jump(DAY);
     assert!(test.week().is_empty());

@@ -436,7 +436,9 @@ fn an_index_of_format_3_opens_and_filters_save_the_reads_of_missing_keys() {
         let files = MemoryFiles::default();
         let mut map = Map::default();
         let key = |number: u64| subject(&format!("k{number}"));
-        (0..200).for_each(|number| map.add(key(2 * number), Revision(2 * number)));
+        for number in 0..200 {
+            map.add(key(2 * number), Revision(2 * number));
+        }
         let map = reopened(map, has_filters, &files);
         for number in 0..400 {
             assert_eq!(

@@ -51,9 +51,9 @@ fn versions_stay_only_with_the_feature_and_without_limits_of_the_user() {
         is_new: false,
     });
     for region in [&mut old, &mut limited] {
-        ["1", "2"]
-            .into_iter()
-            .for_each(|body| _ = region.put("kv", "a", body));
+        for body in ["1", "2"] {
+            _ = region.put("kv", "a", body);
+        }
         region.wait(HOUR);
         assert_eq!(versions(region, "a"), ["a=2"]);
     }

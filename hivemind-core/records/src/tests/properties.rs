@@ -389,7 +389,9 @@ impl Comparison {
                 let upgraded = [&mut self.plain, &mut self.reloaded]
                     .into_iter()
                     .filter(|test| test.region.data.streams.rules() > Rules::First);
-                upgraded.for_each(|test| _ = test.keep_versions(TABLE, versions));
+                for test in upgraded {
+                    _ = test.keep_versions(TABLE, versions);
+                }
             }
         }
     }
@@ -446,11 +448,9 @@ impl Comparison {
         let before = newest(&self.plain);
         (self.plain.now, self.reloaded.now) = (self.plain.now + ms, self.reloaded.now + ms);
         self.apply(RegionCommand::BeginTerm);
-        self.readers
-            .held
-            .iter_mut()
-            .flat_map(BTreeMap::values_mut)
-            .for_each(|(_, until)| *until += ms);
+        for (_, until) in self.readers.held.iter_mut().flat_map(BTreeMap::values_mut) {
+            *until += ms;
+        }
         self.plain.wait(0);
         self.reloaded.wait(0);
         assert_eq!(newest(&self.plain), before);
@@ -717,7 +717,7 @@ proptest! {
     #[test]
     fn a_reloaded_region_gives_the_same_answers_and_keeps_its_promises(steps in proptest::collection::vec(step(), 1..100), filter in ">|a|b eu") {
         let mut comparison = Comparison::new(&filter);
-        steps.into_iter().for_each(|step| comparison.run(step));
+        for step in steps { comparison.run(step); }
         assert_eq!(internal::Digester::digest_now(&comparison.reloaded.region), internal::Digester::digest_now(&comparison.plain.region));
     }
 }

@@ -251,10 +251,9 @@ fn a_voter_that_is_behind_brings_no_removed_record_back() {
         let [mut damaged, mut behind, mut intact] = voters();
         work(&mut [&mut damaged, &mut behind, &mut intact], 150, &mut rng);
         work(&mut [&mut damaged, &mut intact], 50, &mut rng);
-        damaged
-            .files_of(0..1)
-            .iter()
-            .for_each(|id| damaged.files.lose(id));
+        for id in damaged.files_of(0..1).iter() {
+            damaged.files.lose(id);
+        }
         damaged.restart();
         damaged.repair_from(&mut [(&mut behind, 0), (&mut intact, 1)]);
         for stream in ["kv", "log"] {
@@ -272,15 +271,15 @@ fn records_return_when_their_file_can_be_read_again() {
     let [mut damaged, mut intact] = voters();
     work(&mut [&mut damaged, &mut intact], 200, &mut rng);
     let files = damaged.files_of(0..6);
-    files
-        .iter()
-        .for_each(|id| damaged.files.set_unreadable(id, true));
+    for id in files.iter() {
+        damaged.files.set_unreadable(id, true);
+    }
     damaged.repair_from(&mut []);
     assert!(damaged.region.damage("global").unwrap().missing_records > 50);
     damaged.restart();
-    files
-        .iter()
-        .for_each(|id| damaged.files.set_unreadable(id, false));
+    for id in files.iter() {
+        damaged.files.set_unreadable(id, false);
+    }
     damaged.repair_from(&mut []);
     assert_same(&mut damaged, &mut intact, &mut rng);
 }
@@ -355,7 +354,9 @@ fn catching_up_fetches_only_what_was_missed_and_frees_a_short_disk() {
     assert!(!behind.catch_up(&mut catch_up, &mut leader, 1));
     let obsolete = catch_up.take_obsolete_files();
     assert!(obsolete.iter().map(|id| id.bytes).sum::<u64>() > 3_000);
-    obsolete.iter().for_each(|id| behind.files.lose(id));
+    for id in obsolete.iter() {
+        behind.files.lose(id);
+    }
     behind.files.set_capacity(None);
     assert!(behind.catch_up(&mut catch_up, &mut leader, u64::MAX));
     assert_eq!(

@@ -153,7 +153,9 @@ fn deleting_a_third_frees_a_short_disk() {
 fn new_limits_are_reached_in_steps_and_a_write_does_only_its_share() {
     let mut test = TestRegion::upgraded();
     test.limit_history(None);
-    (0..41).for_each(|_| test.put_batch());
+    for _ in 0..41 {
+        test.put_batch();
+    }
     test.limit_history(Some(2_000));
     assert_eq!(test.records_in_table(), 20_500 - 8_192);
     test.put("kv", "k1", "x");
@@ -171,7 +173,9 @@ fn new_limits_are_reached_in_steps_and_a_write_does_only_its_share() {
     );
     test.wait(1);
     assert_eq!(test.records_in_table(), 2_500);
-    (0..10).for_each(|_| test.put_batch());
+    for _ in 0..10 {
+        test.put_batch();
+    }
     assert!(
         test.records_in_table() <= 3_500,
         "writes help if the leader's steps do not keep up"
@@ -182,7 +186,9 @@ fn new_limits_are_reached_in_steps_and_a_write_does_only_its_share() {
 fn a_history_is_swept_in_short_steps_unless_the_writes_are_very_fast() {
     let mut test = TestRegion::upgraded();
     test.limit_history(Some(2_000));
-    (0..6).for_each(|_| test.put_batch());
+    for _ in 0..6 {
+        test.put_batch();
+    }
     test.wait(1_000);
     assert_eq!(test.records_in_table(), 2_500);
 

@@ -133,7 +133,9 @@ fn a_table_without_limits_keeps_its_history_in_a_full_region() {
             ..StreamConfig::log(None)
         },
     );
-    (0..100).for_each(|number| _ = test.put("ledger", "a", &number.to_string()));
+    for number in 0..100 {
+        _ = test.put("ledger", "a", &number.to_string());
+    }
     test.do_upkeep(1_000);
     test.region.apply(
         &later::encode(&LaterCommand::TrimHistory { bytes: 1_000 }),

@@ -14,7 +14,7 @@ use crate::wire::feature::{
     CREDENTIALS_2, FeatureName, MAX_FEATURES, REGION_COPIES, SITES, V0_1_3,
 };
 use crate::wire::member_info::MemberInfo;
-use crate::wire::region::RegionInfo;
+use crate::wire::region::{RegionInfo, RegionName};
 
 /// Why an event cannot be applied. The log is damaged, or its sender is at fault. The state stays
 /// unchanged.
@@ -72,6 +72,8 @@ impl ClusterState {
         Ok(event)
     }
 
+    /// [`Event`] is frozen, so a newer kind of change travels as the detail of an older event. Such
+    /// a detail is applied instead of its event. `None`: the change contradicts the state.
     fn apply_to_state(
         &mut self,
         event: &Event,
@@ -136,6 +138,16 @@ impl ClusterState {
         {
             return self.apply_timing_detail(event, detail);
         }
+        self.apply_plain_event(event, detail, time)
+    }
+
+    /// Applies an event whose detail, if any, does not replace its meaning.
+    fn apply_plain_event(
+        &mut self,
+        event: &Event,
+        detail: Option<EventDetail>,
+        time: Timestamp,
+    ) -> Option<()> {
         // A voter that was cut off before its failure was known has been down since then.
         if !matches!(event, Event::RestartOverdue { node } if self.is_cut_off(*node)) {
             self.update_ties(event);
@@ -181,14 +193,7 @@ impl ClusterState {
                 member.addresses = addresses.clone();
                 member.address_seq = *seq;
             }),
-            Event::EpochAdvanced { number, floor } => {
-                let rises = *number > self.position.epoch.number
-                    && *floor > self.floor
-                    && *floor <= self.position.index.next();
-                self.position.epoch.number = *number;
-                self.floor = *floor;
-                rises.then_some(())
-            }
+            Event::EpochAdvanced { number, floor } => self.epoch_advanced(*number, *floor),
             // Without the feature, the encoded state would lose the detail.
             Event::CredentialsChanged(_)
                 if detail.is_some() && !self.has_feature(CREDENTIALS_2) =>
@@ -230,17 +235,28 @@ impl ClusterState {
                 group,
                 name,
                 members: _,
-            } => {
-                let region = self.regions.remove(group)?;
-                self.remember_deleted_region(name);
-                self.leader_sites.by_region.remove(&region.name);
-                self.state_machines.following.remove(&region.name);
-                region
-                    .members()
-                    .for_each(|node| self.remove_if_out_of_scope(node));
-                Some(())
-            }
+            } => self.region_deleted(*group, name),
         }
+    }
+
+    fn epoch_advanced(&mut self, number: u32, floor: Index) -> Option<()> {
+        let rises = number > self.position.epoch.number
+            && floor > self.floor
+            && floor <= self.position.index.next();
+        self.position.epoch.number = number;
+        self.floor = floor;
+        rises.then_some(())
+    }
+
+    fn region_deleted(&mut self, group: GroupId, name: &RegionName) -> Option<()> {
+        let region = self.regions.remove(&group)?;
+        self.remember_deleted_region(name);
+        self.leader_sites.by_region.remove(&region.name);
+        self.state_machines.following.remove(&region.name);
+        for node in region.members() {
+            self.remove_if_out_of_scope(node);
+        }
+        Some(())
     }
 
     fn member_cut_off(&mut self, node: NodeId, event: &Event, time: Timestamp) -> Option<()> {
@@ -318,7 +334,9 @@ impl ClusterState {
     /// Adds the members that replace another one in the lists of members.
     fn add_replacements(&mut self, listed: &[MemberInfo]) -> Option<()> {
         for replacement in listed {
-            self.is_member(replacement.node).then_some(())?;
+            if !self.is_member(replacement.node) {
+                return None;
+            }
             self.add_to_lists(replacement);
             self.insert_member(replacement.clone())?;
         }
@@ -328,7 +346,9 @@ impl ClusterState {
     fn member_updated(&mut self, member: &MemberInfo, listed: &[MemberInfo]) -> Option<()> {
         let is_possible = self.lacking(&member.features).next().is_none()
             && member.features.len() <= MAX_FEATURES;
-        (is_possible && self.is_member(member.node)).then_some(())?;
+        if !(is_possible && self.is_member(member.node)) {
+            return None;
+        }
         let lists: BTreeSet<MemberList> = MemberList::of(member).collect();
         self.remove_from_lists(member.node, |list| !lists.contains(list));
         self.add_to_lists(member);
@@ -339,10 +359,9 @@ impl ClusterState {
         // If the member has changed its site, `listed` has the subscribers of the new one. Only the
         // slices of that site keep them.
         if !self.is_full() {
-            self.members
-                .clone()
-                .keys()
-                .for_each(|node| self.remove_if_out_of_scope(*node));
+            for node in self.members.clone().keys() {
+                self.remove_if_out_of_scope(*node);
+            }
         }
         Some(())
     }
@@ -389,9 +408,9 @@ impl ClusterState {
                     .insert(number, Neighborhood { created, members });
             }
         }
-        old.members
-            .iter()
-            .for_each(|&node| self.remove_if_out_of_scope(node));
+        for &node in old.members.iter() {
+            self.remove_if_out_of_scope(node);
+        }
         Some(())
     }
 
@@ -433,7 +452,9 @@ impl ClusterState {
     }
 
     fn voting_status_changed(&mut self, member: &MemberInfo, status: VotingStatus) -> Option<()> {
-        self.is_member(member.node).then_some(())?;
+        if !self.is_member(member.node) {
+            return None;
+        }
         match status {
             VotingStatus::None => {
                 self.raft_members.remove(&member.node);
@@ -578,7 +599,9 @@ impl ClusterState {
             Some(known) => known.name == member.name && known.key == member.key,
             None => !self.names.contains_key(&member.name) && !self.keys.contains_key(&member.key),
         };
-        fits.then_some(())?;
+        if !fits {
+            return None;
+        }
         self.names.insert(member.name.clone(), member.node);
         self.keys.insert(member.key, member.node);
         if member.voter_eligible {

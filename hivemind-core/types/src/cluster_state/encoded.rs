@@ -280,43 +280,14 @@ impl TryFrom<EncodedClusterState> for ClusterState {
         if !encoded.limits.is_valid() || !lists_fit {
             return Err(InvalidStateError::Limits);
         }
-        let count = encoded.credentials.len();
-        let hashes: BTreeSet<_> = encoded
-            .credentials
-            .iter()
-            .map(|(_, credential)| credential.hash)
-            .collect();
-        let credentials: OrdMap<_, _> = encoded.credentials.into_iter().collect();
-        if count > MAX_CREDENTIALS || [credentials.len(), hashes.len()] != [count; 2] {
-            return Err(InvalidStateError::Credentials);
-        }
+        let credentials = checked_credentials(encoded.credentials)?;
         let lacks = |member: &Arc<MemberInfo>| !encoded.features.is_subset(&member.features);
         if encoded.features.len() > MAX_FEATURES || members.values().any(lacks) {
             return Err(InvalidStateError::Features);
         }
         let deleted_regions =
             DeletedRegions::extract(&mut encoded.regions).ok_or(InvalidStateError::Regions)?;
-        let count = encoded.regions.len();
-        let region_names: BTreeSet<_> = encoded
-            .regions
-            .iter()
-            .map(|(_, region)| region.name.clone())
-            .collect();
-        let is_valid = |(group, region): &(GroupId, RegionInfo)| {
-            region.is_valid() && *group <= encoded.last_region
-        };
-        let are_valid = encoded.regions.iter().all(is_valid);
-        let state_machines = encoded
-            .regions
-            .iter()
-            .filter(|(group, _)| group.is_state_machine())
-            .count();
-        let are_too_many =
-            state_machines > MAX_STATE_MACHINES || count - state_machines > MAX_CLUSTER_REGIONS;
-        let regions: OrdMap<_, _> = encoded.regions.into_iter().collect();
-        if are_too_many || [regions.len(), region_names.len()] != [count; 2] || !are_valid {
-            return Err(InvalidStateError::Regions);
-        }
+        let regions = checked_regions(encoded.regions, encoded.last_region)?;
         if !encoded.trust.is_valid(&encoded.raft_members) {
             return Err(InvalidStateError::TrustedCas);
         }
@@ -380,6 +351,48 @@ impl TryFrom<EncodedClusterState> for ClusterState {
             Err(InvalidStateError::Inconsistent)
         }
     }
+}
+
+/// Indexes the credentials. Their ids and their hashes must be unique.
+fn checked_credentials(
+    credentials: Vec<(CredentialId, Credential)>,
+) -> Result<OrdMap<CredentialId, Credential>, InvalidStateError> {
+    let count = credentials.len();
+    let hashes: BTreeSet<_> = credentials
+        .iter()
+        .map(|(_, credential)| credential.hash)
+        .collect();
+    let credentials: OrdMap<_, _> = credentials.into_iter().collect();
+    if count > MAX_CREDENTIALS || [credentials.len(), hashes.len()] != [count; 2] {
+        return Err(InvalidStateError::Credentials);
+    }
+    Ok(credentials)
+}
+
+/// Indexes the regions. Their ids and their names must be unique.
+fn checked_regions(
+    regions: Vec<(GroupId, RegionInfo)>,
+    last_region: GroupId,
+) -> Result<OrdMap<GroupId, RegionInfo>, InvalidStateError> {
+    let count = regions.len();
+    let region_names: BTreeSet<_> = regions
+        .iter()
+        .map(|(_, region)| region.name.clone())
+        .collect();
+    let is_valid =
+        |(group, region): &(GroupId, RegionInfo)| region.is_valid() && *group <= last_region;
+    let are_valid = regions.iter().all(is_valid);
+    let state_machines = regions
+        .iter()
+        .filter(|(group, _)| group.is_state_machine())
+        .count();
+    let are_too_many =
+        state_machines > MAX_STATE_MACHINES || count - state_machines > MAX_CLUSTER_REGIONS;
+    let regions: OrdMap<_, _> = regions.into_iter().collect();
+    if are_too_many || [regions.len(), region_names.len()] != [count; 2] || !are_valid {
+        return Err(InvalidStateError::Regions);
+    }
+    Ok(regions)
 }
 
 impl ClusterState {

@@ -362,10 +362,9 @@ impl ClusterState {
     pub fn forget_history(&mut self, chain: Digest256) {
         self.position.chain = chain;
         self.listed.clear();
-        self.members
-            .clone()
-            .values()
-            .for_each(|member| self.add_to_lists(member));
+        for member in self.members.clone().values() {
+            self.add_to_lists(member);
+        }
     }
 
     /// The public half of the recovery key. `None` if the cluster has none.

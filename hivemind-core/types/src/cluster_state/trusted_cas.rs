@@ -135,14 +135,18 @@ impl ClusterState {
                         .current
                         .as_ref()
                         .is_none_or(|current| current == present);
-                (fits && next.certificate != *present).then_some(())?;
+                if !fits || next.certificate == *present {
+                    return None;
+                }
                 trust.next = Some(Announced {
                     present: present.clone(),
                     next: next.clone(),
                 });
             }
             CaChange::KeyHeld { node, authority } => {
-                self.raft_members.contains_key(node).then_some(())?;
+                if !self.raft_members.contains_key(node) {
+                    return None;
+                }
                 self.trust.key_holders.insert(*node, *authority);
                 self.activate_next_ca();
             }

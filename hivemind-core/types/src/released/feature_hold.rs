@@ -25,10 +25,9 @@ pub fn credential(feature: &FeatureName) -> Credential {
         .expect("the name of a feature is short and printable");
     // The name takes the place of the hash, so no known secret matches.
     let mut hash = Digest256::default();
-    hash.0
-        .iter_mut()
-        .zip(feature.as_str().bytes())
-        .for_each(|(byte, of_name)| *byte = of_name);
+    for (byte, of_name) in hash.0.iter_mut().zip(feature.as_str().bytes()) {
+        *byte = of_name;
+    }
     Credential {
         label,
         hash,

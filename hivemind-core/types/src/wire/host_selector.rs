@@ -148,51 +148,8 @@ impl HostSelector {
         {
             return Err(SelectorError::UpperCase { name: name.clone() });
         }
-        let require = |kind: &str, value: &str, is_found: bool| match is_found {
-            true => Ok(()),
-            false => Err(SelectorError::Unknown {
-                kind: kind.into(),
-                value: value.into(),
-            }),
-        };
-        exact.iter().try_for_each(|name| {
-            require(
-                "name",
-                name,
-                NodeName::new(name).is_ok_and(|name| hosts.contains_key(&name)),
-            )
-        })?;
-        patterns.iter().try_for_each(|pattern| {
-            require(
-                "name",
-                pattern,
-                hosts.keys().any(|name| matches(pattern, name.as_str())),
-            )
-        })?;
-        self.roles.iter().try_for_each(|role| {
-            require(
-                "role",
-                role,
-                hosts.values().any(|host| host.roles.contains(role)),
-            )
-        })?;
-        self.services.iter().try_for_each(|name| {
-            require(
-                "service",
-                name,
-                hosts.values().any(|host| host.services.contains(name)),
-            )
-        })?;
-        for label in &self.labels {
-            let (kind, value) = label
-                .strip_prefix(SITE_LABEL)
-                .map_or(("label", label.as_str()), |site| ("site", site));
-            require(
-                kind,
-                value,
-                hosts.values().any(|host| host.labels.contains(label)),
-            )?;
-        }
+        self.check_known(&exact, &patterns, hosts)?;
+
         let (sites, labels): (Vec<String>, Vec<String>) = self
             .labels
             .iter()
@@ -220,6 +177,61 @@ impl HostSelector {
         } else {
             Ok(selected)
         }
+    }
+
+    /// Fails for a condition that no host meets, because that is probably a typing error.
+    fn check_known(
+        &self,
+        exact: &BTreeSet<&str>,
+        patterns: &BTreeSet<&str>,
+        hosts: &BTreeMap<NodeName, &HostDescription>,
+    ) -> Result<(), SelectorError> {
+        let require = |kind: &str, value: &str, is_found: bool| match is_found {
+            true => Ok(()),
+            false => Err(SelectorError::Unknown {
+                kind: kind.into(),
+                value: value.into(),
+            }),
+        };
+        for name in exact {
+            require(
+                "name",
+                name,
+                NodeName::new(name).is_ok_and(|name| hosts.contains_key(&name)),
+            )?;
+        }
+        for pattern in patterns {
+            require(
+                "name",
+                pattern,
+                hosts.keys().any(|name| matches(pattern, name.as_str())),
+            )?;
+        }
+        for role in &self.roles {
+            require(
+                "role",
+                role,
+                hosts.values().any(|host| host.roles.contains(role)),
+            )?;
+        }
+        for name in &self.services {
+            require(
+                "service",
+                name,
+                hosts.values().any(|host| host.services.contains(name)),
+            )?;
+        }
+        for label in &self.labels {
+            let (kind, value) = label
+                .strip_prefix(SITE_LABEL)
+                .map_or(("label", label.as_str()), |site| ("site", site));
+            require(
+                kind,
+                value,
+                hosts.values().any(|host| host.labels.contains(label)),
+            )?;
+        }
+        Ok(())
     }
 }
 

@@ -325,9 +325,9 @@ fn convert_last_valid_sections(from: &Path, to: &Path) -> io::Result<()> {
     let Ok(mut hosts) = codec::decode::<Vec<(NodeName, Vec<Section>)>, MAX_BYTES>(&file) else {
         return Ok(());
     };
-    hosts
-        .iter_mut()
-        .for_each(|(_, host)| sections::convert(host));
+    for (_, host) in hosts.iter_mut() {
+        sections::convert(host);
+    }
     atomic_file::replace(&to.join("dns-last-valid"), &codec::encode(&hosts))
 }
 

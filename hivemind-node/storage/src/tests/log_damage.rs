@@ -239,10 +239,9 @@ fn no_zeroed_misplaced_or_outdated_block_gives_a_wrong_entry_or_a_silent_loss() 
             _ => read(&dir, [CONTROL_LOG, GROUP_LOG][below(2)]).split_off(below(5) * BLOCK),
         };
         block.resize(BLOCK, 0);
-        content[start..]
-            .iter_mut()
-            .zip(block)
-            .for_each(|(byte, new)| *byte = new);
+        for (byte, new) in content[start..].iter_mut().zip(block) {
+            *byte = new;
+        }
         fs::write(dir.path().join(file), content).unwrap();
         assert!(
             losses(&dir).values().all(|loss| loss.end.is_some()),
@@ -397,9 +396,9 @@ fn a_check_finds_damage_while_the_node_runs_and_new_snapshots_remove_it() {
     zero_end(&dir, CONTROL_LOG, BLOCK);
     zero_end(&dir, GROUP_LOG, BLOCK);
     assert_eq!(damaged(), GROUPS.into());
-    GROUPS
-        .into_iter()
-        .for_each(|group| compact_all(&mut storage, group));
+    for group in GROUPS {
+        compact_all(&mut storage, group);
+    }
     drop(storage);
     assert!(!dir.path().join(CONTROL_LOG).exists() && !dir.path().join(GROUP_LOG).exists());
     assert_eq!(losses(&dir), [].into());
