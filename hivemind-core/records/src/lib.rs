@@ -31,7 +31,7 @@ mod tests;
 
 use hivemind_types::ids::GroupId;
 
-pub use handlers::room::MEMORY_LIMIT;
+pub use handlers::capacity::MEMORY_LIMIT;
 pub use model::{
     Cancellation, ConsumerConfig, ConsumerScan, ConsumerStatus, DEFAULT_TABLE, DEFAULT_VERSIONS,
     Delivery, EVENTS, FailedRecord, HeldLease, MAX_BODY_BYTES, MAX_STREAMS, MAX_VERSIONS,
@@ -58,8 +58,10 @@ pub mod internal {
     //! What only other crates of the workspace need. It is not offered to programs, and can change
     //! in any release.
 
-    pub use crate::handlers::consul_switch::CONSUL_SWITCH_TABLE;
-    pub use crate::handlers::problem_hooks::{PROBLEM_HOOK_CONSUMERS, PROBLEM_HOOK_KEYS};
+    pub use crate::handlers::admission::consul_switch::CONSUL_SWITCH_TABLE;
+    pub use crate::handlers::admission::problem_hooks::{
+        PROBLEM_HOOK_CONSUMERS, PROBLEM_HOOK_KEYS,
+    };
     pub use crate::model::clock_jumps::{KnownDate, MAX_CLOCK_STEP_MS};
     pub use crate::model::instance_filter::InstanceFilter;
     pub use crate::model::{
@@ -71,12 +73,12 @@ pub mod internal {
         request_file_check,
     };
     pub use crate::region::file_backed::name_limiting_voters;
-    pub use crate::region::line::CALL_TIME;
     pub use crate::region::state::effects_of;
     pub use crate::region::stopped_copy::{
         leave_out_damaged_streams, mark_missing_as_lost, verify_and_mend,
     };
     pub use crate::region::table_copy::answer_from_copy;
+    pub use crate::region::wait_queue::CALL_TIME;
     pub use crate::repair::catch_up::{Proof, has_dropped_records, set_proof, waits_for_disk};
     pub use crate::repair::digest_exchange::SnapshotSource;
     pub use crate::repair::digester::Digester;
@@ -85,7 +87,7 @@ pub mod internal {
     pub use crate::request::reply_parts::PageStart;
     pub use crate::request::runs::FileRefusal;
     pub use crate::request::transaction::Fence;
-    pub use crate::request::turns::{Ticket, Turn, Wanted};
+    pub use crate::request::wait_queue::{Ticket, Turn, Wanted};
     pub use crate::request::{
         Fetched, LostRecords, Operation, OperationRetry, Page, Prohibition, Query, QueryRetry,
         Readiness, Refusal, Reply, Request, Rules, Written, wire,

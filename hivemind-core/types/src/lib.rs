@@ -16,7 +16,7 @@ pub mod injected_bug;
 #[doc(hidden)]
 pub mod internal;
 pub mod keys;
-mod port_trials;
+mod port_probes;
 pub mod printable;
 pub mod problem;
 mod quantity_text;

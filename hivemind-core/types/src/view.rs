@@ -7,7 +7,7 @@ use imbl::{OrdMap, OrdSet};
 
 use crate::cluster_state::ClusterState;
 use crate::ids::{NodeId, NodeName};
-use crate::port_trials::PortTrials;
+use crate::port_probes::PortTrials;
 use crate::wire::host_config::SignedConfig;
 use crate::wire::member_info::MemberInfo;
 use crate::wire::site::SiteName;

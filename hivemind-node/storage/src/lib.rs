@@ -2,45 +2,19 @@
 //!
 #![doc = include_str!("README.md")]
 
-mod background_sync;
-mod block_cache;
 mod cache;
 pub mod checksummed_file;
-mod damaged_files;
 mod data_folder;
 mod disk_budget;
-mod early_snapshot;
 mod error;
-mod fail_stop_file_system;
-mod file_lock;
-mod files_in_memory;
-mod group_logs;
 mod identity_file;
 pub mod legacy;
-mod log_budget;
-mod log_check;
-mod log_cleaner;
-mod log_files;
-mod log_rebuild;
-mod log_receipt;
-mod log_repair;
-mod log_salvage;
-mod log_scan;
-mod newer_data;
 mod own_config_file;
-mod parity;
-mod raft_folders;
 mod raft_log;
-mod raft_recovery;
 mod raft_store;
 mod record_files;
-mod scramble;
-mod setup_marker;
 mod slot_files;
 mod snapshot_files;
-mod start_reserve;
-mod stopped_folder;
-mod stored_entry;
 mod sync_pacer;
 #[cfg(test)]
 mod tests;
@@ -54,37 +28,37 @@ use hivemind_core::ids::{ClusterId, GroupId};
 use hivemind_core::storage::{Files, Identity, Lane, RecoveredState, Write, cached_cluster_state};
 use hivemind_core::wire::member_info::MemberInfo;
 
+pub use data_folder::file_lock::wait_until_unlocked;
+pub use data_folder::newer_data::refuse_newer_data;
+pub use data_folder::setup_marker::{DataFolderSetup, remove_setup_marker};
 pub use data_folder::{LOCK_FILE, content_names, lock_folder};
 pub use error::{OpenError, WriteError};
-pub use file_lock::wait_until_unlocked;
-pub use group_logs::{GroupLogs, Written};
 pub use identity_file::NodeKey;
-pub use newer_data::refuse_newer_data;
+pub use raft_store::group_logs::{GroupLogs, Written};
 pub use record_files::RecordFiles;
-pub use setup_marker::{DataFolderSetup, remove_setup_marker};
 
 pub use cache::read_cache;
 use cache::{Cache, Change as CacheChange};
-pub use damaged_files::damaged_files_problem;
 use data_folder::DataFolder;
+pub use data_folder::damaged_files::damaged_files_problem;
 use disk_budget::DiskBudget;
-use files_in_memory::FilesInMemory;
-use group_logs::Logs;
 use identity_file::IdentityFile;
 use own_config_file::OwnConfigFile;
-use raft_folders::RaftFolders;
 use raft_store::RaftStore;
+use raft_store::folders::RaftFolders;
+use raft_store::group_logs::Logs;
+use record_files::in_memory::FilesInMemory;
 use snapshot_files::LogOwner;
 
 /// What only other crates of hivemind need. It is not offered to programs, and may change with any
 /// version.
 #[doc(hidden)]
 pub mod internal {
+    pub use crate::data_folder::start_reserve::keep_start_reserve;
+    pub use crate::data_folder::stopped::{StoppedFolder, StoppedFolderError};
     pub use crate::disk_budget::{DiskBudget, DiskUse, Space};
-    pub use crate::group_logs::SnapshotWriter;
-    pub use crate::log_check::LogCheck;
-    pub use crate::start_reserve::keep_start_reserve;
-    pub use crate::stopped_folder::{StoppedFolder, StoppedFolderError};
+    pub use crate::raft_log::scrub::LogCheck;
+    pub use crate::raft_store::group_logs::SnapshotWriter;
 
     /// The budget of the data folder. It has no limit without one.
     pub fn disk_budget(storage: &crate::Storage) -> DiskBudget {
@@ -321,7 +295,7 @@ impl Disk {
     ) -> Result<(Self, RecoveredState), OpenError> {
         let folder = Arc::new(DataFolder::open(dir)?);
         let budget = DiskBudget::of(dir);
-        start_reserve::make_room(dir, &budget);
+        data_folder::start_reserve::make_room(dir, &budget);
         crate::legacy::convert_data_folder(dir)?;
         let identity = IdentityFile::open(&folder, new_key)?;
         let (own, config) = OwnConfigFile::open(&folder)?;

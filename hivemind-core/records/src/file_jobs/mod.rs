@@ -1,9 +1,9 @@
 //! Decides when a region writes, merges, verifies and mends its files. One job of each kind runs at
 //! a time.
 
-mod mending;
+mod local_repair;
 mod merges;
-mod verification;
+mod scrub;
 
 use std::collections::BTreeSet;
 use std::sync::{Arc, OnceLock};
@@ -18,8 +18,8 @@ use crate::storage::{FileError, Files, Layout, Part};
 use crate::stream::Stream;
 use crate::stream::map::{MapName, StreamMap};
 
-pub(crate) use self::mending::Obstacle;
-pub use self::verification::Verifier;
+pub(crate) use self::local_repair::Obstacle;
+pub use self::scrub::Verifier;
 
 /// The time after a failed job in which no other one of its kind starts.
 const RETRY_DELAY: Duration = Duration::from_secs(2);
@@ -73,7 +73,7 @@ pub(crate) struct FileJobs {
     is_out_of_memory: bool,
     merges: merges::Merges,
     pub(crate) verifier: Verifier,
-    pub(crate) mender: mending::Mender,
+    pub(crate) mender: local_repair::Mender,
     /// See [`RegionState::take_outdated`](crate::RegionState::take_outdated).
     pub(crate) is_outdated: bool,
     /// Whether every voter has answered about the lost records. Only the leader knows.
@@ -101,7 +101,7 @@ impl FileJobs {
             is_out_of_memory: false,
             merges: merges::Merges::default(),
             verifier: Verifier::default(),
-            mender: mending::Mender::default(),
+            mender: local_repair::Mender::default(),
             is_outdated: false,
             is_loss_confirmed: false,
             is_fault_lasting: false,

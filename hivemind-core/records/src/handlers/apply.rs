@@ -8,7 +8,7 @@ use hivemind_types::wire::run::RunId;
 use smallvec::SmallVec;
 use smol_str::SmolStr;
 
-use super::{losses, queued_writes, run_parcels, transaction};
+use super::{losses, queued_writes, run_blobs, transaction};
 use crate::file_jobs::FileJobs;
 use crate::model::{
     ConsumerConfig, MAX_ANSWER_BYTES, NewRecord, RUNS_STREAM, ReadStart, RegionTopic, Revision,
@@ -23,7 +23,7 @@ use crate::request::runs::RunCommand;
 use crate::request::transaction::Outcome;
 use crate::request::{Fetched, Operation, Refusal, Reply, Rules, Written, wire};
 use crate::state::data::RegionData;
-use crate::state::receipts::Receipt;
+use crate::state::idempotency::Receipt;
 use crate::state::run_table::RunEffects;
 use crate::state::streams::MAX_CONSUMER_BYTES;
 use crate::storage::ReadError;
@@ -205,15 +205,15 @@ impl Applier<'_> {
             }
             Operation::Runs { command } => return self.change_runs(command, now),
             Operation::UploadRunFile { upload, piece } => {
-                let length = run_parcels::upload(self.data, upload, piece, now)?;
+                let length = run_blobs::upload(self.data, upload, piece, now)?;
                 return Ok(wire::encode_result(Ok(Reply::to::<UploadRunFile>(&length))));
             }
-            Operation::DiscardRunFile { upload } => run_parcels::discard(self.data, upload, now)?,
+            Operation::DiscardRunFile { upload } => run_blobs::discard(self.data, upload, now)?,
             Operation::ReportReceived { id, host, bytes } => {
-                run_parcels::set_received(self.data, id, &host, bytes, now)?
+                run_blobs::set_received(self.data, id, &host, bytes, now)?
             }
             Operation::KeepOutput { id, host, piece } => {
-                let length = run_parcels::keep_output(self.data, id, &host, piece, now)?;
+                let length = run_blobs::keep_output(self.data, id, &host, piece, now)?;
                 return Ok(wire::encode_result(Ok(Reply::to::<KeepOutput>(&length))));
             }
             Operation::RestoreLost { stream, entries } => {
@@ -416,7 +416,7 @@ impl Applier<'_> {
 
     fn change_runs(&mut self, command: RunCommand, now: Timestamp) -> Result<Vec<u8>, Fault> {
         let last = self.data.streams.revision();
-        run_parcels::check_file(self.data, &command)?;
+        run_blobs::check_file(self.data, &command)?;
         let mut effects = RunEffects::default();
         let sent = self
             .data
@@ -424,7 +424,7 @@ impl Applier<'_> {
             .apply(command, RunId(last.next().0), now, &mut effects)?;
         self.record_runs(effects, now)?;
         if let Some(id) = sent {
-            run_parcels::claim_file(self.data, id, now)?;
+            run_blobs::claim_file(self.data, id, now)?;
             return Ok(encode_written(Revision(id.0), 1));
         }
         Ok(wire::encode_result(Ok(Reply::Done)))
@@ -555,7 +555,7 @@ impl Applier<'_> {
                 )
             }));
             self.data.streams.note_change(RegionTopic::Run(id));
-            run_parcels::release_file(self.data, id, now)?;
+            run_blobs::release_file(self.data, id, now)?;
         }
         if effects.records.is_empty() {
             return Ok(());
@@ -586,6 +586,6 @@ impl Applier<'_> {
         effects
             .removed
             .into_iter()
-            .try_for_each(|id| run_parcels::remove_output(self.data, id, now))
+            .try_for_each(|id| run_blobs::remove_output(self.data, id, now))
     }
 }

@@ -7,7 +7,7 @@ use hivemind_types::internal::Symptom;
 use hivemind_types::problem::ProblemKind;
 use hivemind_types::time::Timestamp;
 
-use super::room::Room;
+use super::capacity::Room;
 use crate::file_jobs::{FileJobs, Obstacle};
 use crate::model::{Record, RevisionSetExt as _, StreamName};
 use crate::request::reply_parts::Loss;

@@ -5,7 +5,8 @@ use std::sync::Arc;
 use bytes::Bytes;
 use hivemind_types::wire::grants::Right;
 
-use super::{audit, browse, entries, host_events, problem_hooks, run_parcels, transaction};
+use super::admission::problem_hooks;
+use super::{audit, browse, entries, host_events, run_blobs, transaction};
 use crate::model::instance_filter::InstanceFilter;
 use crate::model::{
     ConsumerScan, MAX_ANSWER_BYTES, Piece, REGISTRY, ReadStart, Record, RegionTopic, Revision,
@@ -433,16 +434,16 @@ impl<'a> Reader<'a> {
                     .map(Reply::Runs));
             }
             Query::ReadRunFile { id, offset, max } => Reply::to::<ReadRunFile>(
-                &run_parcels::read_file(self.data, *id, *offset, *max, access)?,
+                &run_blobs::read_file(self.data, *id, *offset, *max, access)?,
             ),
             Query::IsRunOpen { id, hosts } => {
-                Reply::to::<IsRunOpen>(&run_parcels::is_open(self.data, *id, hosts, access)?)
+                Reply::to::<IsRunOpen>(&run_blobs::is_open(self.data, *id, hosts, access)?)
             }
             Query::ReceivedBytes { id } => {
-                Reply::to::<ReceivedBytes>(&run_parcels::received(self.data, *id)?)
+                Reply::to::<ReceivedBytes>(&run_blobs::received(self.data, *id)?)
             }
             Query::KeptOutput { id, host } => {
-                Reply::to::<KeptOutput>(&run_parcels::kept_output(self.data, *id, host)?)
+                Reply::to::<KeptOutput>(&run_blobs::kept_output(self.data, *id, host)?)
             }
             Query::At { revision, query } => return self.answer_at(query, false, Some(*revision)),
             Query::ListEntries { query } => {

@@ -3,14 +3,14 @@
 use hivemind_types::ids::NodeName;
 use hivemind_types::time::Timestamp;
 
-use super::stream_access::{check_stream_access, is_built_in_table};
+use super::admission::stream_access::{check_stream_access, is_built_in_table};
 use crate::model::{MAX_BODY_BYTES, Piece, RevisionExt as _, StreamName};
 use crate::request::access::Access;
 use crate::request::error::Fault;
 use crate::request::queue::{QueuedBatch, QueuedEvent};
 use crate::request::{Operation, Prohibition, Refusal};
+use crate::state::blobs;
 use crate::state::data::RegionData;
-use crate::state::parcels;
 use crate::storage::ReadError;
 use crate::stream::map::StreamMap;
 
@@ -114,7 +114,7 @@ pub(crate) fn apply(
         data.queues.add_written(&host, ids, now);
         data.streams
             .note_effect(&(&host, first, data.queues.written_from(&host, first)));
-        parcels::remove(&mut data.streams, &folder_of(&host), now)?;
+        blobs::remove(&mut data.streams, &folder_of(&host), now)?;
     }
     Ok(u32::try_from(data.queues.written_from(&host, first)).unwrap_or(u32::MAX))
 }
@@ -136,17 +136,17 @@ pub(crate) fn apply_piece(
     require_log(&data.streams, &batch.stream)?;
     let folder = folder_of(&batch.host);
     let name = format!("{folder}/{:x}", batch.first);
-    let arrived = parcels::length(&data.streams, &name)?;
+    let arrived = blobs::length(&data.streams, &name)?;
     if piece.offset != arrived {
         return Ok(arrived);
     }
     if arrived == 0 {
-        parcels::remove(&mut data.streams, &folder, now)?;
+        blobs::remove(&mut data.streams, &folder, now)?;
     }
     if piece.end() < piece.size {
-        return parcels::add(&mut data.streams, &name, piece, PIECES_LIFETIME_MS, now);
+        return blobs::add(&mut data.streams, &name, piece, PIECES_LIFETIME_MS, now);
     }
-    match parcels::read(&data.streams, &name, 0, arrived) {
+    match blobs::read(&data.streams, &name, 0, arrived) {
         Ok(start) if start.len() as u64 == arrived => {
             event.body = [start, piece.bytes].concat().into();
             let is_written = apply(data, batch, now)? > 0;
@@ -156,7 +156,7 @@ pub(crate) fn apply_piece(
         // stays unused.
         Ok(_) | Err(Fault::Unreadable(ReadError::Lost { .. })) => {
             data.streams.revisions.last = data.streams.revision().next();
-            parcels::remove(&mut data.streams, &folder, now)?;
+            blobs::remove(&mut data.streams, &folder, now)?;
             Ok(0)
         }
         Err(fault) => Err(fault),

@@ -1,6 +1,7 @@
 //! The values that all other modules use: names, records, revisions, settings and limits.
 
 mod attributes;
+mod chunk_size;
 pub(crate) mod clock_jumps;
 mod config;
 mod delivery;
@@ -8,13 +9,13 @@ pub(crate) mod instance_filter;
 mod lease;
 mod limits;
 mod names;
-mod piece;
 mod record;
 mod run;
 mod status;
 mod topic;
 
 pub use attributes::{Attributes, Entry, SessionId, SessionIdError};
+pub use chunk_size::{PieceSize, reads_in_pieces};
 pub use config::{ConsumerConfig, ReaderSecret, StreamConfig};
 pub use delivery::{Delivery, FailedRecord, Settlement};
 pub(crate) use hivemind_types::internal::{
@@ -32,7 +33,6 @@ pub use names::{
     SubjectError, SubjectFilter, mark_of, marked_path,
 };
 pub(crate) use names::{SHORT_BYTES, STORED_ALL_KEYS, path_from_stored};
-pub use piece::{PieceSize, reads_in_pieces};
 pub(crate) use record::record_size;
 pub use record::{NewRecord, ReadStart, Record};
 pub use run::{Cancellation, Run, RunSummary, Target};

@@ -1,7 +1,6 @@
 //! A region as a node sees it: one public type, and the traits by which a Raft group drives it.
 
 pub(crate) mod ages;
-mod asking;
 pub(crate) mod checksums;
 mod command_context;
 pub(crate) mod file_backed;
@@ -9,8 +8,7 @@ pub(crate) mod file_backed;
 pub mod fuzzing;
 #[cfg(any(test, feature = "testing"))]
 mod inspection;
-pub(crate) mod line;
-mod lines;
+mod query_context;
 pub mod query_queue;
 pub(crate) mod released;
 pub mod replicated_data;
@@ -18,3 +16,5 @@ mod replication;
 pub(crate) mod state;
 pub(crate) mod stopped_copy;
 pub(crate) mod table_copy;
+pub(crate) mod wait_queue;
+mod wait_queues;

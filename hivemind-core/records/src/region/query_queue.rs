@@ -9,9 +9,9 @@ use hivemind_types::time::Time;
 use hivemind_types::wire::access::PresentedSecret;
 use hivemind_types::wire::codec;
 
-pub use super::asking::{Answering, Asker, AskerAnswer, MAX_WAITING, QUERY_WAIT};
-use super::lines::{Lines, Origin};
+pub use super::query_context::{Answering, Asker, AskerAnswer, MAX_WAITING, QUERY_WAIT};
 use super::replicated_data::ReplicatedData;
+use super::wait_queues::{Lines, Origin};
 use crate::request::queries::{AwaitTurn, LeaveLine};
 use crate::request::{Query, wire};
 use crate::state::data::RegionData;

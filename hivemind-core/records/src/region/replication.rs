@@ -10,7 +10,7 @@ use super::replicated_data::ReplicatedData;
 use super::state::RegionState;
 use crate::handlers::admission::Admission;
 use crate::handlers::queries::{self, Reader};
-use crate::handlers::{apply_batch, problems, results, upkeep};
+use crate::handlers::{apply_batch, maintenance, problems, results};
 use crate::model::{ReadStart, RegionTopic, Revision};
 use crate::request::access::{Access, AccessRules};
 use crate::request::released::query::RegionQuery;
@@ -98,7 +98,7 @@ impl ReplicatedData for RegionState {
     }
 
     fn due_command(&self, time: Timestamp) -> Option<Vec<u8>> {
-        upkeep::due_command(&self.data, time)
+        maintenance::due_command(&self.data, time)
     }
 
     fn upkeep_command(
@@ -106,7 +106,7 @@ impl ReplicatedData for RegionState {
         max_bytes: u64,
         has_feature: &dyn Fn(&str) -> bool,
     ) -> Option<Vec<u8>> {
-        upkeep::upkeep_command(
+        maintenance::upkeep_command(
             self.data.streams.rules(),
             &self.room(max_bytes),
             has_feature,
@@ -114,7 +114,7 @@ impl ReplicatedData for RegionState {
     }
 
     fn membership_command(&self, rules: &AccessRules) -> Option<Vec<u8>> {
-        upkeep::membership_command(&self.data.sessions, rules)
+        maintenance::membership_command(&self.data.sessions, rules)
     }
 
     fn begin_term_command() -> Option<Vec<u8>> {

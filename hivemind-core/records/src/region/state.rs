@@ -6,10 +6,10 @@ use hivemind_types::ids::GroupId;
 
 use crate::file_jobs::FileJobs;
 use crate::handlers::apply::Applier;
+use crate::handlers::capacity::Room;
 use crate::handlers::losses;
 use crate::handlers::problems::Damage;
-use crate::handlers::room::Room;
-use crate::handlers::voters::{self, Answer, Question};
+use crate::handlers::repair_requests::{self, Answer, Question};
 use crate::model::{
     ConsumerStatus, DEFAULT_TABLE, Entry, Revision, RevisionSet, StreamConfig, StreamName,
     StreamStatus,
@@ -172,7 +172,7 @@ impl RegionState {
     /// # Errors
     /// [`ReadError`]: this copy is damaged too. A question for records gets those that can be read instead.
     pub fn answer_voter(&mut self, question: &Question) -> Result<Answer, ReadError> {
-        voters::answer_voter(&self.data.streams, self.jobs.as_deref_mut(), question)
+        repair_requests::answer_voter(&self.data.streams, self.jobs.as_deref_mut(), question)
     }
 
     /// Lets this node replace damaged files of records, because the cluster has the feature

@@ -20,7 +20,9 @@ use hivemind_types::time::Time;
 use super::digest_exchange::{DigestExchange, ExchangeStep};
 use super::pages::{FIRST_PAGE_BYTES, MEMORY_FACTOR, has_flush_backlog, wanted_records};
 use crate::file_jobs::{FileJobs, Obstacle, Outcome, start_job};
-use crate::handlers::voters::{Answer, Answered, Asked, Content, MAX_PAGE_BYTES, Question};
+use crate::handlers::repair_requests::{
+    Answer, Answered, Asked, Content, MAX_PAGE_BYTES, Question,
+};
 use crate::model::{Revision, RevisionExt as _, RevisionSet, RevisionSetExt as _, StreamName};
 use crate::region::file_backed::FileBacked as _;
 use crate::region::state::RegionState;

@@ -2,7 +2,7 @@
 //! follower of what it has built.
 
 use super::digester::Digester;
-use crate::handlers::voters::{Answer, Answered, Asked, Question};
+use crate::handlers::repair_requests::{Answer, Answered, Asked, Question};
 use crate::region::state::RegionState;
 use crate::state::digest::ContentDigest;
 use crate::storage::ReadError;

@@ -24,7 +24,7 @@ use hivemind_types::time::Time;
 use super::pages::{FIRST_PAGE_BYTES, Trust, has_flush_backlog, take_page};
 use super::round::{MissingRevisions, OpenRequest, RepairRequest, Round};
 use crate::file_jobs::Obstacle;
-use crate::handlers::voters::{Answer, Answered, MAX_PAGE_BYTES, Question};
+use crate::handlers::repair_requests::{Answer, Answered, MAX_PAGE_BYTES, Question};
 use crate::model::{RevisionSet, RevisionSetExt as _, StreamName};
 use crate::region::state::RegionState;
 use crate::request::{Operation, wire};

@@ -24,5 +24,5 @@ pub use self::catch_up::{CatchUp, CatchUpStep, Plan};
 pub use self::missing_records::{Repair, Situation};
 pub use crate::file_jobs::Verifier;
 pub use crate::handlers::problems::Damage;
-pub use crate::handlers::voters::{Answer, Question};
+pub use crate::handlers::repair_requests::{Answer, Question};
 pub use crate::request::reply_parts::Loss;

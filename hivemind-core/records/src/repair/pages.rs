@@ -1,7 +1,7 @@
 //! How many records a voter asks for at once, and which records of a page it takes.
 
 use crate::file_jobs::FileJobs;
-use crate::handlers::voters::{Content, MAX_PAGE_BYTES};
+use crate::handlers::repair_requests::{Content, MAX_PAGE_BYTES};
 use crate::model::{RevisionSet, RevisionSetExt as _};
 use crate::storage::Sizes;
 use crate::stream::map::StreamMap;

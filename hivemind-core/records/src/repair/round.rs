@@ -8,7 +8,7 @@ use hivemind_types::ids::NodeId;
 use hivemind_types::time::Time;
 
 use super::pages::wanted_records;
-use crate::handlers::voters::{Asked, Question};
+use crate::handlers::repair_requests::{Asked, Question};
 use crate::model::{Revision, RevisionExt as _, RevisionSet, RevisionSetExt as _, StreamName};
 use crate::stream::map::StreamMap;
 

@@ -21,7 +21,7 @@ use super::reply_parts::{Loss, Page, PageStart, Readiness};
 use super::retry::{RequestKey, RequestStep};
 use super::runs::RunChanges;
 use super::transaction::{Outcome, Transaction};
-use super::turns::{Ticket, Turn, Wanted};
+use super::wait_queue::{Ticket, Turn, Wanted};
 use crate::model::{
     ConsumerScan, ConsumerStatus, FailedRecord, RUNS_STREAM, ReadStart, ReaderSecret, Record,
     Revision, RunSummary, SessionId, StreamName, StreamStatus, Subject, SubjectFilter,

@@ -6,8 +6,8 @@ use hivemind_types::time::Timestamp;
 
 use super::batches::Batches;
 use super::host_queues::HostQueues;
+use super::idempotency::Receipts;
 use super::protected_logs::ProtectedLogs;
-use super::receipts::Receipts;
 use super::run_table::RunTable;
 use super::sessions::Sessions;
 use super::streams::Streams;

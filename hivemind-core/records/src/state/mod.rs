@@ -1,14 +1,14 @@
 //! The replicated state of a region, with one type for each subject.
 
 pub(crate) mod batches;
+pub(crate) mod blobs;
 pub(crate) mod data;
 pub(crate) mod digest;
 pub(crate) mod file_identities;
 pub(crate) mod host_queues;
 mod id_queue;
-pub(crate) mod parcels;
+pub(crate) mod idempotency;
 pub(crate) mod protected_logs;
-pub(crate) mod receipts;
 mod recent;
 pub(crate) mod revisions;
 mod run_audit;

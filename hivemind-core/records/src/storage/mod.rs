@@ -19,6 +19,7 @@ mod binding;
 mod block;
 mod clean_copy;
 mod confirmation;
+mod file_repair;
 #[cfg(any(test, feature = "testing"))]
 mod fixture;
 mod key_filter;
@@ -26,11 +27,11 @@ mod leaf_search;
 mod map;
 mod merge;
 mod parts;
-mod rescue;
 mod sorted_file;
 mod sorted_writer;
 
 pub(crate) use binding::{FileIdentity, Layout};
+pub(crate) use file_repair::{Evidence, KeyRange, Rescue};
 #[cfg(any(test, feature = "testing"))]
 pub use fixture::MemoryFiles;
 pub use hivemind_types::internal::{
@@ -42,5 +43,4 @@ pub(crate) use map::Flush;
 pub(crate) use map::{AnyMap, Key, Map, MapHead, Value, fill_gaps};
 pub(crate) use merge::{Merge, most_wasteful};
 pub(crate) use parts::{Part, PartHead};
-pub(crate) use rescue::{Evidence, KeyRange, Rescue};
 pub(crate) use sorted_file::{Body, LargeBody};

@@ -1,6 +1,5 @@
 //! One stream: its records and their indexes.
 
-mod catch_up;
 pub(crate) mod consumer;
 mod consumers;
 mod digest;
@@ -10,15 +9,12 @@ mod keys;
 mod lifetimes;
 mod manifest;
 pub(crate) mod map;
-mod mending;
 mod pending;
 pub(crate) mod record_chunk;
 pub(crate) mod record_map;
-mod refill;
+mod repair;
 mod retention;
-mod salvage;
 pub(crate) mod stored;
-mod value_check;
 
 use std::ops::Bound;
 use std::sync::Arc;
@@ -45,12 +41,12 @@ use crate::request::queue::QueuedEvent;
 use crate::request::subject_limits::check_short;
 use crate::storage::{FileError, Map, ReadError};
 
-pub(crate) use catch_up::{Correction, EndPage, RemovalPage};
 pub(crate) use digest::StreamScan;
 pub(crate) use keys::KeyState;
 pub(crate) use manifest::{LocalState, StreamManifest};
-pub(crate) use mending::{Mending, MendingError};
-pub(crate) use refill::RecordPage;
+pub(crate) use repair::catch_up::{Correction, EndPage, RemovalPage};
+pub(crate) use repair::from_peer::RecordPage;
+pub(crate) use repair::local::{Mending, MendingError};
 
 #[derive(Clone, Debug)]
 pub(crate) struct Stream {

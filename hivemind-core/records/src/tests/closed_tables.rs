@@ -6,7 +6,7 @@ use hivemind_types::wire::grants::{Grants, Right};
 
 use super::*;
 use crate::access::AccessRules;
-use crate::handlers::stream_access::check_stream_access;
+use crate::handlers::admission::stream_access::check_stream_access;
 use crate::model::{ALL_KEYS, EXCEPTION, mark_of};
 use crate::request::Operation;
 

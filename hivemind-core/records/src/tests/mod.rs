@@ -1,6 +1,8 @@
 //! Tests of a region without Raft.
 
 mod batches;
+mod capacity;
+mod chunks;
 mod churn;
 mod clock_jumps;
 mod closed_tables;
@@ -11,20 +13,18 @@ mod fences;
 mod files;
 mod history;
 mod instance_filters;
-mod lines;
 mod long_keys;
 mod misplaced_blocks;
-mod pieces;
 mod properties;
 mod queues;
 mod repairs;
 mod retention;
 mod retries;
-mod room;
-mod run_parcels;
+mod run_blobs;
 mod salvage;
 mod sessions;
 mod streams;
+mod wait_queues;
 mod wire;
 
 use std::sync::Arc;

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use imbl::{OrdMap, OrdSet};
 
 use crate::ids::NodeId;
-use crate::port_trials::PortTrials;
+use crate::port_probes::PortTrials;
 use crate::wire::host_config::SignedConfig;
 use crate::wire::site::SiteName;
 

@@ -10,7 +10,7 @@ use hivemind_core::storage::{RaftEntry, RaftSnapshot, RaftWrite, Write};
 
 use super::{create_voter, entries, hard_state, reopen, snapshot};
 use crate::Storage;
-use crate::scramble::scramble;
+use crate::raft_log::scramble::scramble;
 
 const FIRST: GroupId = GroupId(1);
 const SECOND: GroupId = GroupId(2);

@@ -14,11 +14,11 @@ use raft_engine::env::DefaultFileSystem;
 use tempfile::TempDir;
 
 use super::{create_voter, hard_state, identity, reopen, snapshot};
-use crate::log_files::list_files;
-use crate::log_receipt::Receipt;
-use crate::log_repair::written_length;
-use crate::parity::BLOCK;
+use crate::raft_log::files::list_files;
+use crate::raft_log::receipt::Receipt;
+use crate::raft_log::repair::written_length;
 use crate::raft_log::{FILE_BYTES, RaftLog};
+use crate::snapshot_files::parity::BLOCK;
 use crate::snapshot_files::{SnapshotId, parity_path};
 use crate::{Storage, damaged_files_problem};
 
