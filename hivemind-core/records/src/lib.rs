@@ -14,7 +14,7 @@
 //! - A [`Run`] is a command to hosts, with the state of each. The region writes a record about each
 //!   run and result to the stream [`RUNS_STREAM`].
 //!
-//! [`RegionCommand`] lists all changes, and [`RegionQuery`] all questions. Every read says up to
+//! [`RegionCommand`] lists all changes, and [`RegionQuery`] all queries. Every read says up to
 //! which revision it is complete, and whether records were removed that the reader has not seen.
 
 mod file_jobs;

@@ -61,8 +61,8 @@ impl<K: Ord + Clone, V: Clone, const LIMIT: usize> BoundedMap<K, V, LIMIT> {
     }
 
     /// The entry at a position in insertion order, from 0.
-    pub fn at(&self, place: usize) -> Option<(&K, &V)> {
-        self.entries.get(place).map(|(key, value)| (key, value))
+    pub fn at(&self, index: usize) -> Option<(&K, &V)> {
+        self.entries.get(index).map(|(key, value)| (key, value))
     }
 
     /// Inserts an entry. An existing key keeps its position in the insertion order. Returns the key

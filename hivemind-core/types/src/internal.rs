@@ -22,7 +22,7 @@ pub use crate::replication::range_sums::{RangeSums, hash_of, hash_of_all};
 pub use crate::replication::revision::{Revision, RevisionExt};
 pub use crate::replication::revision_set::{RevisionSet, RevisionSetExt};
 pub use crate::replication::stream_name::{
-    PIECES_TABLE, SESSIONS_TABLE, StreamName, StreamNameError, built_in_name,
+    CHUNKS_TABLE, SESSIONS_TABLE, StreamName, StreamNameError, built_in_name,
 };
 pub use crate::ship_interest::{ShipInterest, UsedPart};
 pub use crate::wire::rollout::drained_label;

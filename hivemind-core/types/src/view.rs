@@ -189,12 +189,12 @@ impl View {
 impl PortTrials {
     /// The results in a view. `None` if its node tries no ports.
     pub fn of(view: &View) -> Option<&Self> {
-        view.cluster_state.local.port_trials.as_deref()
+        view.cluster_state.local.port_probes.as_deref()
     }
 
     /// Replaces the results in a view.
-    pub fn set(view: &mut View, trials: Option<Arc<Self>>) {
-        view.cluster_state.local.port_trials = trials;
+    pub fn set(view: &mut View, probes: Option<Arc<Self>>) {
+        view.cluster_state.local.port_probes = probes;
     }
 
     /// The hosts that restart, are unreachable, or are down. A host can occur several times.

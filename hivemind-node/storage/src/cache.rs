@@ -9,7 +9,7 @@
 //! data again, so a spare file has the same content. The cache of a newer version stays as it is,
 //! and the node runs without one.
 //!
-//! While the disk has no room, the content is in memory. The files keep an earlier state, like
+//! While the disk has no space, the content is in memory. The files keep an earlier state, like
 //! those of a node that was switched off.
 
 use std::collections::BTreeMap;
@@ -33,8 +33,8 @@ const HEADER: usize = LENGTH + 4;
 const CHANGE_LIMIT: usize = 64 << 20;
 /// A smaller file is never rewritten.
 const MIN_REWRITE: u64 = 1 << 20;
-/// A new file needs this many bytes of room besides its content.
-const MIN_ROOM: usize = 16 << 10;
+/// A new file needs this many bytes of space besides its content.
+const MIN_FREE_SPACE: usize = 16 << 10;
 /// Suffix of a damaged cache, which is kept for analysis until the next one.
 const DAMAGED_SUFFIX: &str = ".damaged";
 /// Suffix of the file that replaces a missing or damaged cache.
@@ -74,7 +74,7 @@ impl Change {
 pub(super) struct Cache {
     path: PathBuf,
     budget: DiskBudget,
-    /// The whole content, while the disk has no room for it. Both files are closed then.
+    /// The whole content, while the disk has no space for it. Both files are closed then.
     unsaved: Option<Entries>,
     /// `None` if the file could not be created, or after a failure.
     file: Option<CacheFile>,
@@ -133,19 +133,18 @@ impl Cache {
         (cache, content)
     }
 
-    /// Replaces both files with the unsaved content, if the disk has room for that.
+    /// Replaces both files with the unsaved content, if the disk has space for that.
     fn save_all(&mut self) {
-        let has_room = |bytes: usize| self.budget.check(DiskUse::Cache, 2 * bytes as u64).is_ok();
+        let has_space = |bytes: usize| self.budget.check(DiskUse::Cache, 2 * bytes as u64).is_ok();
         let size = |entries: &Entries| {
             entries
                 .iter()
                 .map(|(key, value)| HEADER + key.len() + value.len())
                 .sum::<usize>()
         };
-        let Some(entries) = self
-            .unsaved
-            .take_if(|entries| has_room(MIN_ROOM) && has_room(MIN_ROOM + size(entries)))
-        else {
+        let Some(entries) = self.unsaved.take_if(|entries| {
+            has_space(MIN_FREE_SPACE) && has_space(MIN_FREE_SPACE + size(entries))
+        }) else {
             return;
         };
         self.spare = CacheFile::create(&with_suffix(&self.path, SPARE_SUFFIX), &entries).ok();
@@ -158,8 +157,8 @@ impl Cache {
         }
     }
 
-    /// Moves the content to memory if the files have no room for a record of this size.
-    fn pause_without_room(&mut self, bytes: u64) {
+    /// Moves the content to memory if the files have no space for a record of this size.
+    fn pause_if_disk_is_full(&mut self, bytes: u64) {
         let Some(file) = &self.file else { return };
         let of_rewrite = if file.length + bytes > file.max_length() {
             file.length + bytes
@@ -185,7 +184,7 @@ impl Cache {
             return;
         }
         let record = record(changes);
-        self.pause_without_room(record.len() as u64);
+        self.pause_if_disk_is_full(record.len() as u64);
         let spare_path = with_suffix(&self.path, SPARE_SUFFIX);
         if self
             .spare

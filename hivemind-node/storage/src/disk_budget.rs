@@ -2,8 +2,8 @@
 //! write.
 //!
 //! Each writer has a rank, and each rank a *floor*: the free space that it must leave. So the
-//! writers stop in a fixed order, and none takes the room of a more important one. Small files such
-//! as the identity do not ask; the lowest floor is for them.
+//! writers stop in a fixed order, and none takes the space of a more important one. Small files
+//! such as the identity do not ask; the lowest floor is for them.
 //!
 //! The budget measures the disk for each request, because other programs write there too. Two
 //! writes at the same moment can together pass a floor, by the size of one of them.
@@ -127,7 +127,7 @@ impl Floors {
     }
 
     /// The bytes above the floor of a rank.
-    fn room(self, rank: Rank, space: Space) -> u64 {
+    fn available(self, rank: Rank, space: Space) -> u64 {
         let (available, most_kept) = match self.has_regions {
             true => (space.free.saturating_sub(self.of_keys(space)), DISK_RESERVE),
             false => (space.usable, MAX_HOST_BYTES),
@@ -191,7 +191,7 @@ impl DiskBudget {
         self.state().floors.min_free_bytes = bytes;
     }
 
-    /// Only a node with a copy of a region needs room for keys.
+    /// Only a node with a copy of a region needs space for keys.
     pub(super) fn set_has_regions(&self, has_regions: bool) {
         self.state().floors.has_regions = has_regions;
     }
@@ -230,14 +230,14 @@ impl DiskBudget {
         self.limited_space().map_or(MAX_ALLOWANCE, Space::allowance)
     }
 
-    /// The size in bytes for files that free their room only as a whole. Several of them fit
+    /// The size in bytes for files that free their space only as a whole. Several of them fit
     /// between two floors.
     pub fn segment_bytes(&self) -> u64 {
         self.limited_space()
             .map_or(u64::MAX, |space| space.size / 64)
     }
 
-    /// Whether this many bytes leave half of the lowest floor. Writes that can free room may go
+    /// Whether this many bytes leave half of the lowest floor. Writes that can free space may go
     /// that far.
     pub(super) fn can_lend(&self, bytes: u64) -> bool {
         self.limited_space().is_none_or(|space| {
@@ -267,7 +267,7 @@ impl DiskBudget {
         } else {
             writer.rank()
         };
-        if bytes > self.state().floors.room(rank, space) {
+        if bytes > self.state().floors.available(rank, space) {
             return Err(io::Error::new(
                 io::ErrorKind::StorageFull,
                 "the disk is almost full, and the daemon needs the rest of it",
@@ -295,7 +295,7 @@ mod tests {
                     usable: size,
                 };
                 let [bulk, preferred, essential] = [Rank::Bulk, Rank::Preferred, Rank::Essential]
-                    .map(|rank| size - floors.room(rank, empty));
+                    .map(|rank| size - floors.available(rank, empty));
                 assert!(
                     bulk > preferred && preferred > essential && essential >= 128 << 10,
                     "{size} bytes"

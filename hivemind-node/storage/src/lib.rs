@@ -295,7 +295,7 @@ impl Disk {
     ) -> Result<(Self, RecoveredState), OpenError> {
         let folder = Arc::new(DataFolder::open(dir)?);
         let budget = DiskBudget::of(dir);
-        data_folder::start_reserve::make_room(dir, &budget);
+        data_folder::start_reserve::free_up_space(dir, &budget);
         crate::legacy::convert_data_folder(dir)?;
         let identity = IdentityFile::open(&folder, new_key)?;
         let (own, config) = OwnConfigFile::open(&folder)?;

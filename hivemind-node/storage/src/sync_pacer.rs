@@ -1,16 +1,16 @@
-//! Syncs a large file in pieces while a job writes it, because the sync of a Raft log may have to
+//! Syncs a large file in chunks while a job writes it, because the sync of a Raft log may have to
 //! wait for all unwritten data of the disk.
 //!
-//! Small pieces keep that wait short, but each costs a sync. So a disk whose syncs are slow anyway
+//! Small chunks keep that wait short, but each costs a sync. So a disk whose syncs are slow anyway
 //! gets larger ones.
 
 use std::fs::File;
 use std::io;
 use std::time::{Duration, Instant};
 
-/// A piece has this many bytes for each millisecond that the fastest sync has taken.
-pub(super) const MIN_PIECE_BYTES: usize = 256 << 10;
-const MAX_PIECE_BYTES: usize = 4 << 20;
+/// A chunk has this many bytes for each millisecond that the fastest sync has taken.
+pub(super) const MIN_CHUNK_BYTES: usize = 256 << 10;
+const MAX_CHUNK_BYTES: usize = 4 << 20;
 
 /// Decides when one file is synced.
 #[derive(Default)]
@@ -24,7 +24,7 @@ impl SyncPacer {
         self.unsynced_bytes += bytes;
     }
 
-    /// Syncs the file if a piece is complete.
+    /// Syncs the file if a chunk is complete.
     #[expect(
         clippy::disallowed_methods,
         reason = "it measures the real disk, and no result depends on it"
@@ -41,9 +41,9 @@ impl SyncPacer {
     fn is_due(&self) -> bool {
         let milliseconds = self.fastest_sync.unwrap_or_default().as_millis() as usize;
         self.unsynced_bytes
-            >= MIN_PIECE_BYTES
+            >= MIN_CHUNK_BYTES
                 .saturating_mul(milliseconds)
-                .clamp(MIN_PIECE_BYTES, MAX_PIECE_BYTES)
+                .clamp(MIN_CHUNK_BYTES, MAX_CHUNK_BYTES)
     }
 
     fn note_sync(&mut self, duration: Duration) {

@@ -1,4 +1,4 @@
-//! Runs the [mending](crate::stream::Mending) of damaged streams, one step at a time.
+//! Runs the [repairing](crate::stream::RepairStep) of damaged streams, one step at a time.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -10,7 +10,7 @@ use crate::model::{RevisionSetExt as _, StreamName};
 use crate::request::Rules;
 use crate::storage::{Evidence, FileError, ReadError};
 use crate::stream::map::StreamMap;
-use crate::stream::{Mending, MendingError, Stream};
+use crate::stream::{RepairError, RepairStep, Stream};
 
 /// After a step without progress, the next one waits. The time doubles between these two.
 const MIN_PAUSE: Duration = Duration::from_millis(500);
@@ -18,9 +18,9 @@ const MAX_PAUSE: Duration = Duration::from_secs(30);
 /// A fault that has passed must be noticed before its records count as lost.
 const MAX_PAUSE_BEFORE_LOSS: Duration = Duration::from_secs(2);
 
-/// What keeps a node from mending a stream.
+/// What keeps a node from repairing a stream.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) enum Obstacle {
+pub(crate) enum BlockReason {
     Disk(FileError),
     /// Earlier versions can neither send records, nor read a manifest that misses some.
     NeedsFeature,
@@ -34,7 +34,7 @@ enum RepairOutcome {
     Progress,
     /// The step found nothing to restore, met further damage, or its result was stale.
     NoProgress,
-    Blocked(Obstacle),
+    Blocked(BlockReason),
 }
 
 /// A step that runs as a job.
@@ -43,17 +43,17 @@ struct RunningStep {
     stream: StreamName,
     /// As of the start of the job.
     situation: Situation,
-    outcome: Outcome<Mending, MendingError>,
+    outcome: Outcome<RepairStep, RepairError>,
 }
 
 /// The wait of a stream after a step without progress.
 #[derive(Clone)]
-struct Setback {
+struct Backoff {
     at: Time,
     pause: Duration,
     /// If it changes, the pause ends.
     situation: Situation,
-    obstacle: Option<Obstacle>,
+    block_reason: Option<BlockReason>,
 }
 
 /// What decides whether a step can make progress.
@@ -67,11 +67,11 @@ struct Situation {
 }
 
 #[derive(Clone, Default)]
-pub(crate) struct Mender {
+pub(crate) struct LocalRepair {
     /// Whether the cluster has the feature `records-3`.
     pub(crate) may_miss_records: bool,
     running: Option<RunningStep>,
-    setbacks: BTreeMap<StreamName, Setback>,
+    backoffs: BTreeMap<StreamName, Backoff>,
     has_suspects: bool,
     /// Whether all voters were asked in vain for what is missing.
     is_last_resort: bool,
@@ -79,13 +79,13 @@ pub(crate) struct Mender {
     pub(super) has_unexamined_files: bool,
 }
 
-impl Mender {
+impl LocalRepair {
     pub(crate) fn is_running(&self) -> bool {
         self.running.is_some()
     }
 
-    pub(crate) fn obstacle(&self, name: &StreamName) -> Option<&Obstacle> {
-        self.setbacks.get(name)?.obstacle.as_ref()
+    pub(crate) fn block_reason(&self, name: &StreamName) -> Option<&BlockReason> {
+        self.backoffs.get(name)?.block_reason.as_ref()
     }
 
     fn situation(&self, stream: &Stream) -> Situation {
@@ -103,25 +103,29 @@ impl Mender {
     }
 
     /// Applies the result of a step.
-    fn apply(&self, stream: &mut Stream, result: &Result<Mending, MendingError>) -> RepairOutcome {
+    fn apply(
+        &self,
+        stream: &mut Stream,
+        result: &Result<RepairStep, RepairError>,
+    ) -> RepairOutcome {
         match result {
-            Ok(Mending::Records { rescue, .. })
-                if rescue.unreadable.len() > 0 && !self.may_miss_records =>
+            Ok(RepairStep::Records { file_repair, .. })
+                if file_repair.unreadable.len() > 0 && !self.may_miss_records =>
             {
-                RepairOutcome::Blocked(Obstacle::NeedsFeature)
+                RepairOutcome::Blocked(BlockReason::NeedsFeature)
             }
             Ok(step) => {
-                if stream.finish_mending(step) {
+                if stream.finish_repair(step) {
                     RepairOutcome::Progress
                 } else {
                     RepairOutcome::NoProgress
                 }
             }
-            Err(MendingError::NotDerivable) => RepairOutcome::Blocked(Obstacle::NotDerivable),
-            Err(MendingError::Unreadable(ReadError::File(error @ FileError::Failed(_)))) => {
-                RepairOutcome::Blocked(Obstacle::Disk(error.clone()))
+            Err(RepairError::NotDerivable) => RepairOutcome::Blocked(BlockReason::NotDerivable),
+            Err(RepairError::Unreadable(ReadError::File(error @ FileError::Failed(_)))) => {
+                RepairOutcome::Blocked(BlockReason::Disk(error.clone()))
             }
-            Err(MendingError::Unreadable(_)) => RepairOutcome::NoProgress,
+            Err(RepairError::Unreadable(_)) => RepairOutcome::NoProgress,
         }
     }
 }
@@ -135,41 +139,41 @@ impl FileJobs {
         }
     }
 
-    pub(super) fn tend_damage(&mut self, streams: &mut StreamMap, now: Time) {
+    pub(super) fn poll_local_repair(&mut self, streams: &mut StreamMap, now: Time) {
         self.finish_repair_step(streams, now);
         self.suspect_damaged_files(streams);
-        let mender = &mut self.mender;
+        let local_repair = &mut self.local_repair;
         let had_suspects = std::mem::replace(
-            &mut mender.has_suspects,
+            &mut local_repair.has_suspects,
             streams.parts().any(|part| part.is_suspect()),
         );
-        if mender.has_suspects && !had_suspects && !self.verifier.is_running() {
-            self.verifier.check_all();
+        if local_repair.has_suspects && !had_suspects && !self.scrubber.is_running() {
+            self.scrubber.check_all();
         }
-        if !mender.is_running() {
+        if !local_repair.is_running() {
             self.start_repair_step(streams, now);
         }
     }
 
     /// Starts a job for the first damaged stream that is not backing off.
     fn start_repair_step(&mut self, streams: &StreamMap, now: Time) {
-        let mender = &mut self.mender;
-        mender.is_last_resort = self.is_loss_confirmed;
-        let mut setbacks = std::mem::take(&mut mender.setbacks);
-        setbacks.retain(|name, setback| {
+        let local_repair = &mut self.local_repair;
+        local_repair.is_last_resort = self.is_loss_confirmed;
+        let mut backoffs = std::mem::take(&mut local_repair.backoffs);
+        backoffs.retain(|name, backoff| {
             streams
                 .get(name)
-                .is_some_and(|stream| mender.situation(stream) == setback.situation)
+                .is_some_and(|stream| local_repair.situation(stream) == backoff.situation)
         });
-        mender.setbacks = setbacks;
-        mender.has_unexamined_files = streams.iter().any(|(name, stream)| {
-            stream.has_unconfirmed_damage() && !mender.setbacks.contains_key(name)
+        local_repair.backoffs = backoffs;
+        local_repair.has_unexamined_files = streams.iter().any(|(name, stream)| {
+            stream.has_unconfirmed_damage() && !local_repair.backoffs.contains_key(name)
         });
         let is_due = |name: &StreamName| {
-            mender
-                .setbacks
+            local_repair
+                .backoffs
                 .get(name)
-                .is_none_or(|setback| now.since(setback.at) >= setback.pause)
+                .is_none_or(|backoff| now.since(backoff.at) >= backoff.pause)
         };
         let Some((name, stream)) = streams
             .iter()
@@ -178,35 +182,37 @@ impl FileJobs {
             return;
         };
         let clone = stream.clone();
-        let situation = mender.situation(stream);
-        mender.running = Some(RunningStep {
+        let situation = local_repair.situation(stream);
+        local_repair.running = Some(RunningStep {
             stream: name.clone(),
             situation,
             outcome: start_job(&self.files, move |files| {
-                clone.mend(situation.evidence, files)
+                clone.repair_locally(situation.evidence, files)
             }),
         });
     }
 
     fn finish_repair_step(&mut self, streams: &mut StreamMap, now: Time) {
-        let mender = &mut self.mender;
+        let local_repair = &mut self.local_repair;
         let Some(RunningStep {
             stream: name,
             situation,
             outcome,
-        }) = mender.running.take_if(|step| step.outcome.get().is_some())
+        }) = local_repair
+            .running
+            .take_if(|step| step.outcome.get().is_some())
         else {
             return;
         };
         let Some(stream) = streams.get_mut(&name) else {
             return;
         };
-        let former = mender.setbacks.remove(&name);
-        if matches!(outcome.wait(), Ok(Mending::Records { .. })) {
+        let former = local_repair.backoffs.remove(&name);
+        if matches!(outcome.wait(), Ok(RepairStep::Records { .. })) {
             // No voter was asked for these records yet.
             self.is_loss_confirmed = false;
         }
-        let obstacle = match mender.apply(stream, outcome.wait()) {
+        let block_reason = match local_repair.apply(stream, outcome.wait()) {
             RepairOutcome::Progress => {
                 self.is_outdated = true;
                 return;
@@ -221,28 +227,30 @@ impl FileJobs {
             MAX_PAUSE
         };
         let pause = former.map_or(MIN_PAUSE, |former| (former.pause * 2).min(max_pause));
-        mender.setbacks.insert(
+        local_repair.backoffs.insert(
             name,
-            Setback {
+            Backoff {
                 at: now,
                 pause,
                 situation,
-                obstacle,
+                block_reason,
             },
         );
     }
 
-    /// Mends a clone that continues without the other voters, and takes the records that it misses
-    /// as lost. It waits for the disk. Returns whether something has changed.
-    pub(crate) fn mend_alone(&mut self, streams: &mut StreamMap, rules: Rules) -> bool {
+    /// Repairs a clone that continues without the other voters, and takes the records that it
+    /// misses as lost. It waits for the disk. Returns whether something has changed.
+    pub(crate) fn repair_alone(&mut self, streams: &mut StreamMap, rules: Rules) -> bool {
         self.suspect_damaged_files(streams);
-        self.mender.may_miss_records |= rules >= Rules::Paced;
+        self.local_repair.may_miss_records |= rules >= Rules::Records3;
         let mut has_changed = false;
         for name in streams.names() {
             let stream = &mut streams[&name];
             loop {
-                let step = stream.clone().mend(Evidence::Plausible, &*self.files);
-                if self.mender.apply(stream, &step) != RepairOutcome::Progress {
+                let step = stream
+                    .clone()
+                    .repair_locally(Evidence::Plausible, &*self.files);
+                if self.local_repair.apply(stream, &step) != RepairOutcome::Progress {
                     // The mark would also hide the records that return, so it comes last.
                     if stream
                         .records

@@ -1,5 +1,5 @@
-//! Chooses the files that are written again: to have fewer, to free room, to erase removed records,
-//! or to get the latest layout.
+//! Chooses the files that are written again: to have fewer, to free space, to erase removed
+//! records, or to get the latest layout.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -33,9 +33,9 @@ struct Choice {
 }
 
 impl Choice {
-    fn new(((name, place), map): ((&StreamName, usize), &dyn AnyMap), inputs: &[Part]) -> Self {
+    fn new(((name, slot), map): ((&StreamName, usize), &dyn AnyMap), inputs: &[Part]) -> Self {
         Choice {
-            map: (name.clone(), place),
+            map: (name.clone(), slot),
             has_filters: map.has_filters(),
             inputs: inputs.to_vec(),
         }
@@ -89,7 +89,7 @@ impl FileJobs {
                 choice.inputs.iter().any(is_unconverted) && !streams.parts().any(is_unconverted);
         }
         self.merges.next_conversion = now + CONVERSION_PAUSE;
-        // A file that cannot be read is mended, and has a problem of its own.
+        // A file that cannot be read is repaired, and has a problem of its own.
         let error = outcome
             .wait()
             .as_ref()
@@ -133,11 +133,11 @@ impl FileJobs {
     }
 
     fn merge_for_removed(&self, streams: &StreamMap) -> Option<Choice> {
-        let room = self.files.room_with_reserve();
+        let free_space = self.files.room_with_reserve();
         let mut parts = streams
             .maps()
             .flat_map(|map| map.1.parts().iter().map(move |part| (map, part)))
-            .filter(|(_, part)| !part.is_suspect() && part.bytes() < room);
+            .filter(|(_, part)| !part.is_suspect() && part.bytes() < free_space);
         let (map, part) = if !self.merges.to_erase.is_empty() {
             parts
                 .find(|(_, part)| part.has_removed() && self.merges.to_erase.contains(&part.id()))?
@@ -153,7 +153,7 @@ impl FileJobs {
         if now < self.merges.next_conversion {
             return None;
         }
-        // A conversion can wait, so it must not take the room of new records.
+        // A conversion can wait, so it must not take the space of new records.
         let fits = |part: &Part| self.files.room() / 4 > part.bytes() as i64;
         streams.maps().find_map(|map| {
             let part = map
@@ -167,7 +167,7 @@ impl FileJobs {
 
     /// Has the files erased that may have purged values. After that, the snapshot and the log must
     /// follow.
-    pub(super) fn tend_purges(&mut self, streams: &mut StreamMap) {
+    pub(super) fn poll_purges(&mut self, streams: &mut StreamMap) {
         let merges = &mut self.merges;
         if !merges.to_erase.is_empty() {
             merges.to_erase = streams

@@ -1,5 +1,5 @@
-//! Decides when a region writes, merges, verifies and mends its files. One job of each kind runs at
-//! a time.
+//! Decides when a region writes, merges, scrubs and repairs its files. One job of each kind runs
+//! at a time.
 
 mod local_repair;
 mod merges;
@@ -18,7 +18,7 @@ use crate::storage::{FileError, Files, Layout, Part};
 use crate::stream::Stream;
 use crate::stream::map::{MapName, StreamMap};
 
-pub(crate) use self::local_repair::Obstacle;
+pub(crate) use self::local_repair::BlockReason;
 pub use self::scrub::Verifier;
 
 /// The time after a failed job in which no other one of its kind starts.
@@ -60,9 +60,9 @@ impl Failure {
 #[derive(Clone)]
 pub(crate) struct FileJobs {
     pub(crate) files: Arc<dyn Files>,
-    /// The least room on the disks of the other voters that the leader needs for a majority, in
-    /// bytes.
-    pub(crate) room_of_others: i64,
+    /// The least free space on the disks of the other voters that the leader needs for a majority,
+    /// in bytes.
+    pub(crate) free_space_of_others: i64,
     /// The layout of new files.
     pub(crate) layout: Layout,
     confirmation: Option<Outcome<()>>,
@@ -72,8 +72,8 @@ pub(crate) struct FileJobs {
     flush_failure: Failure,
     is_out_of_memory: bool,
     merges: merges::Merges,
-    pub(crate) verifier: Verifier,
-    pub(crate) mender: local_repair::Mender,
+    pub(crate) scrubber: Verifier,
+    pub(crate) local_repair: local_repair::LocalRepair,
     /// See [`RegionState::take_outdated`](crate::RegionState::take_outdated).
     pub(crate) is_outdated: bool,
     /// Whether every voter has answered about the lost records. Only the leader knows.
@@ -92,7 +92,7 @@ impl FileJobs {
     pub(crate) fn new(files: &Arc<dyn Files>) -> Self {
         FileJobs {
             files: Arc::clone(files),
-            room_of_others: i64::MAX,
+            free_space_of_others: i64::MAX,
             layout: Layout::Plain,
             confirmation: None,
             limiting_voters: BTreeSet::new(),
@@ -100,22 +100,22 @@ impl FileJobs {
             flush_failure: Failure::default(),
             is_out_of_memory: false,
             merges: merges::Merges::default(),
-            verifier: Verifier::default(),
-            mender: local_repair::Mender::default(),
+            scrubber: Verifier::default(),
+            local_repair: local_repair::LocalRepair::default(),
             is_outdated: false,
             is_loss_confirmed: false,
             is_fault_lasting: false,
         }
     }
 
-    /// The room that this node and a majority of the voters have.
-    pub(crate) fn room(&self) -> i64 {
-        self.files.room().min(self.room_of_others)
+    /// The free space that this node and a majority of the voters have.
+    pub(crate) fn free_space(&self) -> i64 {
+        self.files.room().min(self.free_space_of_others)
     }
 
     /// Whether no job runs whose result changes a map.
     pub(crate) fn is_idle(&self) -> bool {
-        self.flush.is_none() && !self.merges.is_running() && !self.mender.is_running()
+        self.flush.is_none() && !self.merges.is_running() && !self.local_repair.is_running()
     }
 
     /// Why the last job has failed. It is repeated.
@@ -138,41 +138,42 @@ impl FileJobs {
     /// Whether the missing records of a stream may return by themselves. A loss changes the results
     /// of commands, so it must wait for that.
     pub(crate) fn awaits_disk(&self, stream: &Stream) -> bool {
-        let is_being_examined = self.mender.has_unexamined_files && stream.has_unconfirmed_damage();
+        let is_being_examined =
+            self.local_repair.has_unexamined_files && stream.has_unconfirmed_damage();
         is_being_examined || (stream.records.missing.may_return() && !self.is_fault_lasting)
     }
 
     /// Lets the jobs replace damaged files of records in a region with these rules.
     pub(crate) fn allow_repairs(&mut self, rules: Rules) {
         // The format that lists missing records builds on that of the sessions.
-        self.mender.may_miss_records = rules >= Rules::Sessions;
+        self.local_repair.may_miss_records = rules >= Rules::Sessions;
     }
 
     /// Takes the results of finished jobs, and starts new ones. Returns whether entries have moved
     /// to files.
-    pub(crate) fn tend(&mut self, streams: &mut StreamMap, now: Time) -> bool {
+    pub(crate) fn poll(&mut self, streams: &mut StreamMap, now: Time) -> bool {
         let has_flushed = self.finish_flush(streams, now);
         self.finish_merge(streams, now);
-        self.tend_verification(streams, now);
-        self.tend_damage(streams, now);
-        self.tend_purges(streams);
+        self.poll_scrub(streams, now);
+        self.poll_local_repair(streams, now);
+        self.poll_purges(streams);
         self.start_flush(streams, now);
         self.start_merge(streams, now);
-        self.tend_confirmation(streams);
+        self.poll_confirmation(streams);
         has_flushed
     }
 
-    /// Like [`FileJobs::tend`], for a region that catches up. Its former files stay until the end,
+    /// Like [`FileJobs::poll`], for a region that catches up. Its former files stay until the end,
     /// so it writes none of records again.
-    pub(crate) fn tend_unfinished(&mut self, streams: &mut StreamMap, now: Time) {
+    pub(crate) fn poll_during_catch_up(&mut self, streams: &mut StreamMap, now: Time) {
         self.layout = streams
             .values()
             .map(Stream::layout)
             .fold(self.layout, Layout::max);
         self.finish_flush(streams, now);
         self.finish_merge(streams, now);
-        self.tend_verification(streams, now);
-        self.tend_damage(streams, now);
+        self.poll_scrub(streams, now);
+        self.poll_local_repair(streams, now);
         self.start_flush(streams, now);
         self.start_index_merge(streams, now);
     }
@@ -186,9 +187,9 @@ impl FileJobs {
         let result = outcome.wait().as_ref();
         // This clone becomes the last owner of the written entries.
         let former = streams.clone();
-        for (place, name) in names.iter().enumerate() {
+        for (slot, name) in names.iter().enumerate() {
             if let Some(map) = streams.map_mut(name) {
-                map.finish_flush(result.ok().map(|parts| &parts[place]));
+                map.finish_flush(result.ok().map(|parts| &parts[slot]));
             }
         }
         self.files.drop_later(Box::new(former));
@@ -210,7 +211,7 @@ impl FileJobs {
         }
         let mut largest_last: Vec<(u64, MapName)> = streams
             .maps()
-            .map(|((name, place), map)| (map.memory(), (name.clone(), place)))
+            .map(|((name, slot), map)| (map.memory(), (name.clone(), slot)))
             .collect();
         largest_last.sort_unstable();
         let mut names = Vec::new();

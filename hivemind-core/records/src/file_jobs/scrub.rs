@@ -19,10 +19,11 @@ const FULL_CHECK_PAUSE: Duration = Duration::from_secs(60);
 /// Verifies a set of files in turns. It takes the one that has waited longest, so it resumes after
 /// a restart. What it finds is in [`Files::damaged`].
 #[derive(Clone, Default)]
+#[doc(alias = "scrub")]
 pub struct Verifier {
     running: Option<Outcome<()>>,
     /// When it last began a file in its turn.
-    last_turn: Option<Time>,
+    last_scrub: Option<Time>,
     /// When it looks at the files again.
     next_look: Option<Time>,
     wants_full_check: bool,
@@ -40,6 +41,7 @@ impl Verifier {
 
     /// Starts a job if one is due. Call it several times per second. Returns the file whose turn
     /// has come.
+    #[doc(alias = "poll")]
     pub fn tend(
         &mut self,
         files: &Arc<dyn Files>,
@@ -72,7 +74,7 @@ impl Verifier {
         let damaged = files.damaged();
         let all = all();
         if self
-            .last_turn
+            .last_scrub
             .is_some_and(|last| now.since(last) * (all.len() as u32) < INTERVAL)
         {
             return None;
@@ -80,7 +82,7 @@ impl Verifier {
         let next = all
             .into_iter()
             .min_by_key(|file| (damaged.contains(&file.id()), file.verified_at()))?;
-        self.last_turn = Some(now);
+        self.last_scrub = Some(now);
         self.start(files, vec![Arc::clone(&next)]);
         Some(next.id())
     }
@@ -101,7 +103,7 @@ impl Verifier {
 
 impl FileJobs {
     /// Confirms the plain files after a start, so that few reads must wait for that.
-    pub(super) fn tend_confirmation(&mut self, streams: &StreamMap) {
+    pub(super) fn poll_confirmation(&mut self, streams: &StreamMap) {
         if self
             .confirmation
             .as_ref()
@@ -119,10 +121,10 @@ impl FileJobs {
         self.confirmation = next.map(|part| start_job(&self.files, move |_| part.confirm()));
     }
 
-    pub(super) fn tend_verification(&mut self, streams: &StreamMap, now: Time) {
+    pub(super) fn poll_scrub(&mut self, streams: &StreamMap, now: Time) {
         // A file that still has removed records at its turn is written again. This limits how long
         // they stay on the disk.
-        if let Some(id) = self.verifier.tend(
+        if let Some(id) = self.scrubber.tend(
             &self.files,
             || streams.parts().filter_map(Part::handle).cloned().collect(),
             now,

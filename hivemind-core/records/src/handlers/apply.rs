@@ -232,7 +232,7 @@ impl Applier<'_> {
                 ));
             }
             Operation::WriteQueuedPiece { batch, piece } => {
-                let arrived = queued_writes::apply_piece(self.data, *batch, piece, now)?;
+                let arrived = queued_writes::apply_chunk(self.data, *batch, piece, now)?;
                 return Ok(wire::encode_result(Ok(Reply::to::<WriteQueuedPiece>(
                     &arrived,
                 ))));
@@ -386,7 +386,7 @@ impl Applier<'_> {
         let limits = DeliveryLimits {
             records: max,
             bytes,
-            room: self.data.streams.consumer_room(),
+            capacity: self.data.streams.consumer_capacity(),
         };
         let timeout_ms = self
             .data
@@ -488,8 +488,8 @@ impl Applier<'_> {
 
     /// `before` is the time of the last command.
     fn note_clock_jump(&mut self, before: Timestamp, from: Timestamp, now: Timestamp) {
-        // Only the snapshots of these rules have room for jumps.
-        if self.data.streams.rules() >= Rules::Paced {
+        // Only the snapshots of these rules have space for jumps.
+        if self.data.streams.rules() >= Rules::Records3 {
             // A new leader may not have applied all earlier commands when it measured the jump.
             let jumps = self.data.streams.clock_jumps().with(from.max(before), now);
             self.data.streams.set_clock_jumps(jumps);

@@ -1,9 +1,9 @@
-//! Shares the room of a region among its streams, so that none can stop the others.
+//! Shares the capacity of a region among its streams, so that none can stop the others.
 //!
-//! A region with files is full when its leader has no room, or no majority of its voters. A full
+//! A region with files is full when its leader has no space, or no majority of its voters. A full
 //! region has a reserve of half its limit, but at most 128 MiB. A stream may grow while it is
 //! smaller than what is left of the reserve. So large streams stop first, and each one that stops
-//! leaves as much room as it has taken. The history of tables gives way to new records, except for
+//! leaves as much space as it has taken. The history of tables gives way to new records, except for
 //! an eighth of the limit, which watchers need.
 //!
 //! The limit is never below 256 MiB, which a small disk may not have. So the leader also compares
@@ -21,7 +21,7 @@ use crate::stream::Stream;
 
 /// The maximum number of streams that a problem names.
 const MAX_REPORTED_STREAMS: usize = 4;
-/// Followers that are short of room can still store a stream of this size in the space that they
+/// Followers that are short of space can still store a stream of this size in the space that they
 /// keep free. In bytes.
 const SMALL_STREAM_BYTES: u64 = 4 << 20;
 /// The limit of a region that is only in memory, unless the settings have one. A region with files
@@ -30,7 +30,7 @@ pub const MEMORY_LIMIT: u64 = 256 << 20;
 
 /// Compares the sizes of the streams with the settings and the disks.
 #[derive(Clone, Copy)]
-pub(crate) struct Room<'a> {
+pub(crate) struct Capacity<'a> {
     streams: &'a Streams,
     /// `None` if the region is only in memory.
     disk: Option<&'a FileJobs>,
@@ -38,14 +38,14 @@ pub(crate) struct Room<'a> {
     configured: u64,
 }
 
-impl<'a> Room<'a> {
+impl<'a> Capacity<'a> {
     pub(crate) fn new(streams: &'a Streams, jobs: Option<&'a FileJobs>, configured: u64) -> Self {
         let disk = if streams.rules() >= Rules::Versions {
             jobs
         } else {
             None
         };
-        Room {
+        Capacity {
             streams,
             disk,
             configured,
@@ -58,7 +58,9 @@ impl<'a> Room<'a> {
             return self.configured;
         }
         let on_disk = self.disk.map_or(0, |disk| {
-            self.streams.bytes().saturating_add_signed(disk.room())
+            self.streams
+                .bytes()
+                .saturating_add_signed(disk.free_space())
         });
         on_disk.max(MEMORY_LIMIT)
     }
@@ -81,7 +83,7 @@ impl<'a> Room<'a> {
         Some((max_bytes.min(MEMORY_LIMIT) / 2).saturating_sub(excess))
     }
 
-    /// Checks that the region has room for records of this stream, or for something else.
+    /// Checks that the region has space for records of this stream, or for something else.
     pub(crate) fn check(&self, stream: Option<&StreamName>) -> Result<(), GroupOutcome> {
         let limit = self.limit();
         let stream = stream.and_then(|name| self.streams.get(name));
@@ -103,12 +105,13 @@ impl<'a> Room<'a> {
     /// Whether the disk of this node, or those of a majority, are too full for more of a stream.
     fn exceeds_disk(&self, stream: &Stream) -> bool {
         let Some(disk) = self.disk else { return false };
-        // Its records also take room in the Raft log, so they count twice.
+        // Its records also take space in the Raft log, so they count twice.
         let exceeds = |left: u64| left < DISK_RESERVE && stream.live_bytes() > left / 2;
         let others_count =
-            disk.room_of_others != i64::MIN && stream.live_bytes() > SMALL_STREAM_BYTES;
+            disk.free_space_of_others != i64::MIN && stream.live_bytes() > SMALL_STREAM_BYTES;
         exceeds(disk.files.room_with_reserve())
-            || (others_count && exceeds(DISK_RESERVE.saturating_add_signed(disk.room_of_others)))
+            || (others_count
+                && exceeds(DISK_RESERVE.saturating_add_signed(disk.free_space_of_others)))
     }
 
     /// Names the disks that limit the region, for a problem.
@@ -185,7 +188,7 @@ impl<'a> Room<'a> {
         if self
             .streams
             .get(&blobs::TABLE)
-            .is_some_and(|pieces| pieces.bytes() > self.streams.bytes() / 10)
+            .is_some_and(|chunks| chunks.bytes() > self.streams.bytes() / 10)
         {
             problem.push_str(". The files and the kept output of runs also take room, as .pieces");
         }
@@ -200,7 +203,7 @@ impl<'a> Room<'a> {
         // The free space changes all the time, and the text of a problem must not.
         let disks = self.limiting_disks();
         let (capacity, limit, first_advice) =
-            match is_set || self.disk.is_none_or(|disk| disk.room() == i64::MIN) {
+            match is_set || self.disk.is_none_or(|disk| disk.free_space() == i64::MIN) {
                 true => (format!("its {limit}"), format!("its limit of {limit}"), ""),
                 false => (
                     format!("the room on {disks}"),

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use hivemind_types::time::Timestamp;
 use hivemind_types::wire::feature;
 
-use super::capacity::Room;
+use super::capacity::Capacity;
 use crate::request::access::AccessRules;
 use crate::request::{Operation, Rules, wire};
 use crate::state::data::RegionData;
@@ -42,10 +42,10 @@ pub(crate) fn due_command(data: &RegionData, time: Timestamp) -> Option<Vec<u8>>
     is_due.then(|| wire::encode_operation(&Operation::Expire {}))
 }
 
-/// Begins the rules of an enabled feature, or frees room.
-pub(crate) fn upkeep_command(
+/// Begins the rules of an enabled feature, or frees space.
+pub(crate) fn next_command(
     rules: Rules,
-    room: &Room<'_>,
+    capacity: &Capacity<'_>,
     has_feature: &dyn Fn(&str) -> bool,
 ) -> Option<Vec<u8>> {
     let command = match rules {
@@ -56,9 +56,9 @@ pub(crate) fn upkeep_command(
             rules: Rules::Sessions,
         }),
         Rules::Sessions if has_feature(feature::RECORDS_3) => Some(Operation::BeginRules {
-            rules: Rules::Paced,
+            rules: Rules::Records3,
         }),
-        _ => room
+        _ => capacity
             .excess_history()
             .map(|bytes| Operation::TrimHistory { bytes }),
     };

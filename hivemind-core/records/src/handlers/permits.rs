@@ -1,5 +1,5 @@
-//! Finds what the waiters of a line can get now. An *opening* is enough for one of them: a record,
-//! or a free lock.
+//! Finds what the waiters of a wait queue can get now. A *permit* is enough for one of them: a
+//! record, or a free lock.
 
 use hivemind_types::time::Timestamp;
 use hivemind_types::wire::grants::Right;
@@ -31,8 +31,8 @@ pub(crate) fn check_rights(
     Ok(())
 }
 
-/// The first openings, at most `max`, which is not 0. Each has a number that stays the same until
-/// the opening is taken.
+/// The first permits, at most `max`, which is not 0. Each has a number that stays the same until
+/// the permit is taken.
 pub(crate) fn find(
     data: &RegionData,
     wanted: &Wanted,
@@ -40,10 +40,10 @@ pub(crate) fn find(
     now: Timestamp,
 ) -> Result<Vec<Revision>, Fault> {
     match wanted {
-        Wanted::Records { stream, consumer } => data.streams.find(stream)?.consumer_openings(
+        Wanted::Records { stream, consumer } => data.streams.find(stream)?.consumer_permits(
             consumer,
             max,
-            data.streams.consumer_room(),
+            data.streams.consumer_capacity(),
         ),
         Wanted::Key { table, key } => {
             let is_taken = match data.streams.get(table) {
@@ -61,8 +61,8 @@ pub(crate) fn find(
             let is_held = table
                 .indexed(key)?
                 .is_some_and(|found| found.attributes.holder.is_some());
-            // The end of a delay changes nothing. The line notices it with the next query of a
-            // waiter.
+            // The end of a delay changes nothing. The wait queue notices it with the next query of
+            // a waiter.
             Ok(if is_held || table.is_delayed(key, now) {
                 Vec::new()
             } else {
@@ -72,7 +72,7 @@ pub(crate) fn find(
     }
 }
 
-/// What must change before there are other openings.
+/// What must change before there are other permits.
 pub(crate) fn topics(data: &RegionData, wanted: &Wanted) -> Vec<RegionTopic> {
     match wanted.clone() {
         Wanted::Records { stream, consumer } => topics_of(

@@ -7,8 +7,8 @@ use hivemind_types::internal::Symptom;
 use hivemind_types::problem::ProblemKind;
 use hivemind_types::time::Timestamp;
 
-use super::capacity::Room;
-use crate::file_jobs::{FileJobs, Obstacle};
+use super::capacity::Capacity;
+use crate::file_jobs::{BlockReason, FileJobs};
 use crate::model::{Record, RevisionSetExt as _, StreamName};
 use crate::request::reply_parts::Loss;
 use crate::state::data::RegionData;
@@ -43,7 +43,7 @@ impl Damage {
             .iter()
             .find(|(_, stream)| is_in_repair(stream))
             .map(|(name, _)| {
-                let next = advice(jobs.and_then(|jobs| jobs.mender.obstacle(name)));
+                let next = advice(jobs.and_then(|jobs| jobs.local_repair.block_reason(name)));
                 format!("a file of the stream {name} in the region {region} is damaged, missing or unreadable on this host; {next}")
             });
         Some(Damage {
@@ -64,25 +64,26 @@ fn is_in_repair(stream: &Stream) -> bool {
         || (missing.count > 0 && !missing.revisions.is_subset(&stream.records.lost))
 }
 
-fn advice(obstacle: Option<&Obstacle>) -> String {
-    match obstacle {
+fn advice(block_reason: Option<&BlockReason>) -> String {
+    match block_reason {
         None => "the host repairs that by itself, from any voter that has the records. Check its disk".to_owned(),
-        Some(Obstacle::Disk(error)) => {
+        Some(BlockReason::Disk(error)) => {
             format!("its repair waits, because {error}. Check the disk and its free space")
         }
-        Some(Obstacle::NeedsFeature) => {
+        Some(BlockReason::NeedsFeature) => {
             "its repair needs the features sessions and records-3: `hivemind features list` shows what they wait for".to_owned()
         }
-        Some(Obstacle::NotDerivable) => {
+        Some(BlockReason::NotDerivable) => {
             "an index is damaged too, so the host needs a voter with an intact copy. If there is none, see `hivemind restore --help`".to_owned()
         }
     }
 }
 
 /// The lasting problems of the region `name`.
-pub(crate) fn list(data: &RegionData, room: &Room<'_>, name: &str) -> Vec<Symptom> {
+pub(crate) fn list(data: &RegionData, capacity: &Capacity<'_>, name: &str) -> Vec<Symptom> {
     let mut problems = Vec::from_iter(
-        room.problem(name)
+        capacity
+            .problem(name)
             .map(|message| Symptom::new(ProblemKind::Region, "full", message)),
     );
     problems.extend(loss_problems(&data.streams, name));

@@ -400,8 +400,8 @@ impl<'a> Reader<'a> {
                 consumer,
                 scan,
             } => return self.consumer_readiness(stream, consumer, scan, may_wait),
-            // The lines of a replica take these before they get here. The data alone cannot answer
-            // them.
+            // The wait queues of a replica take these before they get here. The data alone cannot
+            // answer them.
             Query::AwaitTurn { .. } | Query::LeaveLine { .. } => return Ok(None),
             Query::IsFetchUseful {
                 stream,
@@ -578,7 +578,7 @@ impl<'a> Reader<'a> {
     ) -> Result<Option<Reply>, Fault> {
         let stream = self.streams.find(stream)?;
         let has_records =
-            stream.consumer_has_records(consumer, scan, self.streams.consumer_room())?;
+            stream.consumer_has_records(consumer, scan, self.streams.consumer_capacity())?;
         let had_gap = stream.consumer(consumer)?.had_gap();
         let next = if has_records {
             stream.consumer_next_record(consumer, scan)?
@@ -606,12 +606,12 @@ impl<'a> Reader<'a> {
             step.request().check_sender(self.access)?;
         }
         let is_repeated = step.is_some_and(|step| self.data.receipts.result_of(step).is_some());
-        let room = self.streams.consumer_room();
+        let capacity = self.streams.consumer_capacity();
         let is_useful = is_repeated
             || self.streams.find(stream)?.consumer_has_records(
                 consumer,
                 &mut ConsumerScan::default(),
-                room,
+                capacity,
             )?;
         Ok(is_useful)
     }
@@ -663,7 +663,7 @@ impl<'a> Reader<'a> {
     }
 
     /// Replaces the reply to a wait if it has too many changes of a table for the link of a ship.
-    /// The copy aboard then fetches them in pieces, and any other reader asks again.
+    /// The copy aboard then fetches them in chunks, and any other reader asks again.
     pub(crate) fn deferral_of(&self, query: &Query, reply: &Reply) -> Option<Reply> {
         let (
             Query::Records {
@@ -680,7 +680,7 @@ impl<'a> Reader<'a> {
         };
         if page.bytes() <= Piece::DEFAULT_BYTES
             || !self.streams.get(stream)?.config.is_table
-            || !self.access.takes_pieces()
+            || !self.access.takes_chunks()
         {
             return None;
         }

@@ -14,10 +14,10 @@ use crate::state::data::RegionData;
 use crate::storage::ReadError;
 use crate::stream::map::StreamMap;
 
-/// The pieces of an event wait this long for the rest. A ship can be away for weeks.
-const PIECES_LIFETIME_MS: u64 = 30 * 24 * 3_600_000;
+/// The chunks of an event wait this long for the rest. A ship can be away for weeks.
+const CHUNKS_TTL_MS: u64 = 30 * 24 * 3_600_000;
 
-/// A host sends its events in order, so this folder has at most one parcel.
+/// A host sends its events in order, so this folder has at most one blob.
 fn folder_of(host: &NodeName) -> String {
     format!("queue/{host}")
 }
@@ -66,7 +66,7 @@ impl QueuedBatch {
         Ok(())
     }
 
-    /// The plain write that needs the same rights and room.
+    /// The plain write that needs the same rights and capacity.
     pub(crate) fn to_write(&self) -> Operation {
         let records = self.events.iter().map(QueuedEvent::to_record).collect();
         Operation::Write {
@@ -119,9 +119,9 @@ pub(crate) fn apply(
     Ok(u32::try_from(data.queues.written_from(&host, first)).unwrap_or(u32::MAX))
 }
 
-/// Keeps a piece of the only event of a batch. The last piece writes the event. Returns how many of
+/// Keeps a chunk of the only event of a batch. The last chunk writes the event. Returns how many of
 /// its bytes the region has.
-pub(crate) fn apply_piece(
+pub(crate) fn apply_chunk(
     data: &mut RegionData,
     mut batch: QueuedBatch,
     piece: Piece,
@@ -144,7 +144,7 @@ pub(crate) fn apply_piece(
         blobs::remove(&mut data.streams, &folder, now)?;
     }
     if piece.end() < piece.size {
-        return blobs::add(&mut data.streams, &name, piece, PIECES_LIFETIME_MS, now);
+        return blobs::add(&mut data.streams, &name, piece, CHUNKS_TTL_MS, now);
     }
     match blobs::read(&data.streams, &name, 0, arrived) {
         Ok(start) if start.len() as u64 == arrived => {

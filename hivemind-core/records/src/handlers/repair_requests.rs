@@ -1,4 +1,4 @@
-//! The questions that voters ask each other during a [repair](crate::repair), and their answers.
+//! The requests that voters send each other during a [repair](crate::repair), and their answers.
 
 use serde::{Deserialize, Serialize};
 
@@ -14,6 +14,7 @@ pub(crate) const MAX_PAGE_BYTES: u64 = 1 << 20;
 
 /// What one voter asks another.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[doc(alias = "request")]
 pub struct Question(pub(crate) Asked);
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -99,7 +100,7 @@ pub(crate) fn answer_voter(
         Asked::Digest => return Ok(Answer::NOTHING),
         Asked::Condition { is_damage_new } => {
             if *is_damage_new && let Some(jobs) = jobs {
-                jobs.verifier.check_all();
+                jobs.scrubber.check_all();
             }
             return Ok(Answer(Answered::Condition {
                 is_whole: !streams.is_damaged(),

@@ -1,10 +1,10 @@
 //! What a region keeps for runs besides their states, and the rights on it.
 //!
-//! | parcel | written by | read by | ends |
+//! | blob | written by | read by | ends |
 //! |---|---|---|---|
 //! | `file/UPLOAD` | senders of runs | these, and the open targets of its run | with its run, or soon after an upload without one |
 //! | `received/RUN/HOST`: how much of the file a target has | that target | all that may see runs | with its run |
-//! | `output/RUN/HOST`: an encoded [`OutputChunk`] | that target | senders of runs | after 30 days, or when its run makes room |
+//! | `output/RUN/HOST`: an encoded [`OutputChunk`] | that target | senders of runs | after 30 days, or when its run makes space |
 
 use bytes::Bytes;
 use hivemind_types::ids::NodeName;
@@ -14,7 +14,7 @@ use hivemind_types::wire::grants::Right;
 use hivemind_types::wire::run::{KEPT_OUTPUT_BYTES, RunFile, RunId};
 use hivemind_types::wire::run_order::{MAX_CHUNK_BYTES, OutputChunk};
 
-use super::capacity::Room;
+use super::capacity::Capacity;
 use crate::model::{Piece, RUNS_STREAM, Run};
 use crate::request::Refusal;
 use crate::request::access::Access;
@@ -26,16 +26,16 @@ use crate::state::data::RegionData;
 const DAY_MS: u64 = 24 * 3_600_000;
 /// An upload ends if it takes this long for [`RENEWAL_BYTES`], or until its run is sent.
 const UPLOAD_LIFETIME_MS: u64 = 600_000;
-/// A renewal visits all pieces, so not every piece causes one.
+/// A renewal visits all chunks, so not every chunk causes one.
 const RENEWAL_BYTES: u64 = 1 << 20;
 /// Longer than any run can be open: its expiry, its timeout and its rollout have up to 30 days
 /// each.
 const RUN_LIFETIME_MS: u64 = 100 * DAY_MS;
 const OUTPUT_LIFETIME_MS: u64 = 30 * DAY_MS;
 /// The maximum size of the kept output of one target, with its two lengths.
-pub(super) const MAX_OUTPUT_PARCEL: u64 = KEPT_OUTPUT_BYTES + 32;
+pub(super) const MAX_OUTPUT_BLOB: u64 = KEPT_OUTPUT_BYTES + 32;
 
-fn file_parcel(upload: u128) -> String {
+fn file_blob(upload: u128) -> String {
     format!("file/{upload:032x}")
 }
 
@@ -43,7 +43,7 @@ fn received_folder(id: RunId) -> String {
     format!("received/{id}")
 }
 
-fn output_parcel(id: RunId, host: &NodeName) -> String {
+fn output_blob(id: RunId, host: &NodeName) -> String {
     format!("output/{id}/{host}")
 }
 
@@ -59,15 +59,15 @@ fn is_claimed(data: &RegionData, upload: u128) -> bool {
         .any(|file| file.upload() == upload)
 }
 
-/// Checks the room for all the rest of a file. So it fails with its first piece, and does not fill
+/// Checks the space for all the rest of a file. So it fails with its first chunk, and does not fill
 /// the region.
-pub(super) fn check_room(
+pub(super) fn check_capacity(
     data: &RegionData,
-    room: &Room<'_>,
+    capacity: &Capacity<'_>,
     piece: &Piece,
 ) -> Result<(), FileRefusal> {
     let needed = data.streams.bytes() + piece.size.saturating_sub(piece.offset);
-    if needed > room.limit() || room.check(Some(&blobs::TABLE)).is_err() {
+    if needed > capacity.limit() || capacity.check(Some(&blobs::TABLE)).is_err() {
         return Err(FileRefusal::NoRoom);
     }
     Ok(())
@@ -80,9 +80,9 @@ pub(super) fn upload(
     piece: Piece,
     now: Timestamp,
 ) -> Result<u64, Fault> {
-    let name = file_parcel(upload);
+    let name = file_blob(upload);
     let before = blobs::length(&data.streams, &name)?;
-    // A late piece must not shorten the lifetime of a run's file.
+    // A late chunk must not shorten the lifetime of a run's file.
     if is_claimed(data, upload) {
         return Ok(before);
     }
@@ -98,7 +98,7 @@ pub(super) fn discard(data: &mut RegionData, upload: u128, now: Timestamp) -> Re
     if is_claimed(data, upload) {
         return Ok(());
     }
-    blobs::remove(&mut data.streams, &file_parcel(upload), now)
+    blobs::remove(&mut data.streams, &file_blob(upload), now)
 }
 
 /// Refuses a new run whose file is not whole.
@@ -106,7 +106,7 @@ pub(super) fn check_file(data: &RegionData, command: &RunCommand) -> Result<(), 
     if let RunCommand::Send { run, .. } = command
         && let Some(file) = &run.request.spec.file
         && data.runs.id_of(run).is_none()
-        && blobs::length(&data.streams, &file_parcel(file.upload()))? != file.bytes()
+        && blobs::length(&data.streams, &file_blob(file.upload()))? != file.bytes()
     {
         return Err(FileRefusal::Incomplete.into());
     }
@@ -125,7 +125,7 @@ pub(super) fn claim_file(data: &mut RegionData, id: RunId, now: Timestamp) -> Re
     };
     blobs::keep(
         &mut data.streams,
-        &file_parcel(file.upload()),
+        &file_blob(file.upload()),
         RUN_LIFETIME_MS,
         now,
     )
@@ -159,7 +159,7 @@ pub(super) fn read_file(
     let file = file_of(run.ok_or(RunError::NoSuchRun(id))?).ok_or(FileRefusal::Gone)?;
     let bytes = blobs::read(
         &data.streams,
-        &file_parcel(file.upload()),
+        &file_blob(file.upload()),
         offset.min(file.bytes()),
         max.max(1),
     )?;
@@ -240,7 +240,7 @@ pub(super) fn received(data: &RegionData, id: RunId) -> Result<Vec<(NodeName, u6
     Ok(received)
 }
 
-/// Returns the length of the parcel.
+/// Returns the length of the blob.
 pub(super) fn keep_output(
     data: &mut RegionData,
     id: RunId,
@@ -248,7 +248,7 @@ pub(super) fn keep_output(
     piece: Piece,
     now: Timestamp,
 ) -> Result<u64, Fault> {
-    // A host needs no grant for this, so only a run can give it room.
+    // A host needs no grant for this, so only a run can give it space.
     if !data
         .runs
         .run(id)
@@ -258,7 +258,7 @@ pub(super) fn keep_output(
     }
     blobs::add(
         &mut data.streams,
-        &output_parcel(id, host),
+        &output_blob(id, host),
         piece,
         OUTPUT_LIFETIME_MS,
         now,
@@ -269,17 +269,12 @@ pub(super) fn remove_output(data: &mut RegionData, id: RunId, now: Timestamp) ->
     blobs::remove(&mut data.streams, &format!("output/{id}"), now)
 }
 
-/// `None` until all pieces have arrived.
+/// `None` until all chunks have arrived.
 pub(super) fn kept_output(
     data: &RegionData,
     id: RunId,
     host: &NodeName,
 ) -> Result<Option<OutputChunk>, Fault> {
-    let content = blobs::read(
-        &data.streams,
-        &output_parcel(id, host),
-        0,
-        MAX_OUTPUT_PARCEL,
-    )?;
+    let content = blobs::read(&data.streams, &output_blob(id, host), 0, MAX_OUTPUT_BLOB)?;
     Ok(codec::decode::<OutputChunk, MAX_CHUNK_BYTES>(&content).ok())
 }

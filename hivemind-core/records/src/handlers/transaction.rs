@@ -62,7 +62,7 @@ struct Draft<'a> {
     table: &'a Stream,
     author: &'a Arc<str>,
     writes: Vec<Write>,
-    /// The place of the last write of each key.
+    /// The index of the last write of each key.
     last_writes: BTreeMap<Subject, usize>,
     /// See [`Attempt::loss`].
     loss: Option<ReadError>,
@@ -89,7 +89,7 @@ fn index_entry((record, attributes): &Write) -> Option<Newest> {
 
 impl Draft<'_> {
     fn written(&self, key: &Subject) -> Option<&Write> {
-        self.last_writes.get(key).map(|place| &self.writes[*place])
+        self.last_writes.get(key).map(|index| &self.writes[*index])
     }
 
     fn get(&self, key: &Subject) -> Result<Option<Newest>, FileError> {
@@ -110,13 +110,13 @@ impl Draft<'_> {
 
     /// The record with a revision, of the table or of this transaction.
     fn entry(&mut self, revision: Revision, has_value: bool) -> Result<Option<Entry>, ReadError> {
-        let Some(place) = revision.0.checked_sub(self.last.0 + 1) else {
+        let Some(index) = revision.0.checked_sub(self.last.0 + 1) else {
             return Ok(self
                 .stored(revision)?
                 .map(|stored| self.table.entry(stored, has_value))
                 .transpose()?);
         };
-        let (record, attributes) = &self.writes[place as usize];
+        let (record, attributes) = &self.writes[index as usize];
         let body = if has_value {
             record.body.clone()
         } else {

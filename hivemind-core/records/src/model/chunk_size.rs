@@ -1,4 +1,4 @@
-//! What is large crosses a link in pieces. Each is confirmed by itself, so a cut of the link wastes
+//! What is large crosses a link in chunks. Each is confirmed by itself, so a cut of the link wastes
 //! only those under way.
 
 use std::time::Duration;
@@ -10,19 +10,19 @@ use hivemind_types::wire::feature::V0_1_3;
 
 use super::limits::MAX_BODY_BYTES;
 
-// A region stores each piece as the body of one record.
+// A region stores each chunk as the body of one record.
 const _: () = assert!(Piece::MAX_BYTES == MAX_BODY_BYTES as u64);
 
-/// The time for which a single piece should occupy its link. With more, it would overflow the queue
+/// The time for which a single chunk should occupy its link. With more, it would overflow the queue
 /// of a router, and a cut would waste more.
-const PIECE_TIME: Duration = Duration::from_millis(1_200);
-/// The same if the next piece is already under way. Then the link does not idle during a
+const CHUNK_TIME: Duration = Duration::from_millis(1_200);
+/// The same if the next chunk is already under way. Then the link does not idle during a
 /// confirmation.
 const OVERLAPPING_TIME: Duration = Duration::from_millis(500);
-/// The same on a link that has confirmed pieces for [`STEADY_AFTER`].
+/// The same on a link that has confirmed chunks for [`STEADY_AFTER`].
 const STEADY_TIME: Duration = Duration::from_secs(3);
 const STEADY_AFTER: Duration = Duration::from_secs(60);
-/// Other traffic delays small pieces just as much. So a piece gets below this size only if it would
+/// Other traffic delays small chunks just as much. So a chunk gets below this size only if it would
 /// take more than [`SLOW_TIME`].
 const SMALL_BYTES: u64 = 8 << 10;
 const SLOW_TIME: Duration = Duration::from_secs(5);
@@ -31,22 +31,22 @@ const MAX_ROUND_TRIP: Duration = Duration::from_secs(4);
 /// One confirmation changes the size by at most this factor.
 const MAX_FACTOR: u64 = 4;
 
-/// Whether a node fetches its copies of a region's tables in pieces, because they cross the link of
+/// Whether a node fetches its copies of a region's tables in chunks, because they cross the link of
 /// its ship.
 pub fn reads_in_pieces(node: NodeId, region: &str, state: &ClusterState) -> bool {
     state.is_aboard(node) && state.has_feature(V0_1_3) && state.local_region(region, node).is_none()
 }
 
 /// Fits the bytes that a transfer has under way to its link. It measures time, so transfers that
-/// share a link get smaller pieces.
+/// share a link get smaller chunks.
 #[derive(Clone, Copy, Debug)]
 pub struct PieceSize {
     bytes: u64,
     /// The time of the quickest confirmation.
     round_trip: Option<Duration>,
-    /// The sum of the times of all pieces since the last failure.
+    /// The sum of the times of all chunks since the last failure.
     working_for: Duration,
-    /// Whether the last piece has failed. Repetitions can pile up while the link is down, so they
+    /// Whether the last chunk has failed. Repetitions can pile up while the link is down, so they
     /// must be cheap.
     has_failed: bool,
 }
@@ -63,7 +63,7 @@ impl Default for PieceSize {
 }
 
 impl PieceSize {
-    /// The maximum size of the next piece, or of all pieces that overlap.
+    /// The maximum size of the next chunk, or of all chunks that overlap.
     pub fn bytes(&self) -> u64 {
         if self.has_failed {
             Piece::MIN_BYTES
@@ -77,28 +77,28 @@ impl PieceSize {
         self.round_trip
     }
 
-    /// A single piece of this size has crossed in this time, including its confirmation.
+    /// A single chunk of this size has crossed in this time, including its confirmation.
     pub fn confirmed(&mut self, bytes: u64, took: Duration) {
-        self.fit(bytes, took, PIECE_TIME, 1);
+        self.fit(bytes, took, CHUNK_TIME, 1);
     }
 
-    /// The same for one of several pieces under way. `bytes` includes those that were ahead of it.
+    /// The same for one of several chunks under way. `bytes` includes those that were ahead of it.
     pub fn confirmed_overlapping(&mut self, bytes: u64, took: Duration) {
         self.fit(bytes, took, OVERLAPPING_TIME, 2);
     }
 
-    fn fit(&mut self, bytes: u64, took: Duration, piece_time: Duration, pieces: u32) {
-        // That piece may have waited for the link to return, so it can only improve a measurement.
+    fn fit(&mut self, bytes: u64, took: Duration, chunk_time: Duration, chunks: u32) {
+        // That chunk may have waited for the link to return, so it can only improve a measurement.
         if std::mem::take(&mut self.has_failed) {
             self.round_trip = self.round_trip.map(|known| known.min(took));
             return;
         }
         let round_trip = self.round_trip.unwrap_or(MAX_ROUND_TRIP).min(took);
         self.round_trip = Some(round_trip);
-        self.working_for += took / pieces;
+        self.working_for += took / chunks;
         let wanted = round_trip
             + if self.working_for < STEADY_AFTER {
-                piece_time
+                chunk_time
             } else {
                 STEADY_TIME
             };
@@ -108,20 +108,20 @@ impl PieceSize {
         let next = if took > wanted {
             scaled(self.bytes, wanted).max(self.bytes / MAX_FACTOR)
         } else {
-            // A short piece says little about a larger one. A large size fades while it is not
+            // A short chunk says little about a larger one. A large size fades while it is not
             // used, because the link may become slower.
             let kept = self.bytes.min(Piece::DEFAULT_BYTES).max(self.bytes / 2);
             scaled(bytes, wanted).min(bytes * MAX_FACTOR).max(kept)
         };
         let least =
-            scaled(bytes, SLOW_TIME).clamp(Piece::MIN_BYTES, SMALL_BYTES * u64::from(pieces));
+            scaled(bytes, SLOW_TIME).clamp(Piece::MIN_BYTES, SMALL_BYTES * u64::from(chunks));
         self.bytes = next.clamp(least, Piece::MAX_BYTES);
     }
 
-    /// A piece got no confirmation. The link may return with another speed.
+    /// A chunk got no confirmation. The link may return with another speed.
     pub fn failed(&mut self) {
         self.bytes = self.bytes.min(Piece::DEFAULT_BYTES);
-        // The contact may have been too short for one piece of this size.
+        // The contact may have been too short for one chunk of this size.
         if !self.has_failed && self.working_for.is_zero() {
             self.bytes = Piece::MIN_BYTES.max(self.bytes / 2);
         }
@@ -134,9 +134,9 @@ impl PieceSize {
 mod tests {
     use super::*;
 
-    /// The size after some pieces on a link with a round trip of 600 ms.
-    fn settled(size: &mut PieceSize, pieces: usize, bytes_per_ms: u64) -> u64 {
-        for _ in 0..pieces {
+    /// The size after some chunks on a link with a round trip of 600 ms.
+    fn settled(size: &mut PieceSize, chunks: usize, bytes_per_ms: u64) -> u64 {
+        for _ in 0..chunks {
             size.confirmed(
                 size.bytes(),
                 Duration::from_millis(600 + size.bytes() / bytes_per_ms),

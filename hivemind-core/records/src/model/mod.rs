@@ -19,7 +19,7 @@ pub use chunk_size::{PieceSize, reads_in_pieces};
 pub use config::{ConsumerConfig, ReaderSecret, StreamConfig};
 pub use delivery::{Delivery, FailedRecord, Settlement};
 pub(crate) use hivemind_types::internal::{
-    EffectHash, PIECES_TABLE, RangeSums, RevisionExt, RevisionSetExt, built_in_name, hash_of,
+    CHUNKS_TABLE, EffectHash, RangeSums, RevisionExt, RevisionSetExt, built_in_name, hash_of,
     hash_of_all,
 };
 pub use hivemind_types::internal::{

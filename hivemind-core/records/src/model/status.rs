@@ -44,7 +44,7 @@ pub struct ConsumerStatus {
 }
 
 /// How far the records of a stream were searched for those of a consumer. A reader returns it with
-/// its next question, so that the same records are not searched again.
+/// its next query, so that the same records are not searched again.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ConsumerScan {
     /// Where the search began, and for what. The scan is worthless if the consumer has another

@@ -16,7 +16,7 @@ pub fn allow_bound_files(region: &mut RegionState) {
 /// needs.
 pub fn request_file_check(region: &mut RegionState) {
     if let Some(jobs) = &mut region.jobs {
-        jobs.verifier.is_requested = true;
+        jobs.scrubber.is_requested = true;
     }
 }
 
@@ -25,7 +25,7 @@ pub fn is_checking_files(region: &RegionState) -> bool {
     region
         .jobs
         .as_ref()
-        .is_some_and(|jobs| jobs.verifier.is_requested || jobs.verifier.is_running())
+        .is_some_and(|jobs| jobs.scrubber.is_requested || jobs.scrubber.is_running())
 }
 
 /// Accepts each block of the present files that has a right CRC-32. This is safe only if the caller

@@ -27,9 +27,11 @@ pub trait FileBacked {
 
     /// Takes the results of finished jobs, and starts new ones. Returns whether entries have moved
     /// from memory to files, so that a manifest is small now.
+    #[doc(alias = "poll")]
     fn tend(&mut self, now: Time) -> bool;
 
     /// Sets the least [`Files::room`] of the other voters that the leader needs for a majority.
+    #[doc(alias = "free_space")]
     fn set_room_of_others(&mut self, bytes: i64);
 
     /// Why the last job has failed. It is repeated.
@@ -83,12 +85,12 @@ impl FileBacked for RegionState {
         let Some(jobs) = &mut self.jobs else {
             return false;
         };
-        jobs.tend(self.data.streams.uncounted_mut(), now)
+        jobs.poll(self.data.streams.uncounted_mut(), now)
     }
 
     fn set_room_of_others(&mut self, bytes: i64) {
         if let Some(jobs) = &mut self.jobs {
-            jobs.room_of_others = bytes;
+            jobs.free_space_of_others = bytes;
         }
     }
 

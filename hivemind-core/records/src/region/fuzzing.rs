@@ -11,7 +11,7 @@ use super::state::RegionState;
 use crate::model::{DEFAULT_TABLE, NewRecord, StreamName, Subject};
 use crate::request::{Operation, wire};
 use crate::state::snapshot;
-use crate::storage::{Evidence, Files as _, Layout, MemoryFiles, Merge, Rescue};
+use crate::storage::{Evidence, FileRepair, Files as _, Layout, MemoryFiles, Merge};
 
 /// The manifest and the files of a small table with a history and lifetimes.
 static SAMPLE: LazyLock<(Vec<u8>, MemoryFiles)> = LazyLock::new(|| {
@@ -71,7 +71,7 @@ fn seal(original: &[u8], file: &mut [u8]) {
 }
 
 /// Changes the manifest or a file of a sample region as the input says. Then it reads, merges and
-/// rescues all files. Returns whether all records could be read.
+/// repairs all files. Returns whether all records could be read.
 ///
 /// # Panics
 /// If the store panics, or does not encode what it has accepted.
@@ -119,11 +119,12 @@ pub fn check_changed_bytes(input: &[u8]) -> bool {
             &files,
         );
         for part in map.parts() {
-            let rescue = Rescue::run(part, map.has_filters(), Evidence::Confirmed, &files, |_| ())
-                .expect("the disk has no limit");
+            let file_repair =
+                FileRepair::run(part, map.has_filters(), Evidence::Confirmed, &files, |_| ())
+                    .expect("the disk has no limit");
             assert_eq!(
-                rescue.gaps.is_empty(),
-                rescue.unreadable.len() == 0,
+                file_repair.gaps.is_empty(),
+                file_repair.unreadable.len() == 0,
                 "each unreadable entry is in a gap"
             );
             let _may_fail = map.has_key(part.key_range().1);

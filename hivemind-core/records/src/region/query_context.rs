@@ -17,6 +17,7 @@ pub const MAX_WAITING: usize = 196_608;
 
 /// The origin of a query.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[doc(alias = "requester")]
 pub enum Asker {
     /// A program on this node.
     Driver(RequestId),
@@ -39,11 +40,11 @@ pub struct Answering<'a, D> {
 impl<D> Answering<'_, D> {
     pub(super) fn access(
         &self,
-        asker: Asker,
+        requester: Asker,
         credential: Option<&PresentedSecret>,
     ) -> Option<Access<'_>> {
         self.rules.access(
-            if let Asker::Node(id) = asker {
+            if let Asker::Node(id) = requester {
                 id.node
             } else {
                 self.node

@@ -11,7 +11,7 @@ use hivemind_types::wire::codec;
 
 pub use super::query_context::{Answering, Asker, AskerAnswer, MAX_WAITING, QUERY_WAIT};
 use super::replicated_data::ReplicatedData;
-use super::wait_queues::{Lines, Origin};
+use super::wait_queues::{Origin, WaitQueues};
 use crate::request::queries::{AwaitTurn, LeaveLine};
 use crate::request::{Query, wire};
 use crate::state::data::RegionData;
@@ -22,7 +22,7 @@ pub const ANSWER_BUDGET: usize = 4 << 20;
 /// The maximum size of an encoded query.
 const MAX_QUERY_BYTES: usize = 64 << 10;
 
-/// `None` if the data does not belong to a region. Only regions have lines.
+/// `None` if the data does not belong to a region. Only regions have wait queues.
 fn in_region<'a, D: ReplicatedData>(from: &Answering<'a, D>) -> Option<Answering<'a, RegionData>> {
     let region = from.data.file_backed()?.region()?;
     Some(Answering {
@@ -34,7 +34,7 @@ fn in_region<'a, D: ReplicatedData>(from: &Answering<'a, D>) -> Option<Answering
 }
 
 struct WaitingQuery<D: ReplicatedData> {
-    asker: Asker,
+    requester: Asker,
     credential: Option<PresentedSecret>,
     query: D::Query,
     deadline: Time,
@@ -46,17 +46,17 @@ impl<D: ReplicatedData> WaitingQuery<D> {
     /// Answers the query with the rights that it has now. `None`: it must wait until the data
     /// changes.
     fn try_answer(&mut self, from: &Answering<'_, D>) -> Option<AskerAnswer> {
-        match from.access(self.asker, self.credential.as_ref()) {
+        match from.access(self.requester, self.credential.as_ref()) {
             Some(access) => {
                 // If this node cannot read the data, another voter may.
                 let answer = from
                     .data
                     .try_answer(&mut self.query, self.deadline > from.now, &access)
                     .transpose()?;
-                Some((self.asker, answer.ok().map(Bytes::from)))
+                Some((self.requester, answer.ok().map(Bytes::from)))
             }
             // The member joined just now. It asks again.
-            None => Some((self.asker, None)),
+            None => Some((self.requester, None)),
         }
     }
 }
@@ -76,7 +76,7 @@ pub struct QueryQueue<D: ReplicatedData> {
     /// The last revision of the data whose changes the queries have seen.
     seen: u64,
     /// The queries that compete, so that a change answers only some of them.
-    lines: Lines,
+    wait_queues: WaitQueues,
 }
 
 impl<D: ReplicatedData> Default for QueryQueue<D> {
@@ -89,7 +89,7 @@ impl<D: ReplicatedData> Default for QueryQueue<D> {
             by_request: BTreeMap::new(),
             awaited: BTreeSet::new(),
             seen: 0,
-            lines: Lines::default(),
+            wait_queues: WaitQueues::default(),
         }
     }
 }
@@ -101,7 +101,7 @@ impl<D: ReplicatedData> QueryQueue<D> {
     /// The data does not know the query.
     pub fn ask_encoded(
         &mut self,
-        (asker, credential): (Asker, Option<PresentedSecret>),
+        (requester, credential): (Asker, Option<PresentedSecret>),
         query: &[u8],
         from: &Answering<'_, D>,
     ) -> Result<Option<AskerAnswer>, &'static str> {
@@ -109,40 +109,47 @@ impl<D: ReplicatedData> QueryQueue<D> {
             && query.len() <= MAX_QUERY_BYTES
             && let Some(from) = in_region(from)
         {
-            return self.ask_lines(Origin { asker, credential }, query, &from);
+            return self.submit_to_wait_queues(
+                Origin {
+                    requester,
+                    credential,
+                },
+                query,
+                &from,
+            );
         }
         let rest = &mut &query[..];
         if query.len() <= MAX_QUERY_BYTES
             && let Ok(query) = codec::take::<D::Query, MAX_QUERY_BYTES>(rest)
             && rest.is_empty()
         {
-            return Ok(self.ask((asker, credential), query, from));
+            return Ok(self.ask((requester, credential), query, from));
         }
-        let Some(access) = from.access(asker, credential.as_ref()) else {
-            return Ok(Some((asker, None)));
+        let Some(access) = from.access(requester, credential.as_ref()) else {
+            return Ok(Some((requester, None)));
         };
         let answer = from
             .data
             .try_answer_later(query, &access)
             .transpose()
             .ok_or("a query that does not decode")?;
-        Ok(Some((asker, answer.ok().map(Bytes::from))))
+        Ok(Some((requester, answer.ok().map(Bytes::from))))
     }
 
-    fn ask_lines(
+    fn submit_to_wait_queues(
         &mut self,
         origin: Origin,
         query: &[u8],
         from: &Answering<'_, RegionData>,
     ) -> Result<Option<AskerAnswer>, &'static str> {
-        let asker = origin.asker;
+        let requester = origin.requester;
         match wire::decode_query(query) {
             Some(Query::AwaitTurn {
                 wanted,
                 waiter,
                 ticket,
                 wait,
-            }) => self.lines.join(
+            }) => self.wait_queues.join(
                 origin,
                 AwaitTurn {
                     wanted,
@@ -153,24 +160,24 @@ impl<D: ReplicatedData> QueryQueue<D> {
                 from,
             ),
             Some(Query::LeaveLine { wanted, waiter }) => {
-                self.lines
+                self.wait_queues
                     .leave(&origin, LeaveLine { wanted, waiter }, from)
             }
             _ => return Err("a query that does not decode"),
         }
         Ok(self
-            .lines
+            .wait_queues
             .answers
-            .pop_if(|(answered, _)| *answered == asker))
+            .pop_if(|(answered, _)| *answered == requester))
     }
 
     fn ask(
         &mut self,
-        (asker, credential): (Asker, Option<PresentedSecret>),
+        (requester, credential): (Asker, Option<PresentedSecret>),
         query: D::Query,
         from: &Answering<'_, D>,
     ) -> Option<AskerAnswer> {
-        if let Asker::Node(id) = asker
+        if let Asker::Node(id) = requester
             && let Some(number) = self.by_request.get(&id).copied()
         {
             // A node that asks again got no answer yet.
@@ -178,7 +185,7 @@ impl<D: ReplicatedData> QueryQueue<D> {
         }
         self.next += 1;
         let query = WaitingQuery {
-            asker,
+            requester,
             credential,
             query,
             deadline: from.now + QUERY_WAIT,
@@ -198,14 +205,14 @@ impl<D: ReplicatedData> QueryQueue<D> {
             return answer;
         }
         if self.waiting.len() >= MAX_WAITING {
-            return Some((query.asker, None));
+            return Some((query.requester, None));
         }
         query.topics = from.data.topics(&query.query);
         self.awaited
             .extend(query.topics.iter().filter_map(D::topic_key));
         self.by_topic
             .extend(query.topics.iter().map(|topic| (topic.clone(), number)));
-        if let Asker::Node(id) = query.asker {
+        if let Asker::Node(id) = query.requester {
             self.by_request.insert(id, number);
         }
         self.waiting.insert(number, query);
@@ -217,7 +224,7 @@ impl<D: ReplicatedData> QueryQueue<D> {
         for topic in std::mem::take(&mut query.topics) {
             self.by_topic.remove(&(topic, number));
         }
-        if let Asker::Node(id) = query.asker {
+        if let Asker::Node(id) = query.requester {
             self.by_request.remove(&id);
         }
         Some(query)
@@ -231,16 +238,16 @@ impl<D: ReplicatedData> QueryQueue<D> {
             D::skip_through(&mut waiting.query, self.seen);
             self.due.push_back((number, waiting));
         }
-        let mut answers = std::mem::take(&mut self.lines.answers);
+        let mut answers = std::mem::take(&mut self.wait_queues.answers);
         let mut bytes = 0;
         while bytes < ANSWER_BUDGET
             && let Some((number, query)) = self.due.pop_front()
         {
-            let Some((asker, answer)) = self.answer_or_keep(number, query, from) else {
+            let Some((requester, answer)) = self.answer_or_keep(number, query, from) else {
                 continue;
             };
             bytes += answer.as_ref().map_or(0, Bytes::len);
-            answers.push((asker, answer));
+            answers.push((requester, answer));
         }
         answers
     }
@@ -252,9 +259,9 @@ impl<D: ReplicatedData> QueryQueue<D> {
     }
 
     /// Whether the last call has left queries because of [`ANSWER_BUDGET`], or answers for other
-    /// waiters of a line.
+    /// waiters of a wait queue.
     pub fn has_due(&self) -> bool {
-        !self.due.is_empty() || !self.lines.answers.is_empty()
+        !self.due.is_empty() || !self.wait_queues.answers.is_empty()
     }
 
     /// Answers the queries for which these changes are enough.
@@ -264,7 +271,7 @@ impl<D: ReplicatedData> QueryQueue<D> {
         from: &Answering<'_, D>,
     ) -> Vec<AskerAnswer> {
         if let Some(from) = in_region(from) {
-            self.lines.advance_due(
+            self.wait_queues.advance_due(
                 topics
                     .iter()
                     .filter_map(|topic| (topic as &dyn Any).downcast_ref()),
@@ -297,7 +304,7 @@ impl<D: ReplicatedData> QueryQueue<D> {
     /// Answers the queries that the data can answer, after all of it was replaced.
     pub fn answer_all(&mut self, from: &Answering<'_, D>) -> Vec<AskerAnswer> {
         if let Some(from) = in_region(from) {
-            self.lines.advance_all(&from);
+            self.wait_queues.advance_all(&from);
         }
         self.answer(self.waiting.keys().copied().collect(), from)
     }
@@ -305,7 +312,7 @@ impl<D: ReplicatedData> QueryQueue<D> {
     /// Answers the queries whose time is over.
     pub fn answer_expired(&mut self, from: &Answering<'_, D>) -> Vec<AskerAnswer> {
         if let Some(from) = in_region(from) {
-            self.lines.advance_due(std::iter::empty(), &from);
+            self.wait_queues.advance_due(std::iter::empty(), &from);
         }
         let expired = self
             .waiting
@@ -320,11 +327,11 @@ impl<D: ReplicatedData> QueryQueue<D> {
         self.by_request.clear();
         self.seen = 0;
         self.waiting.extend(self.due.drain(..));
-        let in_lines = std::mem::take(&mut self.lines).stop();
+        let in_wait_queues = std::mem::take(&mut self.wait_queues).stop();
         std::mem::take(&mut self.waiting)
             .into_values()
-            .map(|query| (query.asker, None))
-            .chain(in_lines)
+            .map(|query| (query.requester, None))
+            .chain(in_wait_queues)
     }
 }
 
@@ -396,12 +403,12 @@ mod tests {
         let mut data = Numbers::default();
         let mut queue = QueryQueue::<Numbers>::default();
         let secret = Some(PresentedSecret::from("x"));
-        let asker = |number: u64| Asker::Driver(RequestId(number));
+        let requester = |number: u64| Asker::Driver(RequestId(number));
         for name in 1..=3 {
             assert!(
                 queue
                     .ask(
-                        (asker(name.into()), secret.clone()),
+                        (requester(name.into()), secret.clone()),
                         (name, 0),
                         &from(&data, &rules, Duration::ZERO)
                     )
@@ -410,13 +417,13 @@ mod tests {
         }
         data.0.extend([(2, 0), (4, 0)]);
         let answers = queue.answer_changed(vec![2, 4], &from(&data, &rules, Duration::ZERO));
-        assert_eq!(answers, [(asker(2), Some(vec![2].into()))]);
+        assert_eq!(answers, [(requester(2), Some(vec![2].into()))]);
         let answers = queue.answer_expired(&from(&data, &rules, QUERY_WAIT));
         assert_eq!(
             answers,
             [
-                (asker(1), Some(vec![2].into())),
-                (asker(3), Some(vec![2].into()))
+                (requester(1), Some(vec![2].into())),
+                (requester(3), Some(vec![2].into()))
             ],
             "tried again only at the end"
         );
@@ -428,7 +435,7 @@ mod tests {
         let rules = AccessRules::default();
         let mut data = Numbers::default();
         let mut queue = QueryQueue::<Numbers>::default();
-        let asker = Asker::Node(ProposalId {
+        let requester = Asker::Node(ProposalId {
             node: NodeId::new(1, 1),
             boot: BootNonce::new(1, 1),
             counter: 1,
@@ -437,7 +444,7 @@ mod tests {
             assert!(
                 queue
                     .ask(
-                        (asker, Some(PresentedSecret::from("x"))),
+                        (requester, Some(PresentedSecret::from("x"))),
                         (1, 0),
                         &from(&data, &rules, Duration::ZERO)
                     )

@@ -31,7 +31,7 @@ pub trait ReplicatedData: Clone + Send + 'static {
     /// voters and learners support a later one.
     const VERSION: u32 = 1;
 
-    /// A question about the data.
+    /// A query about the data.
     type Query: DeserializeOwned + Send;
     /// A part of the data that can change alone. A query that waits is answered again only if one
     /// of its topics has changed.
@@ -199,6 +199,7 @@ pub trait ReplicatedData: Clone + Send + 'static {
 
     /// A command that the leader must propose now, because of the limit of the data, or because the
     /// cluster has enabled a feature.
+    #[doc(alias = "maintenance")]
     fn upkeep_command(
         &self,
         _max_bytes: u64,

@@ -106,9 +106,9 @@ impl ReplicatedData for RegionState {
         max_bytes: u64,
         has_feature: &dyn Fn(&str) -> bool,
     ) -> Option<Vec<u8>> {
-        maintenance::upkeep_command(
+        maintenance::next_command(
             self.data.streams.rules(),
-            &self.room(max_bytes),
+            &self.capacity(max_bytes),
             has_feature,
         )
     }
@@ -206,7 +206,7 @@ impl ReplicatedData for RegionState {
     }
 
     fn symptoms(&self, name: &str, max_bytes: u64) -> Vec<Symptom> {
-        problems::list(&self.data, &self.room(max_bytes), name)
+        problems::list(&self.data, &self.capacity(max_bytes), name)
     }
 
     fn changes_after(&self, time: Timestamp, max: usize) -> Vec<String> {

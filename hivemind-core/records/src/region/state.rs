@@ -6,7 +6,7 @@ use hivemind_types::ids::GroupId;
 
 use crate::file_jobs::FileJobs;
 use crate::handlers::apply::Applier;
-use crate::handlers::capacity::Room;
+use crate::handlers::capacity::Capacity;
 use crate::handlers::losses;
 use crate::handlers::problems::Damage;
 use crate::handlers::repair_requests::{self, Answer, Question};
@@ -107,7 +107,7 @@ impl RegionState {
     /// The size in bytes at which the large streams stop. `max_bytes` is the limit in the settings,
     /// or `u64::MAX`.
     pub fn limit(&self, max_bytes: u64) -> u64 {
-        self.room(max_bytes).limit()
+        self.capacity(max_bytes).limit()
     }
 
     /// Whether the last snapshot and the log should be replaced now: they keep damaged files or
@@ -170,7 +170,7 @@ impl RegionState {
     /// Answers another voter of the region. No rights apply.
     ///
     /// # Errors
-    /// [`ReadError`]: this copy is damaged too. A question for records gets those that can be read instead.
+    /// [`ReadError`]: this copy is damaged too. A request for records gets those that can be read instead.
     pub fn answer_voter(&mut self, question: &Question) -> Result<Answer, ReadError> {
         repair_requests::answer_voter(&self.data.streams, self.jobs.as_deref_mut(), question)
     }
@@ -183,19 +183,20 @@ impl RegionState {
         }
     }
 
-    /// Mends a clone that continues without the other voters, and takes the records that it misses
-    /// as lost. It waits for the disk. Returns whether something has changed.
+    /// Repairs a clone that continues without the other voters, and takes the records that it
+    /// misses as lost. It waits for the disk. Returns whether something has changed.
+    #[doc(alias = "repair")]
     pub fn mend_alone(&mut self) -> bool {
         let was_distrusted = self.data.streams.uncounted_mut().trust_all();
         let Some(jobs) = &mut self.jobs else {
             return was_distrusted;
         };
         let rules = self.data.streams.rules();
-        jobs.mend_alone(self.data.streams.uncounted_mut(), rules) || was_distrusted
+        jobs.repair_alone(self.data.streams.uncounted_mut(), rules) || was_distrusted
     }
 
-    pub(super) fn room(&self, max_bytes: u64) -> Room<'_> {
-        Room::new(&self.data.streams, self.jobs.as_deref(), max_bytes)
+    pub(super) fn capacity(&self, max_bytes: u64) -> Capacity<'_> {
+        Capacity::new(&self.data.streams, self.jobs.as_deref(), max_bytes)
     }
 
     /// Fails if the region must not grow, because it cannot write its files.
@@ -214,7 +215,7 @@ impl RegionState {
 /// `records-3`, because correct copies could differ until then.
 pub fn effects_of(region: &RegionState) -> Option<u64> {
     let streams = &region.data.streams;
-    (streams.rules() >= Rules::Paced).then(|| {
+    (streams.rules() >= Rules::Records3).then(|| {
         streams
             .effects()
             .wrapping_add(region.data.receipts.effects())

@@ -1,4 +1,4 @@
-//! The waiters for one lock or consumer. Each opening *calls* one of them, in the order of their
+//! The waiters for one lock or consumer. Each permit *calls* one of them, in the order of their
 //! tickets.
 //!
 //! | a waiter | can be called | until |
@@ -7,9 +7,9 @@
 //! | has got an idle answer | yes; it learns that with its next query | it asks again, or is forgotten |
 //! | was called, or has left | no | the same |
 //!
-//! A call ends when its opening is gone, whichever waiter has taken it. If the opening is still
+//! A call ends when its permit is gone, whichever waiter has taken it. If the permit is still
 //! there after [`CALL_TIME`], it calls the next waiter. A call reserves nothing: only the log
-//! decides which waiter gets a lock or a record. So a wrong or lost line costs only time.
+//! decides which waiter gets a lock or a record. So a wrong or lost wait queue costs only time.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -19,12 +19,12 @@ use hivemind_types::time::Time;
 use crate::model::Revision;
 use crate::request::wait_queue::{Ticket, Turn};
 
-/// The time in which a waiter that was called should take its opening.
+/// The time in which a waiter that was called should take its permit.
 pub const CALL_TIME: Duration = Duration::from_millis(250);
-/// A waiter keeps its place for this time after an answer.
+/// A waiter keeps its slot for this time after an answer.
 const RETURN_TIME: Duration = Duration::from_secs(2);
 
-struct Place<Q> {
+struct Slot<Q> {
     ticket: Ticket,
     /// There are several if the waiter repeats a request at another node.
     queries: Vec<Q>,
@@ -44,20 +44,20 @@ struct Call {
 }
 
 /// `Q` is an open query.
-pub(crate) struct Line<Q> {
-    places: BTreeMap<u128, Place<Q>>,
+pub(crate) struct WaitQueue<Q> {
+    slots: BTreeMap<u128, Slot<Q>>,
     by_end: BTreeSet<(Time, u128)>,
     callable: BTreeSet<(Ticket, u128)>,
-    /// By the number of their opening.
+    /// By the number of their permit.
     calls: BTreeMap<Revision, Call>,
     open_queries: usize,
     answers: Vec<(Q, Turn)>,
 }
 
-impl<Q> Line<Q> {
+impl<Q> WaitQueue<Q> {
     pub(crate) fn new() -> Self {
-        Line {
-            places: BTreeMap::new(),
+        WaitQueue {
+            slots: BTreeMap::new(),
             by_end: BTreeSet::new(),
             callable: BTreeSet::new(),
             calls: BTreeMap::new(),
@@ -66,9 +66,9 @@ impl<Q> Line<Q> {
         }
     }
 
-    /// The number of places and open queries.
+    /// The number of slots and open queries.
     pub(crate) fn size(&self) -> usize {
-        self.places.len() + self.open_queries
+        self.slots.len() + self.open_queries
     }
 
     /// Keeps a query until its turn or its deadline. A waiter that can still be called keeps its
@@ -82,52 +82,52 @@ impl<Q> Line<Q> {
         now: Time,
     ) {
         let is_back = self
-            .places
+            .slots
             .get(&waiter)
-            .is_some_and(|place| place.ticket == ticket);
-        let place = self.places.entry(waiter).or_insert_with(|| Place {
+            .is_some_and(|slot| slot.ticket == ticket);
+        let slot = self.slots.entry(waiter).or_insert_with(|| Slot {
             ticket,
             queries: Vec::new(),
             call_time: CALL_TIME,
             ends_at: now,
         });
-        self.by_end.remove(&(place.ends_at, waiter));
-        place.ends_at = if place.queries.is_empty() {
+        self.by_end.remove(&(slot.ends_at, waiter));
+        slot.ends_at = if slot.queries.is_empty() {
             deadline
         } else {
-            place.ends_at.min(deadline)
+            slot.ends_at.min(deadline)
         };
-        self.by_end.insert((place.ends_at, waiter));
-        place.queries.push(query);
+        self.by_end.insert((slot.ends_at, waiter));
+        slot.queries.push(query);
         self.open_queries += 1;
 
         // The time of the call goes on, so a waiter that fails again and again cannot hold up the
-        // line.
+        // wait queue.
         if self
             .calls
             .values()
             .any(|call| call.waiters.contains(&waiter))
         {
             self.answer(waiter, true, now);
-        } else if !self.callable.contains(&(place.ticket, waiter)) {
-            // It has lost its opening to another waiter. Over a slow link, that would happen at
+        } else if !self.callable.contains(&(slot.ticket, waiter)) {
+            // It has lost its permit to another waiter. Over a slow link, that would happen at
             // each turn.
-            place.call_time = if is_back {
-                RETURN_TIME.min(place.call_time * 2)
+            slot.call_time = if is_back {
+                RETURN_TIME.min(slot.call_time * 2)
             } else {
                 CALL_TIME
             };
-            place.ticket = ticket;
+            slot.ticket = ticket;
             self.callable.insert((ticket, waiter));
         }
     }
 
     /// The waiter gets no turn unless it asks again.
     pub(crate) fn leave(&mut self, waiter: u128, now: Time) {
-        let Some(place) = self.places.get(&waiter) else {
+        let Some(slot) = self.slots.get(&waiter) else {
             return;
         };
-        self.callable.remove(&(place.ticket, waiter));
+        self.callable.remove(&(slot.ticket, waiter));
         for call in self.calls.values_mut() {
             call.waiters.retain(|called| *called != waiter);
         }
@@ -135,33 +135,33 @@ impl<Q> Line<Q> {
     }
 
     fn answer(&mut self, waiter: u128, has_come: bool, now: Time) {
-        let place = self
-            .places
+        let slot = self
+            .slots
             .get_mut(&waiter)
-            .expect("only a waiter with a place gets an answer");
+            .expect("only a waiter with a slot gets an answer");
         let turn = Turn {
             has_come,
-            ticket: place.ticket,
+            ticket: slot.ticket,
         };
-        self.open_queries -= place.queries.len();
+        self.open_queries -= slot.queries.len();
         self.answers
-            .extend(place.queries.drain(..).map(|query| (query, turn)));
-        self.by_end.remove(&(place.ends_at, waiter));
-        place.ends_at = now + RETURN_TIME;
-        self.by_end.insert((place.ends_at, waiter));
+            .extend(slot.queries.drain(..).map(|query| (query, turn)));
+        self.by_end.remove(&(slot.ends_at, waiter));
+        slot.ends_at = now + RETURN_TIME;
+        self.by_end.insert((slot.ends_at, waiter));
     }
 
-    /// The number of openings that [`Line::advance`] can use.
+    /// The number of permits that [`WaitQueue::advance`] can use.
     pub(crate) fn demand(&self) -> usize {
         self.callable.len() + self.calls.len()
     }
 
-    /// Calls waiters for the openings that exist now, and ends the waits whose time is over.
+    /// Calls waiters for the permits that exist now, and ends the waits whose time is over.
     /// Returns all new answers.
-    pub(crate) fn advance(&mut self, openings: &[Revision], now: Time) -> Vec<(Q, Turn)> {
+    pub(crate) fn advance(&mut self, permits: &[Revision], now: Time) -> Vec<(Q, Turn)> {
         let mut earlier = std::mem::take(&mut self.calls);
-        for opening in openings {
-            let mut call = earlier.remove(opening).unwrap_or_default();
+        for permit in permits {
+            let mut call = earlier.remove(permit).unwrap_or_default();
             if call.ends_at <= now {
                 call.missed += call.waiters.len();
                 call.waiters.clear();
@@ -170,18 +170,14 @@ impl<Q> Line<Q> {
                 self.call_next(&mut call, now);
             }
             if !call.waiters.is_empty() {
-                self.calls.insert(*opening, call);
+                self.calls.insert(*permit, call);
             }
         }
         self.expire(now);
-        debug_assert_eq!(
-            self.by_end.len(),
-            self.places.len(),
-            "each place has one end"
-        );
+        debug_assert_eq!(self.by_end.len(), self.slots.len(), "each slot has one end");
         debug_assert!(
-            self.callable.is_empty() || self.calls.len() == openings.len(),
-            "no waiter waits beside an unused opening"
+            self.callable.is_empty() || self.calls.len() == permits.len(),
+            "no waiter waits beside an unused permit"
         );
         std::mem::take(&mut self.answers)
     }
@@ -195,7 +191,7 @@ impl<Q> Line<Q> {
             && let Some((_, waiter)) = self.callable.pop_first()
         {
             call.waiters.push(waiter);
-            call.ends_at = call.ends_at.max(now + self.places[&waiter].call_time);
+            call.ends_at = call.ends_at.max(now + self.slots[&waiter].call_time);
             self.answer(waiter, true, now);
         }
     }
@@ -204,10 +200,10 @@ impl<Q> Line<Q> {
         while let Some(&(ends_at, waiter)) = self.by_end.first()
             && ends_at <= now
         {
-            let place = &self.places[&waiter];
-            if place.queries.is_empty() {
-                self.callable.remove(&(place.ticket, waiter));
-                self.places.remove(&waiter);
+            let slot = &self.slots[&waiter];
+            if slot.queries.is_empty() {
+                self.callable.remove(&(slot.ticket, waiter));
+                self.slots.remove(&waiter);
                 self.by_end.pop_first();
             } else {
                 self.answer(waiter, false, now);
@@ -215,7 +211,7 @@ impl<Q> Line<Q> {
         }
     }
 
-    /// When the line must advance even without a change. `None`: it is empty.
+    /// When the wait queue must advance even without a change. `None`: it is empty.
     pub(crate) fn due_at(&self) -> Option<Time> {
         let &(first_end, _) = self.by_end.first()?;
         Some(
@@ -226,9 +222,9 @@ impl<Q> Line<Q> {
         )
     }
 
-    /// Ends the line. Returns the queries that still need an answer.
+    /// Ends the wait queue. Returns the queries that still need an answer.
     pub(crate) fn into_queries(self) -> impl Iterator<Item = Q> {
         let answered = self.answers.into_iter().map(|(query, _)| query);
-        answered.chain(self.places.into_values().flat_map(|place| place.queries))
+        answered.chain(self.slots.into_values().flat_map(|slot| slot.queries))
     }
 }

@@ -1,4 +1,4 @@
-//! All lines of a replica. They exist only in its memory, and cause no write.
+//! All wait queues of a replica. They exist only in its memory, and cause no write.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -7,7 +7,7 @@ use hivemind_types::time::Time;
 use hivemind_types::wire::access::PresentedSecret;
 
 use super::query_context::{Answering, Asker, AskerAnswer, MAX_WAITING, QUERY_WAIT};
-use super::wait_queue::Line;
+use super::wait_queue::WaitQueue;
 use crate::handlers::permits;
 use crate::model::RegionTopic;
 use crate::request::error::Fault;
@@ -18,49 +18,49 @@ use crate::state::data::RegionData;
 
 /// The sender of a query.
 pub(super) struct Origin {
-    pub(super) asker: Asker,
+    pub(super) requester: Asker,
     pub(super) credential: Option<PresentedSecret>,
 }
 
 impl Origin {
-    /// Its answer if it lacks the right to stand in this line now.
+    /// Its answer if it lacks the right to join this wait queue now.
     fn denial(&self, wanted: &Wanted, from: &Answering<'_, RegionData>) -> Option<AskerAnswer> {
-        match from.access(self.asker, self.credential.as_ref()) {
+        match from.access(self.requester, self.credential.as_ref()) {
             Some(access) => permits::check_rights(from.data, wanted, &access)
                 .err()
                 .map(|refusal| self.answer(Err(refusal))),
             // The member joined just now. It asks again.
-            None => Some((self.asker, None)),
+            None => Some((self.requester, None)),
         }
     }
 
     fn answer(&self, answer: Result<Reply, Refusal>) -> AskerAnswer {
         (
-            self.asker,
+            self.requester,
             Some(Bytes::from(wire::encode_numbered_answer(answer))),
         )
     }
 }
 
-/// A line with its entries in the indexes.
-struct IndexedLine {
-    line: Line<Origin>,
+/// A wait queue with its entries in the indexes.
+struct IndexedQueue {
+    queue: WaitQueue<Origin>,
     topics: Vec<RegionTopic>,
     due_at: Time,
 }
 
 #[derive(Default)]
-pub(super) struct Lines {
-    lines: BTreeMap<Wanted, IndexedLine>,
+pub(super) struct WaitQueues {
+    wait_queues: BTreeMap<Wanted, IndexedQueue>,
     by_topic: BTreeMap<RegionTopic, BTreeSet<Wanted>>,
     by_time: BTreeSet<(Time, Wanted)>,
-    /// The sum of [`Line::size`].
+    /// The sum of [`WaitQueue::size`].
     size: usize,
     last_ticket: Option<Ticket>,
     pub(super) answers: Vec<AskerAnswer>,
 }
 
-impl Lines {
+impl WaitQueues {
     pub(super) fn join(
         &mut self,
         origin: Origin,
@@ -71,7 +71,7 @@ impl Lines {
             return self.answers.push(denial);
         }
         if self.size >= MAX_WAITING {
-            return self.answers.push((origin.asker, None));
+            return self.answers.push((origin.requester, None));
         }
         let issued = Ticket::after(self.last_ticket, from.rules.time());
         self.last_ticket = Some(issued);
@@ -85,9 +85,9 @@ impl Lines {
         } else {
             from.now
         };
-        let mut line = self.take(&query.wanted);
-        line.join(query.waiter, ticket, origin, deadline, from.now);
-        self.advance(query.wanted, line, from);
+        let mut queue = self.take(&query.wanted);
+        queue.join(query.waiter, ticket, origin, deadline, from.now);
+        self.advance(query.wanted, queue, from);
     }
 
     pub(super) fn leave(
@@ -99,20 +99,20 @@ impl Lines {
         if let Some(denial) = origin.denial(&query.wanted, from) {
             return self.answers.push(denial);
         }
-        let mut line = self.take(&query.wanted);
-        line.leave(query.waiter, from.now);
-        self.advance(query.wanted, line, from);
+        let mut queue = self.take(&query.wanted);
+        queue.leave(query.waiter, from.now);
+        self.advance(query.wanted, queue, from);
         self.answers
             .push(origin.answer(Ok(Reply::to::<LeaveLine>(&()))));
     }
 
-    /// Advances the lines that these changes concern, and those whose time has come.
+    /// Advances the wait queues that these changes concern, and those whose time has come.
     pub(super) fn advance_due<'a>(
         &mut self,
         changes: impl Iterator<Item = &'a RegionTopic>,
         from: &Answering<'_, RegionData>,
     ) {
-        if self.lines.is_empty() {
+        if self.wait_queues.is_empty() {
             return;
         }
         let changed = changes
@@ -127,25 +127,25 @@ impl Lines {
     }
 
     pub(super) fn advance_all(&mut self, from: &Answering<'_, RegionData>) {
-        self.advance_each(self.lines.keys().cloned().collect(), from);
+        self.advance_each(self.wait_queues.keys().cloned().collect(), from);
     }
 
-    fn advance_each(&mut self, lines: BTreeSet<Wanted>, from: &Answering<'_, RegionData>) {
-        for wanted in lines {
-            let line = self.take(&wanted);
-            self.advance(wanted, line, from);
+    fn advance_each(&mut self, wait_queues: BTreeSet<Wanted>, from: &Answering<'_, RegionData>) {
+        for wanted in wait_queues {
+            let queue = self.take(&wanted);
+            self.advance(wanted, queue, from);
         }
     }
 
-    /// Removes a line from all indexes, or begins one.
-    fn take(&mut self, wanted: &Wanted) -> Line<Origin> {
-        let Some(IndexedLine {
-            line,
+    /// Removes a wait queue from all indexes, or begins one.
+    fn take(&mut self, wanted: &Wanted) -> WaitQueue<Origin> {
+        let Some(IndexedQueue {
+            queue,
             topics,
             due_at,
-        }) = self.lines.remove(wanted)
+        }) = self.wait_queues.remove(wanted)
         else {
-            return Line::new();
+            return WaitQueue::new();
         };
         for topic in topics {
             let Some(concerned) = self.by_topic.get_mut(&topic) else {
@@ -157,22 +157,22 @@ impl Lines {
             }
         }
         self.by_time.remove(&(due_at, wanted.clone()));
-        self.size -= line.size();
-        line
+        self.size -= queue.size();
+        queue
     }
 
-    /// Gives the answers of a line that was taken, each with the rights of this moment. Keeps the
-    /// line if it still has waiters.
+    /// Gives the answers of a wait queue that was taken, each with the rights of this moment. Keeps
+    /// the wait queue if it still has waiters.
     fn advance(
         &mut self,
         wanted: Wanted,
-        mut line: Line<Origin>,
+        mut queue: WaitQueue<Origin>,
         from: &Answering<'_, RegionData>,
     ) {
-        let found = if line.demand() == 0 {
+        let found = if queue.demand() == 0 {
             Ok(Vec::new())
         } else {
-            permits::find(from.data, &wanted, line.demand(), from.rules.time())
+            permits::find(from.data, &wanted, queue.demand(), from.rules.time())
         };
         let answer = |origin: Origin, reply| {
             origin
@@ -180,10 +180,11 @@ impl Lines {
                 .unwrap_or_else(|| origin.answer(reply))
         };
         let turns = match found.map_err(Fault::refusal) {
-            Ok(openings) => line.advance(&openings, from.now),
+            Ok(permits) => queue.advance(&permits, from.now),
             Err(Ok(refusal)) => {
                 return self.answers.extend(
-                    line.into_queries()
+                    queue
+                        .into_queries()
                         .map(|origin| answer(origin, Err(refusal.clone()))),
                 );
             }
@@ -191,7 +192,7 @@ impl Lines {
             Err(Err(_)) => {
                 return self
                     .answers
-                    .extend(line.into_queries().map(|origin| (origin.asker, None)));
+                    .extend(queue.into_queries().map(|origin| (origin.requester, None)));
             }
         };
         self.answers.extend(
@@ -200,7 +201,7 @@ impl Lines {
                 .map(|(origin, turn)| answer(origin, Ok(Reply::to::<AwaitTurn>(&turn)))),
         );
 
-        let Some(due_at) = line.due_at() else { return };
+        let Some(due_at) = queue.due_at() else { return };
         // The filter of a consumer may have changed.
         let topics = permits::topics(from.data, &wanted);
         for topic in &topics {
@@ -210,30 +211,30 @@ impl Lines {
                 .insert(wanted.clone());
         }
         self.by_time.insert((due_at, wanted.clone()));
-        self.size += line.size();
-        self.lines.insert(
+        self.size += queue.size();
+        self.wait_queues.insert(
             wanted,
-            IndexedLine {
-                line,
+            IndexedQueue {
+                queue,
                 topics,
                 due_at,
             },
         );
         debug_assert_eq!(
             self.by_time.len(),
-            self.lines.len(),
-            "each line has one timer"
+            self.wait_queues.len(),
+            "each wait queue has one timer"
         );
     }
 
     /// Gives up all queries.
     pub(super) fn stop(self) -> impl Iterator<Item = AskerAnswer> {
         let open = self
-            .lines
+            .wait_queues
             .into_values()
-            .flat_map(|indexed| indexed.line.into_queries());
+            .flat_map(|indexed| indexed.queue.into_queries());
         self.answers
             .into_iter()
-            .chain(open.map(|origin| (origin.asker, None)))
+            .chain(open.map(|origin| (origin.requester, None)))
     }
 }

@@ -3,7 +3,7 @@
 //! It makes three passes over the streams, each with its [stages](Stage). All that is not in the
 //! maps comes with the manifest.
 //!
-//! 1. It removes the records that the snapshot lacks. That frees room before any stream needs it.
+//! 1. It removes the records that the snapshot lacks. That frees space before any stream needs it.
 //! 2. It adds the new records, as a write would.
 //! 3. It [proves](Proof) that it has the content of the snapshot, and corrects what differs.
 //!
@@ -19,7 +19,7 @@ use hivemind_types::time::Time;
 
 use super::digest_exchange::{DigestExchange, ExchangeStep};
 use super::pages::{FIRST_PAGE_BYTES, MEMORY_FACTOR, has_flush_backlog, wanted_records};
-use crate::file_jobs::{FileJobs, Obstacle, Outcome, start_job};
+use crate::file_jobs::{BlockReason, FileJobs, Outcome, start_job};
 use crate::handlers::repair_requests::{
     Answer, Answered, Asked, Content, MAX_PAGE_BYTES, Question,
 };
@@ -46,7 +46,7 @@ pub enum Plan {
 }
 
 impl Plan {
-    /// `can_catch_up`: the leader knows the questions, and no [`CatchUpStep::Mismatch`] has
+    /// `can_catch_up`: the leader knows the requests, and no [`CatchUpStep::Mismatch`] has
     /// happened.
     pub fn new(own: &RegionState, newer: &RegionState, can_catch_up: bool) -> Plan {
         let mut misses_older = false;
@@ -115,7 +115,7 @@ pub fn has_dropped_records(catch_up: &CatchUp) -> bool {
     catch_up.has_dropped_records
 }
 
-/// Whether a [`CatchUp`] that waits can do nothing until the disk works and has room.
+/// Whether a [`CatchUp`] that waits can do nothing until the disk works and has space.
 pub fn waits_for_disk(catch_up: &CatchUp) -> bool {
     catch_up.job.is_none() && !catch_up.digests.is_running() && catch_up.failure().is_some()
 }
@@ -189,8 +189,8 @@ pub struct CatchUp {
     unindexed: BTreeSet<StreamName>,
     /// The own files whose records are all removed.
     obsolete: Vec<FileId>,
-    /// Whether the last question was for missing records.
-    is_refilling: bool,
+    /// Whether the last request was for missing records.
+    is_fetching_missing: bool,
     page_bytes: u64,
     fetched_bytes: u64,
     expected_bytes: u64,
@@ -219,7 +219,7 @@ impl CatchUp {
             job: None,
             unindexed: BTreeSet::new(),
             obsolete: Vec::new(),
-            is_refilling: false,
+            is_fetching_missing: false,
             page_bytes: FIRST_PAGE_BYTES,
             fetched_bytes: 0,
             expected_bytes: 0,
@@ -289,21 +289,21 @@ impl CatchUp {
 
     /// Why it cannot write its files.
     pub fn failure(&self) -> Option<FileError> {
-        let no_room = || {
-            self.lacks_room().then(|| {
+        let no_space = || {
+            self.lacks_space().then(|| {
                 FileError::Failed(
                     "the disk has no room for the records that this host has missed".into(),
                 )
             })
         };
-        self.jobs.failure().cloned().or_else(no_room)
+        self.jobs.failure().cloned().or_else(no_space)
     }
 
-    fn lacks_room(&self) -> bool {
+    fn lacks_space(&self) -> bool {
         self.jobs.files.room_with_reserve() < MEMORY_FACTOR * self.jobs.files.sizes().memory_bytes
     }
 
-    /// If room is short, the files of the replica that can go before the new state is whole: the
+    /// If space is short, the files of the replica that can go before the new state is whole: the
     /// region has removed all their records.
     pub fn take_obsolete_files(&mut self) -> Vec<FileId> {
         if self.jobs.files.room() < 0 || self.failure().is_some() {
@@ -313,7 +313,7 @@ impl CatchUp {
         }
     }
 
-    /// Call this at each tick unless a question is open, and after each answer.
+    /// Call this at each tick unless a request is open, and after each answer.
     pub fn poll(&mut self, now: Time) -> CatchUpStep {
         if self.is_broken {
             return CatchUpStep::Mismatch;
@@ -321,7 +321,7 @@ impl CatchUp {
         if !self.finish_job() {
             return CatchUpStep::Wait;
         }
-        self.jobs.tend_unfinished(&mut self.own, now);
+        self.jobs.poll_during_catch_up(&mut self.own, now);
         loop {
             let step = match self.tasks.last().cloned() {
                 Some((name, stage)) => self.advance(&name, stage),
@@ -481,7 +481,7 @@ impl CatchUp {
     /// The next step for the current stream. `None`: it has only moved to the next stage.
     fn advance(&mut self, name: &StreamName, stage: Stage) -> Option<CatchUpStep> {
         debug_assert!(self.job.is_none(), "a stream rests while its job runs");
-        self.is_refilling = false;
+        self.is_fetching_missing = false;
         if self.own[name].has_suspect_records() {
             return Some(CatchUpStep::Wait);
         }
@@ -528,7 +528,7 @@ impl CatchUp {
                 self.enter(Stage::Lifetimes { after: Revision(0) })
             }
             Stage::NewRecords
-                if self.lacks_room() && files_after(target, stream.last).next().is_some() =>
+                if self.lacks_space() && files_after(target, stream.last).next().is_some() =>
             {
                 Some(CatchUpStep::Wait)
             }
@@ -570,7 +570,7 @@ impl CatchUp {
             .revisions
             .without(&stream.records.lost);
         if !missing.is_empty() {
-            self.is_refilling = true;
+            self.is_fetching_missing = true;
             return Some(self.ask(name, wanted_records(&missing)));
         }
         // A correction does not use the indexes, and may outdate them again.
@@ -583,7 +583,8 @@ impl CatchUp {
             );
         }
         if stream.suspect_files().next().is_some() {
-            let is_beyond_repair = self.jobs.mender.obstacle(name) == Some(&Obstacle::NotDerivable);
+            let is_beyond_repair =
+                self.jobs.local_repair.block_reason(name) == Some(&BlockReason::NotDerivable);
             return Some(if is_beyond_repair {
                 CatchUpStep::Mismatch
             } else {
@@ -649,7 +650,7 @@ impl CatchUp {
         Ok(())
     }
 
-    /// Takes the answer to the last question.
+    /// Takes the answer to the last request.
     pub fn take(&mut self, answer: Answer) {
         let Some((name, stage)) = self.tasks.last().cloned() else {
             return self.digests.take(answer);
@@ -658,7 +659,7 @@ impl CatchUp {
         self.page_bytes = (2 * self.page_bytes).min(MAX_PAGE_BYTES);
         let mut stream = self.own[&name].clone();
         let next = match (answer.0, stage) {
-            (Answered::Records(page), stage) if self.is_refilling => {
+            (Answered::Records(page), stage) if self.is_fetching_missing => {
                 let absent = self.covered_by(&page).without(
                     &page
                         .records
@@ -666,7 +667,7 @@ impl CatchUp {
                         .map(|(record, _)| record.revision)
                         .collect(),
                 );
-                stream.refill(page.records);
+                stream.restore_missing(page.records);
                 stream.records.missing.rule_out(&absent);
                 Ok(stage)
             }
@@ -705,10 +706,10 @@ impl CatchUp {
             (Answered::Records(page), Stage::Correct) => self
                 .correct(&name, &mut stream, page)
                 .map(|()| Stage::Correct),
-            // The answer does not fit the question, which the next poll repeats.
+            // The answer does not fit the request, which the next poll repeats.
             _ => return,
         };
-        // After an error, the page is asked for again when the damaged file is mended.
+        // After an error, the page is asked for again when the damaged file is repaired.
         if let Ok(stage) = next {
             self.enter(stage);
             self.own.insert(name, stream);

@@ -7,7 +7,7 @@ use crate::region::state::RegionState;
 use crate::state::digest::ContentDigest;
 use crate::storage::ReadError;
 
-/// The leader's side: answers the questions of a catch-up about one snapshot.
+/// The leader's side: answers the requests of a catch-up about one snapshot.
 pub struct SnapshotSource {
     region: RegionState,
     digester: Digester,
@@ -22,7 +22,7 @@ impl SnapshotSource {
         }
     }
 
-    /// Like [`RegionState::answer_voter`]. Each question for the digest advances it.
+    /// Like [`RegionState::answer_voter`]. Each request for the digest advances it.
     ///
     /// # Errors
     /// [`ReadError`]: a file of the snapshot is damaged.
@@ -42,7 +42,7 @@ impl SnapshotSource {
 pub(super) struct DigestExchange {
     own: Option<Digester>,
     of_leader: Option<ContentDigest>,
-    /// The leader is not ready. The next question waits for a tick, which sets the pace of both.
+    /// The leader is not ready. The next request waits for a tick, which sets the pace of both.
     must_pause: bool,
 }
 

@@ -23,7 +23,7 @@ use hivemind_types::time::Time;
 
 use super::pages::{FIRST_PAGE_BYTES, Trust, has_flush_backlog, take_page};
 use super::round::{MissingRevisions, OpenRequest, RepairRequest, Round};
-use crate::file_jobs::Obstacle;
+use crate::file_jobs::BlockReason;
 use crate::handlers::repair_requests::{Answer, Answered, MAX_PAGE_BYTES, Question};
 use crate::model::{RevisionSet, RevisionSetExt as _, StreamName};
 use crate::region::state::RegionState;
@@ -101,7 +101,7 @@ pub struct Repair {
     nowhere: Option<MissingRevisions>,
     /// Whether the last round has brought no record.
     is_exhausted: bool,
-    /// The voters that have answered their last question.
+    /// The voters that have answered their last request.
     conditions: BTreeMap<NodeId, VoterCondition>,
     /// All other voters, as of the last poll.
     silent: BTreeSet<NodeId>,
@@ -111,7 +111,7 @@ pub struct Repair {
 }
 
 impl Repair {
-    /// The next question, and its receiver. Call this at each tick, and after each answer. `voters`
+    /// The next request, and its receiver. Call this at each tick, and after each answer. `voters`
     /// are the other voters and learners.
     pub fn poll(
         &mut self,
@@ -152,7 +152,7 @@ impl Repair {
         let question = if must_wait {
             None
         } else {
-            self.next_question(missing, situation.now)
+            self.next_request(missing, situation.now)
         };
         self.debug_assert_invariants(voters, situation);
         question
@@ -238,11 +238,7 @@ impl Repair {
         self.round = Some(Round::new(missing.clone(), silent_last, was_whole));
     }
 
-    fn next_question(
-        &mut self,
-        missing: MissingRevisions,
-        now: Time,
-    ) -> Option<(NodeId, Question)> {
+    fn next_request(&mut self, missing: MissingRevisions, now: Time) -> Option<(NodeId, Question)> {
         let round = self.round.as_mut()?;
         if let Some(voter) = round.skip_silent_voter(now) {
             self.conditions.remove(&voter);
@@ -252,7 +248,8 @@ impl Repair {
         if round.open.is_some() {
             return None;
         }
-        let question = round.ask_next(&missing, self.page_bytes.max(FIRST_PAGE_BYTES), now);
+        let question =
+            round.open_next_request(&missing, self.page_bytes.max(FIRST_PAGE_BYTES), now);
         if question.is_none() {
             self.end_round(missing, now);
         }
@@ -268,7 +265,7 @@ impl Repair {
         self.nowhere = (has_asked_for_all && are_answers_final).then_some(missing);
     }
 
-    /// Takes the answer to the last question. Its sender had applied the log up to `position`.
+    /// Takes the answer to the last request. Its sender had applied the log up to `position`.
     pub fn take(&mut self, region: &mut RegionState, answer: Answer, position: u64, now: Time) {
         let trust = self.trust_in(position, now);
         let Some(round) = &mut self.round else { return };
@@ -305,7 +302,7 @@ impl Repair {
                 round.is_uncertain |= taken.is_uncertain;
                 self.note_absent(name, &taken.absent, position);
                 if let Some(jobs) = &mut region.jobs {
-                    jobs.is_outdated |= taken.has_refilled;
+                    jobs.is_outdated |= taken.has_restored;
                 }
             }
             // The voter does not have the stream.
@@ -465,10 +462,9 @@ impl Repair {
 /// from the records.
 fn is_beyond_repair(region: &RegionState) -> bool {
     let is_underivable = |name| {
-        region
-            .jobs
-            .as_ref()
-            .is_some_and(|jobs| jobs.mender.obstacle(name) == Some(&Obstacle::NotDerivable))
+        region.jobs.as_ref().is_some_and(|jobs| {
+            jobs.local_repair.block_reason(name) == Some(&BlockReason::NotDerivable)
+        })
     };
     region
         .data

@@ -10,9 +10,9 @@ use crate::stream::{RecordPage, Stream};
 /// Pages start with this size, so that they also pass a slow link in time. In bytes.
 pub(super) const FIRST_PAGE_BYTES: u64 = 16 << 10;
 /// A node stops asking for records while it has this many times the usual amount in memory, or less
-/// room than that on the disk.
+/// space than that on the disk.
 pub(super) const MEMORY_FACTOR: u64 = 3;
-/// The maximum number of ranges of revisions in a question.
+/// The maximum number of ranges of revisions in a request.
 const MAX_RANGES: usize = 1_024;
 
 pub(super) fn wanted_records(revisions: &RevisionSet) -> Content {
@@ -45,7 +45,7 @@ pub(super) struct TakenPage {
     pub(super) absent: RevisionSet,
     /// Whether the sender may have a record that is still missing.
     pub(super) is_uncertain: bool,
-    pub(super) has_refilled: bool,
+    pub(super) has_restored: bool,
 }
 
 /// Fills missing records from a page.
@@ -73,7 +73,7 @@ pub(super) fn take_page(stream: &mut Stream, page: RecordPage, trust: Trust) -> 
     }
 
     let missing_before = stream.records.missing.count;
-    stream.refill(wanted);
+    stream.restore_missing(wanted);
     let missing = &stream.records.missing;
     let has_left_offers = offered
         .ranges()
@@ -81,6 +81,6 @@ pub(super) fn take_page(stream: &mut Stream, page: RecordPage, trust: Trust) -> 
     TakenPage {
         absent: page.covered.without(&offered),
         is_uncertain: page.is_uncertain || has_left_offers,
-        has_refilled: missing.count < missing_before,
+        has_restored: missing.count < missing_before,
     }
 }

@@ -122,7 +122,7 @@ impl Round {
     }
 
     /// Opens the next request that is still useful. `None`: the round is over.
-    pub(super) fn ask_next(
+    pub(super) fn open_next_request(
         &mut self,
         still_missing: &MissingRevisions,
         max_bytes: u64,

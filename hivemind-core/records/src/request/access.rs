@@ -330,8 +330,8 @@ impl<'a> Access<'a> {
         })
     }
 
-    /// Whether the sender [reads this region in pieces](reads_in_pieces).
-    pub(crate) fn takes_pieces(&self) -> bool {
+    /// Whether the sender [reads this region in chunks](reads_in_pieces).
+    pub(crate) fn takes_chunks(&self) -> bool {
         let Some((rules, node)) = self.origin else {
             return false;
         };

@@ -101,7 +101,7 @@ pub enum Refusal {
     /// The sender may not do this, and no single grant would change that.
     #[error("not permitted: {0}")]
     Forbidden(#[from] Prohibition),
-    /// The file of a run is missing, or has no room.
+    /// The file of a run is missing, or has no space.
     #[error(transparent)]
     RunFile(#[from] FileRefusal),
     /// Stands for a refusal of a later release.

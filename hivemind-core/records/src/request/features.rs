@@ -8,12 +8,12 @@ use crate::model::{ALL_KEYS, marked_path};
 pub(super) const NONE: &[&str] = &[];
 pub(super) const VERSIONS: &[&str] = &[RECORDS_2];
 pub(super) const SESSIONS: &[&str] = &[feature::SESSIONS, RECORDS_2];
-pub(super) const PACED: &[&str] = &[RECORDS_3, feature::SESSIONS, RECORDS_2];
+pub(super) const UP_TO_RECORDS_3: &[&str] = &[RECORDS_3, feature::SESSIONS, RECORDS_2];
 pub(super) const QUEUES: &[&str] = &[SITES, RECORDS_3, feature::SESSIONS, RECORDS_2];
 pub(super) const CLOCK_JUMPS: &[&str] = &[feature::V0_1_3, RECORDS_3, feature::SESSIONS, RECORDS_2];
-pub(super) const LINES: &[&str] = CLOCK_JUMPS;
+pub(super) const WAIT_QUEUES: &[&str] = CLOCK_JUMPS;
 pub(super) const QUEUE_CREDENTIALS: &[&str] = CLOCK_JUMPS;
-pub(super) const PIECES: &[&str] = CLOCK_JUMPS;
+pub(super) const CHUNKS: &[&str] = CLOCK_JUMPS;
 pub(super) const NEW_CONSUMERS: &[&str] = CLOCK_JUMPS;
 pub(super) const FENCES: &[&str] = CLOCK_JUMPS;
 pub(super) const CLOSED_TABLES: &[&str] = CLOCK_JUMPS;
@@ -37,7 +37,7 @@ pub enum Rules {
     /// The feature `sessions`.
     Sessions,
     /// The feature `records-3`.
-    Paced,
+    Records3,
 }
 
 impl Rules {
@@ -46,7 +46,7 @@ impl Rules {
         match feature {
             RECORDS_2 => Some(Rules::Versions),
             feature::SESSIONS => Some(Rules::Sessions),
-            RECORDS_3 => Some(Rules::Paced),
+            RECORDS_3 => Some(Rules::Records3),
             _ => None,
         }
     }

@@ -27,7 +27,7 @@ impl Operation {
     /// The rules that a region needs for it.
     pub(crate) fn rules(&self) -> Rules {
         if self.check_released_lengths().is_err() {
-            return Rules::Paced;
+            return Rules::Records3;
         }
         self.features()
             .iter()

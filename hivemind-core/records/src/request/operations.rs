@@ -16,8 +16,8 @@ use super::access::{CredentialTie, MemberTie};
 use super::declaration::NeededRight::{Leader, On, OwnRules};
 use super::declaration::requests;
 use super::features::{
-    CLOCK_JUMPS, CLOSED_TABLES, FENCES, NEW_CONSUMERS, NONE, PACED, PIECES, QUEUE_CREDENTIALS,
-    QUEUES, Rules, SESSIONS, VERSIONS, closes_table,
+    CHUNKS, CLOCK_JUMPS, CLOSED_TABLES, FENCES, NEW_CONSUMERS, NONE, QUEUE_CREDENTIALS, QUEUES,
+    Rules, SESSIONS, UP_TO_RECORDS_3, VERSIONS, closes_table,
 };
 use super::queue::{QueueLength, QueuedBatch};
 use super::reply::Reply;
@@ -67,7 +67,7 @@ requests! {
 
     /// Closes a log to all but the credentials that name it, or opens it again.
     ProtectLog { stream: StreamName, is_protected: bool } -> () {
-        wire: released, features: PACED, right: On(stream, Right::Admin), retry: AtMostOnce
+        wire: released, features: UP_TO_RECORDS_3, right: On(stream, Right::Admin), retry: AtMostOnce
     }
 
     /// Deletes a stream with its records and consumers.
@@ -109,13 +109,13 @@ requests! {
     /// Deletes a key, and removes some of its former values. The reply counts these, and is `None`
     /// if none was left.
     Purge { stream: StreamName, key: Subject, author: Arc<str> } -> Option<Written> {
-        wire: released, features: PACED, right: On(stream, Right::Admin), retry: WhileLossesChange
+        wire: released, features: UP_TO_RECORDS_3, right: On(stream, Right::Admin), retry: WhileLossesChange
     }
 
     /// Creates, renews or ends sessions. A new one belongs to `owner`.
     Session { command: SessionCommand, author: Arc<str>, owner: Option<CredentialTie> } -> () {
         wire: released,
-        features: if owner.is_some() { PACED } else { SESSIONS },
+        features: if owner.is_some() { UP_TO_RECORDS_3 } else { SESSIONS },
         right: OwnRules,
         retry: if matches!(command, SessionCommand::Renew(_)) { Again } else { AtMostOnce },
     }
@@ -123,13 +123,13 @@ requests! {
     /// Applies another operation, unless this step has a receipt. It saves `answer` unless that
     /// operation is refused.
     Once { step: RequestStep, answer: Option<Bytes>, operation: Box<Operation> } -> Reply {
-        wire: released, features: PACED, right: OwnRules, retry: Idempotent
+        wire: released, features: UP_TO_RECORDS_3, right: OwnRules, retry: Idempotent
     }
 
     /// Saves the answer to an HTTP request. The reply counts 0 if it has one already. A purge
     /// erases an answer that `has_values`.
     SaveAnswer { request: RequestKey, answer: Bytes, has_values: bool } -> Written {
-        wire: released, features: PACED, right: OwnRules, retry: Idempotent
+        wire: released, features: UP_TO_RECORDS_3, right: OwnRules, retry: Idempotent
     }
 
     /// Creates a consumer, or changes its settings. Without `start`, it keeps its position, or
@@ -172,35 +172,35 @@ requests! {
         wire: released, features: command.features(), right: OwnRules, retry: AtMostOnce
     }
 
-    /// Adds a piece to the file for a run. `upload` is a random number. The reply is the length
+    /// Adds a chunk to the file for a run. `upload` is a random number. The reply is the length
     /// that the region has.
     UploadRunFile { upload: u128, piece: Piece } -> u64 {
-        wire: 30, features: PIECES, right: OwnRules, retry: Idempotent
+        wire: 30, features: CHUNKS, right: OwnRules, retry: Idempotent
     }
 
     /// Removes an upload, unless an open run has it.
     DiscardRunFile { upload: u128 } -> () {
-        wire: 31, features: PIECES, right: OwnRules, retry: Idempotent
+        wire: 31, features: CHUNKS, right: OwnRules, retry: Idempotent
     }
 
     /// Notes how much of the file of a run a target has.
     ReportReceived { id: RunId, host: NodeName, bytes: u64 } -> () {
-        wire: 32, features: PIECES, right: OwnRules, retry: Idempotent
+        wire: 32, features: CHUNKS, right: OwnRules, retry: Idempotent
     }
 
-    /// Adds a piece to the end of a target's output. The reply is the length that the region has.
+    /// Adds a chunk to the end of a target's output. The reply is the length that the region has.
     KeepOutput { id: RunId, host: NodeName, piece: Piece } -> u64 {
-        wire: 33, features: PIECES, right: OwnRules, retry: Idempotent
+        wire: 33, features: CHUNKS, right: OwnRules, retry: Idempotent
     }
 
     /// Takes lost records from a backup, and ignores others. The reply counts them.
     RestoreLost { stream: StreamName, entries: Vec<Entry> } -> Written {
-        wire: released, features: PACED, right: On(stream, Right::Admin), retry: WhileLossesChange
+        wire: released, features: UP_TO_RECORDS_3, right: On(stream, Right::Admin), retry: WhileLossesChange
     }
 
     /// Continues without the lost records of a stream, if they still have these revisions.
     GiveUpLost { stream: StreamName, revisions: RevisionSet } -> () {
-        wire: released, features: PACED, right: On(stream, Right::Admin), retry: WhileLossesChange
+        wire: released, features: UP_TO_RECORDS_3, right: On(stream, Right::Admin), retry: WhileLossesChange
     }
 
     /// Appends the new events of a host's queue. The reply counts the consecutive events that the
@@ -209,10 +209,10 @@ requests! {
         wire: released, features: QUEUES, right: OwnRules, retry: Idempotent
     }
 
-    /// Like [`WriteQueued`], for one event whose body comes in pieces. The reply counts the bytes
+    /// Like [`WriteQueued`], for one event whose body comes in chunks. The reply counts the bytes
     /// that the region has.
     WriteQueuedPiece { batch: Box<QueuedBatch>, piece: Piece } -> u64 {
-        wire: 11, features: PIECES, right: OwnRules, retry: Idempotent
+        wire: 11, features: CHUNKS, right: OwnRules, retry: Idempotent
     }
 
     /// Notes the length of a host's queue.
@@ -260,7 +260,7 @@ requests! {
 
     /// Sets the revisions of these streams that no voter can read. It destroys nothing.
     MarkLost { streams: Vec<(StreamName, RevisionSet)> } -> () {
-        wire: released, features: PACED, right: Leader, retry: Idempotent
+        wire: released, features: UP_TO_RECORDS_3, right: Leader, retry: Idempotent
     }
 
     /// Replaces the ties of sessions that the cluster has released, and that their site has kept.

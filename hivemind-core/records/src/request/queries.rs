@@ -1,4 +1,4 @@
-//! The declarations of all questions about a region.
+//! The declarations of all queries about a region.
 
 use std::sync::Arc;
 
@@ -15,7 +15,9 @@ use super::browse::{ChangeQuery, Changes, Folder};
 use super::declaration::NeededRight::{On, OwnRules};
 use super::declaration::requests;
 use super::entries::{Entries, EntryQuery};
-use super::features::{LINES, NONE, PACED, PIECES, QUEUE_CREDENTIALS, SESSIONS, VERSIONS};
+use super::features::{
+    CHUNKS, NONE, QUEUE_CREDENTIALS, SESSIONS, UP_TO_RECORDS_3, VERSIONS, WAIT_QUEUES,
+};
 use super::queue::{CredentialsByHost, QueueReport};
 use super::reply_parts::{Loss, Page, PageStart, Readiness};
 use super::retry::{RequestKey, RequestStep};
@@ -40,7 +42,7 @@ pub enum QueryRetry {
 }
 
 requests! {
-    /// A question about a region.
+    /// A query about a region.
     enum Query, retry: QueryRetry;
 
     /// The newest record of each selected subject that starts with `prefix`, in the order of the
@@ -68,12 +70,12 @@ requests! {
 
     /// Answers an encoded [`Query::Newest`] or [`Query::Records`] at once, with about `max` bytes.
     StartPage { query: Bytes, max: u64 } -> PageStart {
-        wire: 3, features: PIECES, right: OwnRules, retry: WithQuorum
+        wire: 3, features: CHUNKS, right: OwnRules, retry: WithQuorum
     }
 
     /// Up to `max` bytes of the body of a record. There are none if the record is gone.
     BodyPiece { stream: StreamName, revision: Revision, offset: u64, max: u64 } -> Bytes {
-        wire: 4, features: PIECES, right: OwnRules, retry: WithQuorum
+        wire: 4, features: CHUNKS, right: OwnRules, retry: WithQuorum
     }
 
     /// Keys with their attributes.
@@ -108,7 +110,7 @@ requests! {
 
     /// Whether a log is protected.
     IsProtected { stream: StreamName } -> bool {
-        wire: released, features: PACED, right: On(stream, Right::Read), retry: Never
+        wire: released, features: UP_TO_RECORDS_3, right: On(stream, Right::Read), retry: Never
     }
 
     /// How many records a stream got between each two of these times.
@@ -132,21 +134,21 @@ requests! {
         wire: released, features: NONE, right: On(stream, Right::Read), retry: WithQuorum
     }
 
-    /// Joins a line, or stays in it, and can `wait` for the turn. `waiter` is a random id, and
-    /// `ticket` is from the last reply.
+    /// Joins a wait queue, or stays in it, and can `wait` for the turn. `waiter` is a random id,
+    /// and `ticket` is from the last reply.
     AwaitTurn { wanted: Wanted, waiter: u128, ticket: Option<Ticket>, wait: bool } -> Turn {
-        wire: 0, features: LINES, right: OwnRules, retry: WithQuorum
+        wire: 0, features: WAIT_QUEUES, right: OwnRules, retry: WithQuorum
     }
 
     /// Says that a waiter has gone, so that its turn delays no other.
     LeaveLine { wanted: Wanted, waiter: u128 } -> () {
-        wire: 1, features: LINES, right: OwnRules, retry: Never
+        wire: 1, features: WAIT_QUEUES, right: OwnRules, retry: Never
     }
 
     /// Whether a consumer has records for a reader, or an earlier attempt of the request has
     /// already fetched with this `step`.
     IsFetchUseful { stream: StreamName, consumer: StreamName, step: Option<RequestStep> } -> bool {
-        wire: 2, features: LINES, right: On(stream, Right::Write), retry: WithQuorum
+        wire: 2, features: WAIT_QUEUES, right: On(stream, Right::Write), retry: WithQuorum
     }
 
     /// The last records that a consumer could not process, the oldest first.
@@ -171,32 +173,32 @@ requests! {
 
     /// Up to `max` bytes of the file of a run. Its open targets need no grant.
     ReadRunFile { id: RunId, offset: u64, max: u64 } -> Bytes {
-        wire: 30, features: PIECES, right: OwnRules, retry: WithQuorum
+        wire: 30, features: CHUNKS, right: OwnRules, retry: WithQuorum
     }
 
     /// Whether one of these hosts has not ended a run. Its targets need no grant.
     IsRunOpen { id: RunId, hosts: Vec<NodeName> } -> bool {
-        wire: 31, features: PIECES, right: OwnRules, retry: WithQuorum
+        wire: 31, features: CHUNKS, right: OwnRules, retry: WithQuorum
     }
 
     /// How many bytes of the file of a run its open targets have reported.
     ReceivedBytes { id: RunId } -> Vec<(NodeName, u64)> {
-        wire: 32, features: PIECES, right: On(&RUNS, Right::Read), retry: WithQuorum
+        wire: 32, features: CHUNKS, right: On(&RUNS, Right::Read), retry: WithQuorum
     }
 
     /// The end of a target's output, if the region keeps it.
     KeptOutput { id: RunId, host: NodeName } -> Option<OutputChunk> {
-        wire: 33, features: PIECES, right: On(&RUNS, Right::Write), retry: WithQuorum
+        wire: 33, features: CHUNKS, right: On(&RUNS, Right::Write), retry: WithQuorum
     }
 
     /// The records that no voter can read, in the streams that the sender may read.
     Losses {} -> Vec<Loss> {
-        wire: released, features: PACED, right: OwnRules, retry: Never
+        wire: released, features: UP_TO_RECORDS_3, right: OwnRules, retry: Never
     }
 
     /// The saved answer to an HTTP request.
     SavedAnswer { request: RequestKey } -> Option<Bytes> {
-        wire: released, features: PACED, right: OwnRules, retry: Never
+        wire: released, features: UP_TO_RECORDS_3, right: OwnRules, retry: Never
     }
 
     /// The newest event of a subject that begins with the name of the asking host.

@@ -51,7 +51,7 @@ impl Page {
     }
 }
 
-/// The first piece of a page.
+/// The first chunk of a page.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct PageStart {
     /// The encoded answer to the query.

@@ -12,7 +12,7 @@ use serde::{Deserialize, Serialize};
 use thiserror::Error;
 
 use super::access::{Access, AccessError};
-use super::features::{NONE, PIECES, ROLLOUTS};
+use super::features::{CHUNKS, NONE, ROLLOUTS};
 use crate::model::{RUNS_STREAM, RunSummary, SubjectFilter, Target};
 
 /// A change of the runs.
@@ -55,7 +55,7 @@ pub enum RunCommand {
     },
 }
 
-/// A question about the runs.
+/// A query about the runs.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum RunQuery {
     /// Runs, the newest first. Answered with [`RunAnswer::List`].
@@ -153,7 +153,7 @@ impl RunCommand {
         };
         let spec = &run.request.spec;
         if spec.file.is_some() || spec.keeps_output {
-            PIECES
+            CHUNKS
         } else if spec.rollout.is_some() {
             ROLLOUTS
         } else {

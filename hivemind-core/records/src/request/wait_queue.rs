@@ -1,11 +1,11 @@
-//! What a waiter and a voter tell each other about a place in a line.
+//! What a waiter and a voter tell each other about a position in a wait queue.
 
 use hivemind_types::time::Timestamp;
 use serde::{Deserialize, Serialize};
 
 use crate::model::{StreamName, Subject};
 
-/// What the waiters of one line compete for.
+/// What the waiters of one wait queue compete for.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[allow(missing_docs, reason = "the comment of a variant explains its fields")]
 pub enum Wanted {
@@ -20,8 +20,8 @@ pub enum Wanted {
     Unheld { table: StreamName, key: Subject },
 }
 
-/// A place in a line. A voter issues it, and the waiter presents it again, so the order outlasts a
-/// change of the leader.
+/// A position in a wait queue. A voter issues it, and the waiter presents it again, so the order
+/// outlasts a change of the leader.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub struct Ticket(pub u64);
 
@@ -39,6 +39,6 @@ impl Ticket {
 pub struct Turn {
     /// Whether the waiter should try now. That reserves nothing. Otherwise it asks again.
     pub has_come: bool,
-    /// The place of the waiter, for its next query.
+    /// The position of the waiter, for its next query.
     pub ticket: Ticket,
 }

@@ -1,10 +1,10 @@
-//! Keeps what arrives in [pieces](Piece). Such a byte string is a *parcel*.
+//! Keeps what arrives in [chunks](Piece). Such a byte string is a *blob*.
 //!
-//! Each piece is a record of one table, with the key `NAME/END`. So parcels are stored, repaired
+//! Each chunk is a record of one table, with the key `NAME/END`. So blobs are stored, repaired
 //! and counted like all records, and the index alone has their lengths. No ordinary request reaches
-//! that table: each user of parcels has its own requests and rights.
+//! that table: each user of blobs has its own requests and rights.
 //!
-//! All pieces of a parcel have the same end of their lifetime, so an abandoned parcel leaves
+//! All chunks of a blob have the same end of their lifetime, so an abandoned blob leaves
 //! nothing behind.
 
 use std::sync::Arc;
@@ -14,12 +14,12 @@ use hivemind_types::time::Timestamp;
 
 use super::streams::Streams;
 use crate::model::{
-    NewRecord, PIECES_TABLE, Piece, Revision, StreamConfig, StreamName, Subject, built_in_name,
+    CHUNKS_TABLE, NewRecord, Piece, Revision, StreamConfig, StreamName, Subject, built_in_name,
 };
 use crate::request::error::Fault;
 use crate::stream::map::StreamMap;
 
-pub(crate) static TABLE: StreamName = built_in_name(PIECES_TABLE);
+pub(crate) static TABLE: StreamName = built_in_name(CHUNKS_TABLE);
 const WITHOUT_HISTORY: StreamConfig = StreamConfig {
     is_table: true,
     max_age_ms: None,
@@ -31,7 +31,7 @@ fn key_of(name: &str, end: u64) -> Subject {
     Subject::prefix(&format!("{name}/{end:016x}"))
 }
 
-/// `None` if the key belongs to another parcel.
+/// `None` if the key belongs to another blob.
 fn end_in(key: &Subject, name: &str) -> Option<u64> {
     let end = key.as_str().strip_prefix(name)?.strip_prefix('/')?;
     u64::from_str_radix(end, 16).ok()
@@ -46,8 +46,8 @@ pub(crate) fn length(streams: &StreamMap, name: &str) -> Result<u64, Fault> {
     Ok(last.and_then(|key| end_in(&key, name)).unwrap_or(0))
 }
 
-/// Appends a piece if it is the next one, and returns the length of the parcel. The lifetime counts
-/// from the first piece.
+/// Appends a chunk if it is the next one, and returns the length of the blob. The lifetime counts
+/// from the first chunk.
 pub(crate) fn add(
     streams: &mut Streams,
     name: &str,
@@ -75,7 +75,7 @@ pub(crate) fn add(
     Ok(end)
 }
 
-/// Up to `max` bytes from an offset on. They end before a piece that has expired, or that a salvage
+/// Up to `max` bytes from an offset on. They end before a chunk that has expired, or that a salvage
 /// has given up.
 pub(crate) fn read(streams: &StreamMap, name: &str, offset: u64, max: u64) -> Result<Bytes, Fault> {
     let Some(table) = streams.get(&TABLE) else {
@@ -103,14 +103,14 @@ pub(crate) fn read(streams: &StreamMap, name: &str, offset: u64, max: u64) -> Re
     Ok(bytes.into())
 }
 
-/// Gives a parcel a new lifetime.
+/// Gives a blob a new lifetime.
 pub(crate) fn keep(
     streams: &mut Streams,
     name: &str,
     lifetime_ms: u64,
     now: Timestamp,
 ) -> Result<(), Fault> {
-    for (key, revision) in pieces_in(streams, name)? {
+    for (key, revision) in chunks_in(streams, name)? {
         streams.change(&TABLE, |table| {
             table.renew(&key, revision, lifetime_ms, now)
         })?;
@@ -118,9 +118,9 @@ pub(crate) fn keep(
     Ok(())
 }
 
-/// Removes one parcel, or all below a folder. Each piece takes a revision of the region.
+/// Removes one blob, or all below a folder. Each chunk takes a revision of the region.
 pub(crate) fn remove(streams: &mut Streams, folder: &str, now: Timestamp) -> Result<(), Fault> {
-    let deletions: Vec<NewRecord> = pieces_in(streams, folder)?
+    let deletions: Vec<NewRecord> = chunks_in(streams, folder)?
         .into_iter()
         .map(|(key, _)| NewRecord::deletion(key))
         .collect();
@@ -131,7 +131,7 @@ pub(crate) fn remove(streams: &mut Streams, folder: &str, now: Timestamp) -> Res
     }
 }
 
-fn pieces_in(streams: &StreamMap, folder: &str) -> Result<Vec<(Subject, Revision)>, Fault> {
+fn chunks_in(streams: &StreamMap, folder: &str) -> Result<Vec<(Subject, Revision)>, Fault> {
     let Some(table) = streams.get(&TABLE) else {
         return Ok(Vec::new());
     };

@@ -33,7 +33,7 @@ fn hash_of_shared(data: &RegionData) -> u64 {
         last_time,
     );
     // Snapshots under earlier rules do not have these, so a restart forgets them.
-    let guarantees = (streams.rules() >= Rules::Paced).then(|| {
+    let guarantees = (streams.rules() >= Rules::Records3).then(|| {
         let protected_logs: Vec<&StreamName> = protected_logs.names.iter().collect();
         hash_of(&(
             &sessions.owners,

@@ -100,27 +100,27 @@ impl Table {
 }
 
 impl<V: Clone> IdQueue<V> {
-    fn place_of(&self, id: u128) -> Option<usize> {
+    fn index_of(&self, id: u128) -> Option<usize> {
         let (table, tag) = locate(id);
-        let mut places = self
+        let mut offsets = self
             .tables
             .get(table)?
             .numbers_with(tag)
             .map(|number| number.wrapping_sub(self.first) as usize);
-        places.find(|place| {
+        offsets.find(|offset| {
             self.entries
-                .get(*place)
+                .get(*offset)
                 .is_some_and(|(found, _)| *found == id)
         })
     }
 
     pub(super) fn get(&self, id: u128) -> Option<&V> {
-        Some(&self.entries[self.place_of(id)?].1)
+        Some(&self.entries[self.index_of(id)?].1)
     }
 
     pub(super) fn get_mut(&mut self, id: u128) -> Option<&mut V> {
-        let place = self.place_of(id)?;
-        Some(&mut self.entries[place].1)
+        let offset = self.index_of(id)?;
+        Some(&mut self.entries[offset].1)
     }
 
     /// The oldest first.
@@ -130,7 +130,7 @@ impl<V: Clone> IdQueue<V> {
 
     /// Adds an entry. The queue must not have its id.
     pub(super) fn push(&mut self, id: u128, value: V) {
-        debug_assert!(self.place_of(id).is_none(), "ids are unique");
+        debug_assert!(self.index_of(id).is_none(), "ids are unique");
         if self.tables.is_empty() {
             self.tables = std::iter::repeat_n(Table::default(), TABLES).collect();
         }

@@ -21,7 +21,7 @@ const SWEEP_DELAY_MS: u64 = 10_000;
 const MAX_RECEIPT_BYTES: u64 = 256 << 20;
 /// Above this size of all receipts, no further answer stays with them. All versions must agree on
 /// it.
-const ROOM_FOR_ANSWERS_BYTES: u64 = 128 << 20;
+const ANSWER_CAPACITY_BYTES: u64 = 128 << 20;
 /// A result of up to this size needs no allocation. The result of a write is shorter.
 const SHORT_RESULT_BYTES: usize = 22;
 /// The maximum size of an answer that stays with the receipts.
@@ -227,7 +227,7 @@ impl Receipts {
         }
         if has_values
             || answer.len() > MAX_LASTING_ANSWER_BYTES
-            || self.steps.bytes() >= ROOM_FOR_ANSWERS_BYTES
+            || self.steps.bytes() >= ANSWER_CAPACITY_BYTES
         {
             self.contents
                 .insert(request.digest(), self.time(now), answer);

@@ -19,7 +19,7 @@ use crate::request::runs::{RunAnswer, RunChanges, RunCommand, RunError, RunQuery
 
 /// The maximum number of runs that have not ended.
 const MAX_OPEN_RUNS: usize = 1_000;
-/// The maximum size of all runs in bytes. The oldest ones that have ended make room.
+/// The maximum size of all runs in bytes. The oldest ones that have ended make space.
 const MAX_BYTES: u64 = 32 << 20;
 /// The number of runs that are recognized if they are sent again.
 const MAX_REMEMBERED_RUNS: usize = 100_000;
@@ -36,7 +36,7 @@ pub(crate) struct RunEffects {
     /// The records for the stream [`RUNS_STREAM`](crate::RUNS_STREAM), with their authors.
     pub(crate) records: Vec<(Arc<str>, NewRecord)>,
     pub(crate) changed: Vec<RunId>,
-    /// The old runs that have made room.
+    /// The old runs that have made space.
     pub(crate) removed: Vec<RunId>,
 }
 

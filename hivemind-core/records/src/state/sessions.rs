@@ -124,7 +124,7 @@ impl Sessions {
 
     fn check_count(&self, rules: Rules, owner: Option<CredentialTie>) -> Result<(), Refusal> {
         let all = self.count();
-        if rules < Rules::Paced && all >= MAX_UNOWNED_SESSIONS {
+        if rules < Rules::Records3 && all >= MAX_UNOWNED_SESSIONS {
             return Err(Refusal::TooMany {
                 what: "sessions in this region".into(),
                 limit: MAX_UNOWNED_SESSIONS as u64,

@@ -49,8 +49,8 @@ const VERSION: u8 = 12;
 const JUMPS_VERSION: u8 = 11;
 const QUEUES_MANIFEST_VERSION: u8 = 10;
 const QUEUES_VERSION: u8 = 9;
-pub(crate) const PACED_MANIFEST_VERSION: u8 = 8;
-const PACED_VERSION: u8 = 7;
+pub(crate) const RECORDS_3_MANIFEST_VERSION: u8 = 8;
+const RECORDS_3_VERSION: u8 = 7;
 const SESSIONS_MANIFEST_VERSION: u8 = 6;
 const SESSIONS_VERSION: u8 = 5;
 const MANIFEST_VERSION: u8 = 4;
@@ -139,9 +139,9 @@ pub(crate) fn encode_part(
             Rules::First => FIRST_VERSION,
             Rules::Versions => UPGRADED_VERSION,
             Rules::Sessions => SESSIONS_VERSION,
-            Rules::Paced if has_jumps_or_credentials(region) => JUMPS_VERSION,
-            Rules::Paced if region.queues.is_empty() => PACED_VERSION,
-            Rules::Paced => QUEUES_VERSION,
+            Rules::Records3 if has_jumps_or_credentials(region) => JUMPS_VERSION,
+            Rules::Records3 if region.queues.is_empty() => RECORDS_3_VERSION,
+            Rules::Records3 => QUEUES_VERSION,
         };
         bytes.push(version);
         encode_head(region, version, bytes);
@@ -176,9 +176,9 @@ pub(crate) fn encode_manifest(region: &RegionData, files: &[FileId], bytes: &mut
         Rules::First | Rules::Versions => MANIFEST_VERSION,
         // A repair can begin before the region has applied the command that begins the new rules.
         Rules::Sessions if !region.streams.has_unreadable_records() => SESSIONS_MANIFEST_VERSION,
-        Rules::Paced if has_jumps_or_credentials(region) => VERSION,
-        Rules::Sessions | Rules::Paced if region.queues.is_empty() => PACED_MANIFEST_VERSION,
-        Rules::Sessions | Rules::Paced => QUEUES_MANIFEST_VERSION,
+        Rules::Records3 if has_jumps_or_credentials(region) => VERSION,
+        Rules::Sessions | Rules::Records3 if region.queues.is_empty() => RECORDS_3_MANIFEST_VERSION,
+        Rules::Sessions | Rules::Records3 => QUEUES_MANIFEST_VERSION,
     };
     FileIdentities::encode(&region.streams, bytes);
     bytes.push(version);
@@ -186,7 +186,7 @@ pub(crate) fn encode_manifest(region: &RegionData, files: &[FileId], bytes: &mut
     encode_head(region, version, bytes);
     for stream in region.streams.values() {
         codec::encode_into(&stream.manifest(), bytes);
-        if version >= PACED_MANIFEST_VERSION {
+        if version >= RECORDS_3_MANIFEST_VERSION {
             codec::encode_into(&stream.local_state(), bytes);
         }
     }
@@ -211,7 +211,7 @@ fn is_manifest(version: u8) -> bool {
         FIRST_MANIFEST_VERSION
             | MANIFEST_VERSION
             | SESSIONS_MANIFEST_VERSION
-            | PACED_MANIFEST_VERSION
+            | RECORDS_3_MANIFEST_VERSION
             | QUEUES_MANIFEST_VERSION
             | VERSION
     )
@@ -265,7 +265,7 @@ fn encode_head(region: &RegionData, version: u8, bytes: &mut Vec<u8>) {
             bytes,
         );
     }
-    if version >= PACED_VERSION {
+    if version >= RECORDS_3_VERSION {
         let removals = |stream: &Stream| Removals {
             lost: stream.records.lost.clone(),
             gaps: stream.gaps.clone(),
@@ -274,7 +274,7 @@ fn encode_head(region: &RegionData, version: u8, bytes: &mut Vec<u8>) {
         };
         codec::encode_into(
             &(
-                rules >= Rules::Paced,
+                rules >= Rules::Records3,
                 region.streams.values().map(removals).collect::<Vec<_>>(),
             ),
             bytes,
@@ -330,8 +330,9 @@ pub(crate) fn decode(mut rest: &[u8]) -> Result<RegionData, SnapshotError> {
     let additions: Vec<StreamAdditions> = take_if(is_upgraded, &mut rest)?;
     let (terms, key_states): (SessionTerms, Vec<Option<KeyState>>) =
         take_if(version >= SESSIONS_VERSION, &mut rest)?;
-    let (is_paced, removals): (bool, Vec<Removals>) = take_if(version >= PACED_VERSION, &mut rest)?;
-    let guarantees: Guarantees = take_if(version >= PACED_VERSION, &mut rest)?;
+    let (is_paced, removals): (bool, Vec<Removals>) =
+        take_if(version >= RECORDS_3_VERSION, &mut rest)?;
+    let guarantees: Guarantees = take_if(version >= RECORDS_3_VERSION, &mut rest)?;
     let mut queues: HostQueues = take_if(version >= QUEUES_VERSION, &mut rest)?;
     let clock_jumps: ClockJumps = take_if(version >= JUMPS_VERSION, &mut rest)?;
     if version >= JUMPS_VERSION {
@@ -371,7 +372,7 @@ pub(crate) fn decode(mut rest: &[u8]) -> Result<RegionData, SnapshotError> {
     let rules = match version {
         ..UPGRADED_VERSION => Rules::First,
         UPGRADED_VERSION..SESSIONS_VERSION => Rules::Versions,
-        _ if is_paced => Rules::Paced,
+        _ if is_paced => Rules::Records3,
         _ => Rules::Sessions,
     };
     let revisions = Revisions {
@@ -463,7 +464,7 @@ fn restore_manifest(
     stream
         .restore(manifest)
         .ok_or(SnapshotError::Inconsistent("a malformed entry"))?;
-    if version >= PACED_MANIFEST_VERSION {
+    if version >= RECORDS_3_MANIFEST_VERSION {
         let local = take::<LocalState, MAX_HEAD_BYTES>(rest)?;
         stream
             .restore_local_state(local)
@@ -535,8 +536,10 @@ mod tests {
         hivemind_types::testing::Format::new("region-snapshot-additions", UPGRADED_VERSION)
             .with::<StreamAdditions>("Stream")
             .assert_unchanged();
-        let format =
-            hivemind_types::testing::Format::new("region-snapshot-repairs", PACED_MANIFEST_VERSION);
+        let format = hivemind_types::testing::Format::new(
+            "region-snapshot-repairs",
+            RECORDS_3_MANIFEST_VERSION,
+        );
         format
             .with::<Removals>("Removals")
             .with::<LocalState>("LocalState")

@@ -23,9 +23,9 @@ use crate::stream::history::HistoryHead;
 use crate::stream::map::StreamMap;
 
 /// The maximum size of all consumers in bytes. Above it, new consumers are refused, and the others
-/// track only [`MIN_CONSUMER_ROOM`] bytes of records.
+/// track only [`MIN_CONSUMER_CAPACITY`] bytes of records.
 pub(crate) const MAX_CONSUMER_BYTES: u64 = 64 << 20;
-const MIN_CONSUMER_ROOM: u64 = 4 << 10;
+const MIN_CONSUMER_CAPACITY: u64 = 4 << 10;
 
 /// All streams of a region. Readers use it as a [`StreamMap`].
 #[derive(Clone, Debug)]
@@ -139,9 +139,9 @@ impl Streams {
     }
 
     /// The size up to which one consumer takes further records from its stream.
-    pub(crate) fn consumer_room(&self) -> u64 {
+    pub(crate) fn consumer_capacity(&self) -> u64 {
         if self.are_consumers_full() {
-            MIN_CONSUMER_ROOM
+            MIN_CONSUMER_CAPACITY
         } else {
             u64::MAX
         }
@@ -303,7 +303,7 @@ impl Streams {
         debug_assert!(!self.contains_key(&name), "a new stream replaces no other");
         let mut stream = Stream::new(config, self.revision(), self.rules >= Rules::Versions);
         stream.clock_jumps = self.clock_jumps.clone();
-        if self.rules >= Rules::Paced {
+        if self.rules >= Rules::Records3 {
             stream.begin_pacing();
         }
         if self.rules >= Rules::Sessions {
@@ -353,7 +353,7 @@ impl Streams {
                 // Snapshots did not have this so far, so the voters may differ in it.
                 Rules::Versions => stream.history.head = HistoryHead::complete_from(stream.last),
                 Rules::Sessions => stream.begin_key_state(),
-                Rules::Paced => stream.begin_pacing(),
+                Rules::Records3 => stream.begin_pacing(),
                 Rules::First => {}
             }
         }
@@ -395,7 +395,7 @@ impl Streams {
         );
         debug_assert!(
             self.values()
-                .all(|stream| stream.is_paced == (self.rules >= Rules::Paced)),
+                .all(|stream| stream.is_paced == (self.rules >= Rules::Records3)),
             "each stream has the region's rules"
         );
     }

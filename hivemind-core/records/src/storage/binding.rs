@@ -1,18 +1,18 @@
-//! Binds each *piece* of a file, a block or a large body, to that file and to its place.
+//! Binds each *extent* of a file, a block or a large body, to that file and to its place.
 //!
-//! A disk can return a piece of another place, of another file, or of a deleted one. Such a piece
-//! has a right CRC-32, so that is not enough.
+//! A disk can return an extent of another place, of another file, or of a deleted one. Such an
+//! extent has a right CRC-32, so that is not enough.
 //!
 //! ```text
 //! bound layout:  content   stamp (u64)   CRC-32 of both
 //! plain layout:  content   CRC-32
 //! ```
 //!
-//! The stamp is the identity of the file plus the offset of the piece. The manifest has the
+//! The stamp is the identity of the file plus the offset of the extent. The manifest has the
 //! identity.
 //!
 //! A plain file has only its name. So a node *confirms* it before the first read: it hashes all
-//! pieces, and keeps a fingerprint of each.
+//! extents, and keeps a fingerprint of each.
 
 use hivemind_types::ids::Digest256;
 use hivemind_types::rng::split_mix;
@@ -22,7 +22,7 @@ use super::block::{CHECKSUM_BYTES, Place, checksum};
 
 const STAMP_BYTES: usize = 8;
 
-/// What follows each piece of a file. The later layout is the greater one.
+/// What follows each extent of a file. The later layout is the greater one.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Layout {
     /// Version 0.1.2 reads only this layout.
@@ -41,7 +41,7 @@ impl Layout {
 }
 
 /// Differs between files with different content. The name cannot serve for that, because it is
-/// known only after the last piece.
+/// known only after the last extent.
 #[derive(Clone, Copy, Debug, Serialize, Deserialize)]
 pub(crate) struct FileIdentity(u64);
 
@@ -52,12 +52,12 @@ impl FileIdentity {
     }
 }
 
-/// How a node recognizes the pieces of one file.
+/// How a node recognizes the extents of one file.
 #[derive(Clone)]
 pub(super) enum Binding {
     Stamps(FileIdentity),
-    /// One for each piece of a plain file. They are only in memory, and are sorted when the file is
-    /// complete.
+    /// One for each extent of a plain file. They are only in memory, and are sorted when the file
+    /// is complete.
     Fingerprints(Vec<u32>),
 }
 
@@ -70,28 +70,28 @@ impl Binding {
         }
     }
 
-    /// Appends the piece for an offset of the file.
+    /// Appends the extent for an offset of the file.
     pub(super) fn write(&mut self, content: &[u8], offset: u64, output: &mut Vec<u8>) {
         let start = output.len();
         output.extend_from_slice(content);
         if let Binding::Stamps(identity) = self {
             output.extend_from_slice(&identity.stamp(offset));
         }
-        // The checksum covers the stamp, so a piece cannot consist of the content of one place and
-        // the stamp of another.
+        // The checksum covers the stamp, so an extent cannot consist of the content of one place
+        // and the stamp of another.
         let sum = checksum(&output[start..]);
         output.extend_from_slice(&sum);
         self.note(&output[start..], offset);
     }
 
-    /// The file has this piece.
-    pub(super) fn note(&mut self, piece: &[u8], offset: u64) {
+    /// The file has this extent.
+    pub(super) fn note(&mut self, extent: &[u8], offset: u64) {
         if let Binding::Fingerprints(all) = self {
-            all.push(fingerprint(piece, offset));
+            all.push(fingerprint(extent, offset));
         }
     }
 
-    /// The file has no further pieces.
+    /// The file has no further extents.
     pub(super) fn complete(mut self) -> Self {
         if let Binding::Fingerprints(all) = &mut self {
             all.sort_unstable();
@@ -100,25 +100,25 @@ impl Binding {
         self
     }
 
-    /// Whether a piece with a right CRC-32 belongs at a place.
-    pub(super) fn accepts(&self, piece: &[u8], place: Place) -> bool {
+    /// Whether an extent with a right CRC-32 belongs at a place.
+    pub(super) fn accepts(&self, extent: &[u8], place: Place) -> bool {
         debug_assert!(
-            piece.len() >= place.length() + CHECKSUM_BYTES,
+            extent.len() >= place.length() + CHECKSUM_BYTES,
             "a piece includes its trailer"
         );
         match self {
             Binding::Stamps(identity) => {
-                piece[place.length()..].starts_with(&identity.stamp(place.offset))
+                extent[place.length()..].starts_with(&identity.stamp(place.offset))
             }
-            Binding::Fingerprints(all) => {
-                all.binary_search(&fingerprint(piece, place.offset)).is_ok()
-            }
+            Binding::Fingerprints(all) => all
+                .binary_search(&fingerprint(extent, place.offset))
+                .is_ok(),
         }
     }
 }
 
-/// Mixes the offset in, so that a piece of the same file does not match at another place.
-fn fingerprint(piece: &[u8], mut offset: u64) -> u32 {
-    let sum = piece.last_chunk().expect("a piece ends with its checksum");
+/// Mixes the offset in, so that an extent of the same file does not match at another place.
+fn fingerprint(extent: &[u8], mut offset: u64) -> u32 {
+    let sum = extent.last_chunk().expect("a piece ends with its checksum");
     u32::from_le_bytes(*sum) ^ split_mix(&mut offset) as u32
 }

@@ -132,7 +132,7 @@ pub(super) struct Entry<'a> {
 }
 
 impl Entry<'_> {
-    /// About the room that it takes in a file.
+    /// About the space that it takes in a file.
     pub(super) fn bytes(&self) -> u64 {
         (8 + self.key.len()
             + self.value.len()

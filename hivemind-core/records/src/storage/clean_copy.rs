@@ -1,4 +1,4 @@
-//! A file without its removed entries, for a backup. It takes no room on disk: its bytes are
+//! A file without its removed entries, for a backup. It takes no space on disk: its bytes are
 //! encoded once for its name, and again while they are read.
 
 use std::fmt;

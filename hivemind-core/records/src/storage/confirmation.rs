@@ -1,8 +1,8 @@
 //! Compares a plain file with its name, and collects the [fingerprints](super::binding) of its
-//! pieces.
+//! extents.
 //!
-//! The pieces fill the file without a gap, and each block follows the pieces that it points to. So
-//! one pass hashes the very bytes from which it takes the fingerprints.
+//! The extents fill the file without a gap, and each block follows the extents that it points to.
+//! So one pass hashes the very bytes from which it takes the fingerprints.
 
 use hivemind_types::keys::Hasher;
 
@@ -21,8 +21,8 @@ struct Confirmation<'a> {
     binding: Binding,
 }
 
-/// Reads the whole file. It also succeeds with one wrong byte in a piece. Then only the reads of
-/// that piece fail.
+/// Reads the whole file. It also succeeds with one wrong byte in an extent. Then only the reads of
+/// that extent fail.
 pub(super) fn confirm(file: &dyn File, top: Place) -> Result<Binding, FileError> {
     let mut confirmation = Confirmation {
         file,
@@ -38,14 +38,14 @@ pub(super) fn confirm(file: &dyn File, top: Place) -> Result<Binding, FileError>
 }
 
 impl Confirmation<'_> {
-    /// Hashes what is below a piece, and then the piece itself. A body has the level 0.
+    /// Hashes what is below an extent, and then the extent itself. A body has the level 0.
     fn visit(&mut self, place: Place, level: u8) -> Result<(), FileError> {
         let id = self.file.id();
         // The hash shows whether a correction is right.
-        let piece = place.read(self.file, CHECKSUM_BYTES, ReadMode::Correcting)?;
+        let extent = place.read(self.file, CHECKSUM_BYTES, ReadMode::Correcting)?;
         if level > 0 {
             let block =
-                Block::parse(piece.slice(..place.length())).ok_or(FileError::Damaged(id))?;
+                Block::parse(extent.slice(..place.length())).ok_or(FileError::Damaged(id))?;
             for child in block.entries().filter_map(|entry| entry.place) {
                 self.visit(child, level - 1)?;
             }
@@ -53,9 +53,9 @@ impl Confirmation<'_> {
         if place.offset != self.hashed {
             return Err(FileError::Damaged(id));
         }
-        self.hasher.update(&piece);
-        self.hashed += piece.len() as u64;
-        self.binding.note(&piece, place.offset);
+        self.hasher.update(&extent);
+        self.hashed += extent.len() as u64;
+        self.binding.note(&extent, place.offset);
         Ok(())
     }
 }

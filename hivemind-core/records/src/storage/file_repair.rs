@@ -23,7 +23,7 @@ pub(crate) enum Evidence {
 }
 
 /// A new file with the readable entries of a part.
-pub(crate) struct Rescue {
+pub(crate) struct FileRepair {
     merge: Merge,
     /// The damaged file, with only the entries that could not be read.
     pub(crate) unreadable: Part,
@@ -31,7 +31,7 @@ pub(crate) struct Rescue {
     pub(crate) gaps: Vec<KeyRange>,
 }
 
-impl Rescue {
+impl FileRepair {
     /// `on_doubted` gets the key of each entry that can be read, but lacks the evidence.
     ///
     /// # Errors
@@ -56,7 +56,7 @@ impl Rescue {
         let mut unseen_from = Included(first.to_vec());
         for leaf in Leaves::of(&part.file, has_filters).read() {
             let Some(entries) = (0..leaf.block.len)
-                .map(|place| leaf.block.entry(place))
+                .map(|index| leaf.block.entry(index))
                 .collect::<Option<Vec<_>>>()
             else {
                 continue;
@@ -100,7 +100,7 @@ impl Rescue {
         let mut readable = part.clone();
         readable.remove_all_of(&unreadable);
         let origins = vec![0; readable.len as usize];
-        Ok(Rescue {
+        Ok(FileRepair {
             merge: Merge::new(vec![readable], writer.finish()?, origins),
             unreadable,
             gaps,
@@ -142,7 +142,7 @@ impl Part {
         }
     }
 
-    /// A misplaced run of bytes breaks the pieces at its ends, and a leaf within it has the wrong
+    /// A misplaced run of bytes breaks the extents at its ends, and a leaf within it has the wrong
     /// keys. So a leaf is plausible if it and all its bodies can be read. If nothing at all is
     /// broken, the wrong bytes can be anywhere.
     fn implausible(&self, has_filters: bool) -> Part {

@@ -65,8 +65,8 @@ impl MemoryFiles {
     }
 
     /// Runs the job at this place of the queue, if there is one.
-    pub fn run_job(&self, place: usize) {
-        let job = lock(&self.0).jobs.remove(place);
+    pub fn run_job(&self, index: usize) {
+        let job = lock(&self.0).jobs.remove(index);
         job.into_iter().for_each(|job| job());
     }
 

@@ -2,7 +2,7 @@
 //!
 //! The end of a block states its length, so a pass over the bytes finds each intact one. The bits
 //! of removed entries also need the numbers of its entries. These follow from a block that points
-//! to the leaf, or from the piece before it.
+//! to the leaf, or from the extent before it.
 
 use std::collections::BTreeMap;
 
@@ -241,16 +241,16 @@ fn for_each_block(file: &SortedFile, mut take: impl FnMut(Place, &Block)) {
 fn block_at_end(file: &SortedFile, bytes: &[u8], end: u64) -> Option<(Place, Block)> {
     let trailer = bytes.len().checked_sub(file.layout().trailer_bytes())?;
     let length = Block::length_at_end(&bytes[..trailer])?;
-    let piece = &bytes[trailer - length..];
+    let extent = &bytes[trailer - length..];
     let place = Place {
-        offset: end - piece.len() as u64,
+        offset: end - extent.len() as u64,
         length: length as u32,
     };
-    if !file.accepts(piece, place) || !is_intact(piece) {
+    if !file.accepts(extent, place) || !is_intact(extent) {
         return None;
     }
     Some((
         place,
-        parse_block(file, Bytes::copy_from_slice(&piece[..length]))?,
+        parse_block(file, Bytes::copy_from_slice(&extent[..length]))?,
     ))
 }

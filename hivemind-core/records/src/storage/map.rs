@@ -16,7 +16,7 @@ pub(crate) use self::damaged::fill_gaps;
 use super::binding::{Binding, Layout};
 use super::block::{Block, BlockBuilder, Entry, ReadMode};
 use super::clean_copy::clean_copy;
-use super::file_repair::Rescue;
+use super::file_repair::FileRepair;
 use super::key_filter::KeyHash;
 use super::merge::{Merge, choose_merge};
 use super::parts::{Part, PartHead, Position, Scan};
@@ -119,7 +119,7 @@ fn owned_value_at<V: Value>(position: &Position<'_>) -> Result<V, FileError> {
         .ok_or_else(|| position.damaged())
 }
 
-/// The entry of a key, and the place of its part.
+/// The entry of a key, and the index of its part.
 fn find<'a, K: Key>(
     parts: &'a [Part],
     key: &K,
@@ -129,11 +129,11 @@ fn find<'a, K: Key>(
     }
     let key = encode(key);
     let hash = K::HAS_FILTERS.then(|| KeyHash::of(&key));
-    for (place, part) in parts.iter().enumerate().rev() {
+    for (part_index, part) in parts.iter().enumerate().rev() {
         if part.may_have(&key, hash)? {
             let mut position = part.start(ReadMode::Cached);
             if position.find(&key)? {
-                return Ok(Some((place, position)));
+                return Ok(Some((part_index, position)));
             }
         }
     }
@@ -328,15 +328,15 @@ impl<K: Key, V: Value> Map<K, V> {
     }
 
     fn remove_from_files(&mut self, key: &K) -> Result<Option<V>, FileError> {
-        let Some((place, position)) = find(&self.parts, key)? else {
+        let Some((part_index, position)) = find(&self.parts, key)? else {
             return Ok(None);
         };
         let value = value_at(&position)?;
         let bytes = position.entry()?.bytes();
         let number = position.number;
-        self.parts[place].remove(number, bytes);
-        if self.parts[place].len() == 0 {
-            self.parts.remove(place);
+        self.parts[part_index].remove(number, bytes);
+        if self.parts[part_index].len() == 0 {
+            self.parts.remove(part_index);
         }
         self.len -= 1;
         Ok(Some(value))
@@ -468,7 +468,7 @@ pub(crate) trait AnyMap {
     fn has_key(&self, key: &[u8]) -> Result<bool, FileError>;
     fn open(&mut self, files: &dyn Files);
     /// Replaces a damaged file. The map loses the entries that could not be read.
-    fn finish_rescue(&mut self, rescue: &Rescue);
+    fn finish_file_repair(&mut self, file_repair: &FileRepair);
     /// Adds a file with keys that the map does not have.
     fn add_part(&mut self, part: Part);
     /// Replaces the files that have removed entries by [clean copies](super::clean_copy).
@@ -512,9 +512,9 @@ impl<K: Key, V: Value> AnyMap for Map<K, V> {
         }
     }
 
-    fn finish_rescue(&mut self, rescue: &Rescue) {
-        rescue.apply(&mut self.parts);
-        self.len -= u64::from(rescue.unreadable.len());
+    fn finish_file_repair(&mut self, file_repair: &FileRepair) {
+        file_repair.apply(&mut self.parts);
+        self.len -= u64::from(file_repair.unreadable.len());
         self.assert_counts();
     }
 

@@ -71,7 +71,7 @@ pub(crate) fn most_wasteful<'a, T>(
 pub(crate) struct Merge {
     inputs: Vec<Part>,
     output: Part,
-    /// For each entry, the place of its part in `inputs`.
+    /// For each entry, the index of its part in `inputs`.
     origins: Vec<u8>,
 }
 
@@ -131,7 +131,7 @@ impl Merge {
     /// file.
     pub(super) fn apply(&self, parts: &mut Vec<Part>) {
         let is_input = |part: &Part| self.inputs.iter().any(|input| input.is_same(part));
-        let Some(place) = parts.iter().position(is_input) else {
+        let Some(index) = parts.iter().position(is_input) else {
             return;
         };
         let mut output = self.output.clone();
@@ -152,7 +152,7 @@ impl Merge {
         }
         parts.retain(|part| !is_input(part));
         if output.len > 0 {
-            parts.insert(place, output);
+            parts.insert(index, output);
         }
     }
 }

@@ -31,7 +31,7 @@ mod sorted_file;
 mod sorted_writer;
 
 pub(crate) use binding::{FileIdentity, Layout};
-pub(crate) use file_repair::{Evidence, KeyRange, Rescue};
+pub(crate) use file_repair::{Evidence, FileRepair, KeyRange};
 #[cfg(any(test, feature = "testing"))]
 pub use fixture::MemoryFiles;
 pub use hivemind_types::internal::{

@@ -327,7 +327,7 @@ pub(super) struct Scan<'a> {
     /// The parts that it has not reached, the next one last.
     waiting: Vec<&'a Part>,
     reached: Vec<Position<'a>>,
-    /// The place in `reached` of the entry that was returned last.
+    /// The index in `reached` of the entry that was returned last.
     current: Option<usize>,
     boundary: Option<Vec<u8>>,
     is_down: bool,
@@ -392,11 +392,11 @@ impl<'a> Scan<'a> {
         let precedes = |one: &[u8], other: &[u8]| if is_down { one > other } else { one < other };
         loop {
             let mut next: Option<(usize, &[u8])> = None;
-            for (place, position) in self.reached.iter().enumerate() {
+            for (index, position) in self.reached.iter().enumerate() {
                 let key = position.entry()?.key;
                 next = next
                     .filter(|(_, best)| precedes(best, key))
-                    .or(Some((place, key)));
+                    .or(Some((index, key)));
             }
             let start_of = |part: &'a Part| {
                 if is_down {
@@ -409,7 +409,7 @@ impl<'a> Scan<'a> {
                 .waiting
                 .pop_if(|part| next.is_none_or(|(_, key)| precedes(start_of(part), key)))
             else {
-                self.current = next.map(|(place, _)| place);
+                self.current = next.map(|(index, _)| index);
                 return Ok(self.current.map(|current| &self.reached[current]));
             };
             let mut position = part.start(self.mode);

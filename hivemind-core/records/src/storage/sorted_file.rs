@@ -129,7 +129,7 @@ impl SortedFile {
         }
     }
 
-    /// Whether a read recognizes a piece of another file or place.
+    /// Whether a read recognizes an extent of another file or place.
     pub(super) fn is_confirmed(&self) -> bool {
         self.binding.get().is_some() || self.is_assumed_intact.load(Ordering::Relaxed)
     }
@@ -144,11 +144,11 @@ impl SortedFile {
         Ok(())
     }
 
-    /// See [`Binding::accepts`]. A file that is not confirmed accepts any piece.
-    pub(super) fn accepts(&self, piece: &[u8], place: Place) -> bool {
+    /// See [`Binding::accepts`]. A file that is not confirmed accepts any extent.
+    pub(super) fn accepts(&self, extent: &[u8], place: Place) -> bool {
         self.binding
             .get()
-            .is_none_or(|binding| binding.accepts(piece, place))
+            .is_none_or(|binding| binding.accepts(extent, place))
             || self.is_assumed_intact.load(Ordering::Relaxed)
     }
 
@@ -166,14 +166,14 @@ impl SortedFile {
     /// another file or place.
     pub(super) fn read_plausible(&self, place: Place, mode: ReadMode) -> Result<Bytes, FileError> {
         let handle = self.handle.as_deref().ok_or_else(|| self.damaged())?;
-        let mut piece = place
+        let mut extent = place
             .read(handle, self.layout().trailer_bytes(), mode)
             .map_err(|error| self.failed(error))?;
-        if !self.accepts(&piece, place) {
+        if !self.accepts(&extent, place) {
             return Err(self.damaged());
         }
-        piece.truncate(place.length());
-        Ok(piece)
+        extent.truncate(place.length());
+        Ok(extent)
     }
 
     fn block(&self, place: Place, mode: ReadMode) -> Result<Block, FileError> {

@@ -36,7 +36,7 @@ const CONSUMER_BYTES: u64 = 1_024;
 const MAX_TRACKED: usize = 20_000;
 /// The maximum number of records in one delivery, so that the result of the command stays small.
 const MAX_DELIVERY: usize = 256;
-/// The number of records that the search for openings may look at in vain.
+/// The number of records that the search for permits may look at in vain.
 const LOOKAHEAD: usize = 1_000;
 
 /// What limits a delivery, besides the settings of the consumer.
@@ -48,7 +48,7 @@ pub(crate) struct DeliveryLimits {
     pub(crate) bytes: u64,
     /// The consumer takes no new records from the stream if those that it tracks have this size, in
     /// bytes.
-    pub(crate) room: u64,
+    pub(crate) capacity: u64,
 }
 
 /// What a consumer sees of its stream.
@@ -448,7 +448,7 @@ impl Consumer {
             .take(self.config.filter.max_scanned());
         while free > 0
             && tracked < MAX_TRACKED
-            && bytes < limits.room
+            && bytes < limits.capacity
             && delivered_bytes < limits.bytes
         {
             let Some(stored @ StoredRecord { head: record, .. }) =
@@ -540,12 +540,12 @@ impl Consumer {
     }
 
     /// Whether a fetch is useful now: the reader would get a record or a gap, or there are records
-    /// to pass over. For `room`, see [`DeliveryLimits::room`].
+    /// to pass over. For `capacity`, see [`DeliveryLimits::capacity`].
     pub(crate) fn has_records(
         &self,
         source: Source<'_>,
         scan: &mut ConsumerScan,
-        room: u64,
+        capacity: u64,
     ) -> Result<bool, ReadError> {
         if self.pending.delivered() >= self.config.max_pending as usize {
             return Ok(false);
@@ -554,7 +554,7 @@ impl Consumer {
             source.records.check(revision)?;
             return Ok(true);
         }
-        if !self.takes_new_records(room) {
+        if !self.takes_new_records(capacity) {
             return Ok(false);
         }
         if scan
@@ -596,27 +596,27 @@ impl Consumer {
 
     /// Up to `max` records that different readers could get now: the first one of each subject.
     /// There is one whenever a fetch is useful.
-    pub(crate) fn openings(
+    pub(crate) fn permits(
         &self,
         source: Source<'_>,
         max: usize,
-        room: u64,
+        capacity: u64,
     ) -> Result<Vec<Revision>, ReadError> {
-        let mut openings = Vec::new();
-        if !self.has_records(source, &mut ConsumerScan::default(), room)? {
-            return Ok(openings);
+        let mut permits = Vec::new();
+        if !self.has_records(source, &mut ConsumerScan::default(), capacity)? {
+            return Ok(permits);
         }
         let max = max.min(self.config.max_pending as usize - self.pending.delivered());
         let mut subjects = BTreeSet::new();
         for (revision, pending) in self.pending.first_of_subjects().take(max) {
             subjects.insert(pending.subject.clone());
-            openings.push(revision);
+            permits.push(revision);
         }
-        if self.takes_new_records(room) {
+        if self.takes_new_records(capacity) {
             // This runs after each change, so it does not search a long backlog. Each fetch brings
             // further records into view.
             let mut records = source.after(self.cursor).take(max + LOOKAHEAD);
-            while openings.len() < max
+            while permits.len() < max
                 && let Some(record) = unless_lost(records.next().transpose())?.flatten()
             {
                 let is_free = self
@@ -625,19 +625,19 @@ impl Consumer {
                     .matches(&record.subject, source.separator)
                     && !self.pending.is_blocked(&record.subject);
                 if is_free && subjects.insert(record.subject.clone()) {
-                    openings.push(record.revision);
+                    permits.push(record.revision);
                 }
             }
         }
         // One reader must learn of a gap, or pass over records.
-        if openings.is_empty() {
-            openings.push(self.cursor.next());
+        if permits.is_empty() {
+            permits.push(self.cursor.next());
         }
-        Ok(openings)
+        Ok(permits)
     }
 
-    fn takes_new_records(&self, room: u64) -> bool {
-        !self.is_caught_up && self.pending.len() < MAX_TRACKED && self.record_bytes() < room
+    fn takes_new_records(&self, capacity: u64) -> bool {
+        !self.is_caught_up && self.pending.len() < MAX_TRACKED && self.record_bytes() < capacity
     }
 
     /// The record that the next reader gets first, if all earlier ones are settled. Call it after

@@ -165,21 +165,21 @@ impl Stream {
         &self,
         name: &StreamName,
         scanned: &mut ConsumerScan,
-        room: u64,
+        capacity: u64,
     ) -> Result<bool, Fault> {
         Ok(self
             .consumer(name)?
-            .has_records(self.source(), scanned, room)?)
+            .has_records(self.source(), scanned, capacity)?)
     }
 
-    /// See [`Consumer::openings`].
-    pub(crate) fn consumer_openings(
+    /// See [`Consumer::permits`].
+    pub(crate) fn consumer_permits(
         &self,
         name: &StreamName,
         max: usize,
-        room: u64,
+        capacity: u64,
     ) -> Result<Vec<Revision>, Fault> {
-        Ok(self.consumer(name)?.openings(self.source(), max, room)?)
+        Ok(self.consumer(name)?.permits(self.source(), max, capacity)?)
     }
 
     /// The revision and subject of [`Consumer::next_record`].

@@ -1,4 +1,4 @@
-//! Streams by their names, and the questions that concern all of them.
+//! Streams by their names, and the lookups that concern all of them.
 
 use std::ops::{Deref, DerefMut};
 use std::sync::Arc;
@@ -8,7 +8,7 @@ use imbl::OrdMap;
 
 use super::Stream;
 use crate::model::{
-    PIECES_TABLE, REGISTRY, RevisionSet, RevisionSetExt as _, SESSIONS_TABLE, StreamName,
+    CHUNKS_TABLE, REGISTRY, RevisionSet, RevisionSetExt as _, SESSIONS_TABLE, StreamName,
     StreamStatus,
 };
 use crate::request::Refusal;
@@ -17,7 +17,7 @@ use crate::request::key_rights::{KeyRights, guard, path_to_grant};
 use crate::request::reply_parts::Loss;
 use crate::storage::{AnyMap, File, FileId, Files, Part, ReadError, Sizes};
 
-/// A stream, and the place of a map in its list.
+/// A stream, and the slot of a map in its list.
 pub(crate) type MapName = (StreamName, usize);
 
 /// Streams by their names. Clones share memory and files.
@@ -53,7 +53,7 @@ impl StreamMap {
     /// The state of all streams, in the order of their names.
     pub(crate) fn statuses(&self) -> impl Iterator<Item = StreamStatus> {
         self.iter()
-            .filter(|(name, _)| ![SESSIONS_TABLE, PIECES_TABLE].contains(&name.as_str()))
+            .filter(|(name, _)| ![SESSIONS_TABLE, CHUNKS_TABLE].contains(&name.as_str()))
             .map(|(name, stream)| stream.status(name))
     }
 
@@ -64,8 +64,8 @@ impl StreamMap {
         right: Right,
         stream: &'a StreamName,
     ) -> Result<KeyRights<'a>, AccessError> {
-        // No grant opens the pieces of others. Only a salvage may name their table.
-        if stream.as_str() == PIECES_TABLE && !(right == Right::Admin && self.contains_key(stream))
+        // No grant opens the chunks of others. Only a salvage may name their table.
+        if stream.as_str() == CHUNKS_TABLE && !(right == Right::Admin && self.contains_key(stream))
         {
             return Err(access.refusal(Right::Admin, "*", None));
         }
@@ -106,12 +106,12 @@ impl StreamMap {
                 .maps()
                 .into_iter()
                 .enumerate()
-                .map(move |(place, map)| ((name, place), map))
+                .map(move |(slot, map)| ((name, slot), map))
         })
     }
 
-    pub(crate) fn map_mut(&mut self, (stream, place): &MapName) -> Option<&mut dyn AnyMap> {
-        self.get_mut(stream)?.maps_mut().into_iter().nth(*place)
+    pub(crate) fn map_mut(&mut self, (stream, slot): &MapName) -> Option<&mut dyn AnyMap> {
+        self.get_mut(stream)?.maps_mut().into_iter().nth(*slot)
     }
 
     pub(crate) fn parts(&self) -> impl Iterator<Item = &Part> {

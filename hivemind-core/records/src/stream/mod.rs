@@ -46,7 +46,7 @@ pub(crate) use keys::KeyState;
 pub(crate) use manifest::{LocalState, StreamManifest};
 pub(crate) use repair::catch_up::{Correction, EndPage, RemovalPage};
 pub(crate) use repair::from_peer::RecordPage;
-pub(crate) use repair::local::{Mending, MendingError};
+pub(crate) use repair::local::{RepairError, RepairStep};
 
 #[derive(Clone, Debug)]
 pub(crate) struct Stream {
@@ -96,7 +96,7 @@ pub(crate) struct Stream {
     pub(super) written: Vec<Subject>,
     /// The sum of the hashes of all writes and renewals since this node has loaded the stream.
     written_effects: u64,
-    /// Has room only during a batch.
+    /// Has capacity only during a batch.
     pub(super) chunk: RecordChunk,
 }
 
@@ -650,8 +650,8 @@ impl Stream {
 
     /// The history shows the last end that a replaced record had.
     fn set_last_end(&mut self, revision: Revision, end: Timestamp) -> Result<(), ReadError> {
-        // Without a history, the next sweep removes the record. Deleting a parcel would bring all
-        // its pieces into memory for nothing.
+        // Without a history, the next sweep removes the record. Deleting a blob would bring all
+        // its chunks into memory for nothing.
         if self.config.max_records == Some(0) && self.versions() == 0 {
             return Ok(());
         }

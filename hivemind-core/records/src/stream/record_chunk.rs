@@ -5,7 +5,7 @@ use std::sync::{Arc, OnceLock};
 
 use crate::model::Record;
 
-/// The maximum number of records in a chunk. The places of refused records stay empty, and no limit
+/// The maximum number of records in a chunk. The slots of refused records stay empty, and no limit
 /// of the region counts them.
 const MAX_RECORDS: usize = 1_024;
 
@@ -46,39 +46,37 @@ impl Deref for SharedRecord {
     fn deref(&self) -> &Record {
         match self {
             SharedRecord::Alone(record) => record,
-            SharedRecord::InChunk(chunk, place) => {
-                chunk[*place].get().expect("its place was filled")
-            }
+            SharedRecord::InChunk(chunk, slot) => chunk[*slot].get().expect("its place was filled"),
         }
     }
 }
 
-/// Room for the next records. The default has none.
+/// Capacity for the next records. The default has none.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct RecordChunk {
-    places: Arc<[OnceLock<Record>]>,
+    slots: Arc<[OnceLock<Record>]>,
     used: usize,
 }
 
 impl RecordChunk {
     pub(crate) fn new(records: usize) -> Self {
         RecordChunk {
-            places: std::iter::repeat_n(OnceLock::new(), records.min(MAX_RECORDS)).collect(),
+            slots: std::iter::repeat_n(OnceLock::new(), records.min(MAX_RECORDS)).collect(),
             used: 0,
         }
     }
 
-    /// Without room, the record gets an allocation of its own.
+    /// Without capacity, the record gets an allocation of its own.
     pub(crate) fn add(&mut self, record: Record) -> SharedRecord {
-        let Some(place) = self.places.get(self.used) else {
+        let Some(slot) = self.slots.get(self.used) else {
             return Arc::new(record).into();
         };
         assert!(
-            place.set(record).is_ok(),
+            slot.set(record).is_ok(),
             "a stream is not cloned during a batch"
         );
         self.used += 1;
-        SharedRecord::InChunk(Arc::clone(&self.places), self.used - 1)
+        SharedRecord::InChunk(Arc::clone(&self.slots), self.used - 1)
     }
 }
 

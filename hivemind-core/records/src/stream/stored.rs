@@ -122,7 +122,7 @@ impl Value for StoredRecord {
     }
 }
 
-/// Attributes end a value. Most records have the default ones, which take no room, as in the
+/// Attributes end a value. Most records have the default ones, which take no space, as in the
 /// formats before 6.
 fn write_attributes(attributes: Attributes, bytes: &mut Vec<u8>) {
     if attributes != Attributes::default() {

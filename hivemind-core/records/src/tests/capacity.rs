@@ -5,7 +5,7 @@ use super::*;
 const LIMIT: u64 = 1 << 20;
 
 /// Writes a record of about 1 KiB, as the leader of a region with [`LIMIT`]. Returns whether there
-/// was room.
+/// was space.
 fn try_put(test: &mut TestRegion, stream: &str, about: &str) -> bool {
     let records = vec![record(about, &"x".repeat(890))];
     let command = RegionCommand::Write {
@@ -14,15 +14,15 @@ fn try_put(test: &mut TestRegion, stream: &str, about: &str) -> bool {
         author: "test".into(),
         batch: None,
     };
-    let has_room = test
+    let has_capacity = test
         .region
         .check(&codec::encode(&command), LIMIT, &Access::FULL)
         .is_ok();
-    if has_room {
+    if has_capacity {
         assert!(matches!(test.apply(command), RegionResult::Written { .. }));
     }
-    test.do_upkeep(LIMIT);
-    has_room
+    test.run_maintenance(LIMIT);
+    has_capacity
 }
 
 fn fill(test: &mut TestRegion, stream: &str) -> usize {
@@ -67,7 +67,7 @@ fn streams_without_limits_stop_only_themselves_and_lose_nothing() {
 }
 
 #[test]
-fn a_deletion_frees_room_at_once() {
+fn a_deletion_frees_space_at_once() {
     let mut test = TestRegion::upgraded();
     assert_eq!(fill(&mut test, "kv"), 1_024);
     test.write("kv", vec![NewRecord::deletion(subject("k00000"))]);
@@ -136,7 +136,7 @@ fn a_table_without_limits_keeps_its_history_in_a_full_region() {
     for number in 0..100 {
         _ = test.put("ledger", "a", &number.to_string());
     }
-    test.do_upkeep(1_000);
+    test.run_maintenance(1_000);
     test.region.apply(
         &later::encode(&LaterCommand::TrimHistory { bytes: 1_000 }),
         Timestamp(test.now),

@@ -1,4 +1,4 @@
-//! Large things that cross in pieces.
+//! Large things that cross in chunks.
 
 use hivemind_types::ids::NodeName;
 use hivemind_types::testing::Format;
@@ -63,7 +63,7 @@ fn ask(test: &TestRegion, query: &Query) -> Result<Reply, Refusal> {
     .unwrap()
 }
 
-fn bytes_of_pieces(test: &TestRegion) -> u64 {
+fn bytes_of_chunks(test: &TestRegion) -> u64 {
     test.region.data.streams[&blobs::TABLE].bytes()
 }
 
@@ -102,7 +102,7 @@ fn an_event_is_written_once_and_whole_whichever_pieces_are_repeated_or_early() {
             .collect::<Vec<_>>(),
         [&whole]
     );
-    assert_eq!(bytes_of_pieces(&test), 0);
+    assert_eq!(bytes_of_chunks(&test), 0);
 }
 
 #[test]
@@ -111,14 +111,14 @@ fn abandoned_pieces_give_way_to_the_next_event_and_expire_together() {
     let mut test = with_log();
     let whole = body(9_000);
     send(&mut test, 1, Piece::of(&whole, 0, 2_000));
-    let one_piece = bytes_of_pieces(&test);
+    let one_chunk = bytes_of_chunks(&test);
     send(&mut test, 2, Piece::of(&whole, 0, 2_000));
-    assert_eq!(bytes_of_pieces(&test), one_piece);
+    assert_eq!(bytes_of_chunks(&test), one_chunk);
 
     test.wait(29 * DAY_MS);
     assert_eq!(send(&mut test, 2, Piece::of(&whole, 2_000, 2_000)), 4_000);
     test.wait(DAY_MS);
-    assert_eq!(bytes_of_pieces(&test), 0);
+    assert_eq!(bytes_of_chunks(&test), 0);
     assert_eq!(send(&mut test, 2, Piece::of(&whole, 4_000, 5_000)), 0);
 }
 

@@ -474,7 +474,7 @@ fn a_record_that_ends_its_readers_fails_alone() {
                 ..ConsumerConfig::default()
             },
         );
-        region.do_upkeep(u64::MAX);
+        region.run_maintenance(u64::MAX);
         let mut done = Vec::new();
         for _ in 0..60 {
             let got = region.fetch(&std::mem::take(&mut done), 10);
@@ -513,7 +513,7 @@ fn records_that_a_consumer_does_not_want_are_neither_a_lag_nor_a_gap() {
         config,
         is_new: false,
     });
-    region.do_upkeep(u64::MAX);
+    region.run_maintenance(u64::MAX);
     assert!(
         region.has_records(),
         "a consumer from before the upgrade needs one fetch"
@@ -631,7 +631,7 @@ impl TestRegion {
 #[test]
 fn a_fetch_with_records_delivers_what_fits_in_one_answer_and_its_remembered_result_has_no_bodies() {
     let mut test = region_with(&[], ConsumerConfig::default());
-    test.do_upkeep(u64::MAX);
+    test.run_maintenance(u64::MAX);
     for _ in 0..5 {
         test.put("log", "a", &"x".repeat(400 << 10));
     }
@@ -682,7 +682,7 @@ fn only_a_fetch_can_ask_for_records_and_only_after_the_upgrade() {
         check(&test, &fetch_with_records(&[])),
         Err(GroupOutcome::Invalid)
     );
-    test.do_upkeep(u64::MAX);
+    test.run_maintenance(u64::MAX);
     assert_eq!(check(&test, &fetch_with_records(&[])), Ok(()));
     for other in [
         RegionCommand::DeleteStream {

@@ -213,7 +213,7 @@ fn a_region_that_is_not_upgraded_writes_no_file() {
     test.append("kv", 0..50);
     assert_eq!(test.files.bytes(), 0);
     let keys = test.newest("kv", ">");
-    test.do_upkeep(u64::MAX);
+    test.run_maintenance(u64::MAX);
     test.settle();
     assert!(test.files.bytes() > 5_000);
     assert_eq!(test.newest("kv", ">"), keys);
@@ -305,7 +305,7 @@ fn the_encoding_of_manifests_and_files_is_as_released() {
     check_encoding(
         Format::new(
             "paced-region-manifest",
-            crate::state::snapshot::PACED_MANIFEST_VERSION,
+            crate::state::snapshot::RECORDS_3_MANIFEST_VERSION,
         ),
         |_| true,
     );
@@ -469,7 +469,7 @@ fn a_failed_flush_stays_a_failure_although_another_job_succeeds() {
     test.append("kv", 0..50);
     test.files.set_capacity(Some(0));
     test.append("kv", 50..100);
-    // The next attempt starts together with a verification, and ends before it.
+    // The next attempt starts together with a scrub, and ends before it.
     test.now += 60_000;
     test.tend();
     assert!(test.files.jobs() >= 2);

@@ -118,7 +118,7 @@ fn without_the_feature_no_command_stores_a_long_subject() {
         }
     }
     assert_eq!(test.newest("kv", ">").len(), 2);
-    test.do_upkeep(u64::MAX);
+    test.run_maintenance(u64::MAX);
     test.put("kv", &"k".repeat(513), "fits now");
 }
 

@@ -14,7 +14,7 @@ const BODY_BYTES: usize = 40;
 const RECORDS_PER_LEAF: u64 = 3;
 
 /// One stream, with one file of records and one of subjects. Two samples with different letters
-/// have all their pieces at the same places.
+/// have all their extents at the same places.
 struct Sample {
     test: TestRegion,
     stream: &'static str,
@@ -57,7 +57,7 @@ impl Sample {
     }
 
     /// The first body with its trailer, and the second one.
-    fn first_pieces(&self) -> [Bytes; 2] {
+    fn first_extents(&self) -> [Bytes; 2] {
         let length = BODY_BYTES
             + if self.test.layout == Layout::Bound {
                 12
@@ -115,8 +115,8 @@ impl Sample {
     /// Each is a file, and the bytes that replace its start.
     fn faults(&self) -> Vec<(FileId, Bytes)> {
         let other = Sample::new(self.test.layout, self.stream, "b");
-        let [foreign, _] = other.first_pieces();
-        let [_, misplaced] = self.first_pieces();
+        let [foreign, _] = other.first_extents();
+        let [_, misplaced] = self.first_extents();
         let of_records = [
             misplaced,
             foreign,
@@ -188,7 +188,7 @@ fn another_voter_comes_before_a_plausible_record() {
     let mut voter = sample.started();
     let id = sample.part(0).id();
     // The zeros explain the wrong hash, and so hide the other fault.
-    voter.files.overwrite(&id, 0, &sample.first_pieces()[1]);
+    voter.files.overwrite(&id, 0, &sample.first_extents()[1]);
     voter.files.overwrite(&id, id.bytes / 2, &[0; 50]);
     voter.repair_from(&mut [(&mut sample.test, 1)]);
     assert!(voter.encoded() == sample.written);
@@ -231,7 +231,7 @@ fn the_check_of_a_backup_names_the_value_that_an_earlier_release_has_copied_wron
     let mut voter = sample.started();
     voter
         .files
-        .overwrite(&sample.part(0).id(), 0, &sample.first_pieces()[1]);
+        .overwrite(&sample.part(0).id(), 0, &sample.first_extents()[1]);
     assume_intact_files(&voter.region);
     voter.repair_from(&mut []);
     assert_eq!(

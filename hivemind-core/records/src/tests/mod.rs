@@ -77,7 +77,7 @@ impl TestRegion {
     /// A region in a cluster that has all features.
     fn upgraded() -> Self {
         let mut test = TestRegion::new();
-        test.do_upkeep(u64::MAX);
+        test.run_maintenance(u64::MAX);
         test
     }
 
@@ -107,7 +107,7 @@ impl TestRegion {
     }
 
     /// Does what the leader does for a region with this limit.
-    fn do_upkeep(&mut self, max_bytes: u64) {
+    fn run_maintenance(&mut self, max_bytes: u64) {
         while let Some(command) = self.region.upkeep_command(max_bytes, &|_| true) {
             self.region.apply(&command, Timestamp(self.now));
         }

@@ -70,7 +70,7 @@ enum Step {
         place: usize,
     },
     /// The cluster has all features, and the region has this limit.
-    Upkeep {
+    Maintenance {
         max_bytes: u64,
     },
     KeepVersions {
@@ -119,7 +119,7 @@ fn step() -> impl Strategy<Value = Step> {
         1 => Just(Step::Reload),
         2 => Just(Step::Restart),
         10 => (0..3_usize).prop_map(|place| Step::EndJob { place }),
-        2 => (500..10_000_u64).prop_map(|max_bytes| Step::Upkeep { max_bytes }),
+        2 => (500..10_000_u64).prop_map(|max_bytes| Step::Maintenance { max_bytes }),
         1 => (0..4_u32).prop_map(|versions| Step::KeepVersions { versions }),
     ]
 }
@@ -382,9 +382,9 @@ impl Comparison {
                 .reloaded
                 .files
                 .run_job(place % self.reloaded.files.jobs().max(1)),
-            Step::Upkeep { max_bytes } => [&mut self.plain, &mut self.reloaded]
+            Step::Maintenance { max_bytes } => [&mut self.plain, &mut self.reloaded]
                 .into_iter()
-                .for_each(|test| test.do_upkeep(max_bytes)),
+                .for_each(|test| test.run_maintenance(max_bytes)),
             Step::KeepVersions { versions } => {
                 let upgraded = [&mut self.plain, &mut self.reloaded]
                     .into_iter()

@@ -75,7 +75,7 @@ impl TestRegion {
         repair
     }
 
-    /// Runs a catch-up for at most this many questions. Returns whether it is done.
+    /// Runs a catch-up for at most this many requests. Returns whether it is done.
     fn catch_up(
         &mut self,
         catch_up: &mut CatchUp,
@@ -415,7 +415,7 @@ fn catching_up_fetches_only_the_range_of_a_wrong_record_and_nothing_for_a_wrong_
     }
 }
 
-/// Mostly the right answer, and otherwise one to an earlier question.
+/// Mostly the right answer, and otherwise one to an earlier request.
 fn confused_answer(
     voter: &mut TestRegion,
     question: &Question,

@@ -137,7 +137,7 @@ fn deleting_a_third_frees_a_short_disk() {
             .map(|number| NewRecord::deletion(subject(&format!("s{number}"))))
             .collect(),
     );
-    // The disk has no room for all new files at once.
+    // The disk has no space for all new files at once.
     for _ in 0..3 {
         test.now += 2_000;
         test.settle();

@@ -159,13 +159,13 @@ fn a_file_lasts_exactly_as_long_as_its_run_however_that_ends() {
 #[test]
 fn an_upload_needs_room_for_the_whole_file_and_ends_without_a_run() {
     let mut test = TestRegion::upgraded();
-    let no_room = GroupOutcome::Denied {
+    let no_space = GroupOutcome::Denied {
         result: wire::encode_result(Err(FileRefusal::NoRoom.into())).into(),
     };
     assert_eq!(
         test.region
             .check(&wire::encode_operation(&upload(0)), 3_000, &Access::FULL),
-        Err(no_room)
+        Err(no_space)
     );
     apply(&mut test, &upload(0)).unwrap();
     assert!(kept_bytes(&test) > 2_000);

@@ -187,7 +187,7 @@ fn a_lease_from_before_the_feature_keeps_its_token_and_its_end() {
     test.apply_later(&LaterCommand::Upgrade);
     test.use_files();
     test.restart();
-    test.do_upkeep(u64::MAX);
+    test.run_maintenance(u64::MAX);
     test.wait(999);
     assert_eq!(test.entries("").entries[0].record.revision, Revision(1));
     test.wait(1);
@@ -271,7 +271,7 @@ fn no_name_from_before_the_feature_gets_a_new_meaning() {
     };
     test.put("kv", ".protected/db", "of a user");
     assert!(!protect(&mut test));
-    test.do_upkeep(u64::MAX);
+    test.run_maintenance(u64::MAX);
     assert_eq!(
         test.region.data.streams[&name("kv")].protected(),
         Some(&[][..])
@@ -364,7 +364,7 @@ fn an_owner_leaves_as_many_sessions_as_it_takes() {
 fn a_value_without_a_checksum_is_written_again_only_once() {
     let mut test = TestRegion::new();
     let first = test.put("kv", "a", "same");
-    test.do_upkeep(u64::MAX);
+    test.run_maintenance(u64::MAX);
     for _ in 0..2 {
         test.transact(&[(
             "a",

@@ -625,7 +625,7 @@ fn a_stream_above_the_limit_is_refused_until_another_one_is_deleted() {
         RegionResult::Done,
         "a voter of an earlier version would refuse it"
     );
-    region.do_upkeep(u64::MAX);
+    region.run_maintenance(u64::MAX);
     for own in [REGISTRY, EVENTS] {
         assert_eq!(
             region.apply(configure(own)),

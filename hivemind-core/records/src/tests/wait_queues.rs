@@ -1,30 +1,30 @@
-//! The rules of one line. The tests of whole machines cover its openings.
+//! The rules of one wait queue. The tests of whole machines cover its permits.
 
 use hivemind_types::testing::Format;
 use hivemind_types::time::Time;
 
 use super::*;
 use crate::query_queue::QUERY_WAIT;
-use crate::region::wait_queue::{CALL_TIME, Line};
+use crate::region::wait_queue::{CALL_TIME, WaitQueue};
 use crate::request::wait_queue::{Ticket, Turn, Wanted};
 use crate::request::{Query, wire};
 
 const FREE: &[Revision] = &[Revision(0)];
 
-fn join(line: &mut Line<u64>, waiter: u64, now: Time) {
+fn join(line: &mut WaitQueue<u64>, waiter: u64, now: Time) {
     line.join(waiter.into(), Ticket(waiter), waiter, now + QUERY_WAIT, now);
 }
 
-fn line_of(waiters: &[u64]) -> Line<u64> {
-    let mut line = Line::new();
+fn queue_of(waiters: &[u64]) -> WaitQueue<u64> {
+    let mut line = WaitQueue::new();
     for waiter in waiters {
         join(&mut line, *waiter, Time::ZERO);
     }
     line
 }
 
-fn called(line: &mut Line<u64>, openings: &[Revision], now: Time) -> Vec<u64> {
-    line.advance(openings, now)
+fn called(line: &mut WaitQueue<u64>, permits: &[Revision], now: Time) -> Vec<u64> {
+    line.advance(permits, now)
         .into_iter()
         .filter(|(_, turn)| turn.has_come)
         .map(|(waiter, _)| waiter)
@@ -33,7 +33,7 @@ fn called(line: &mut Line<u64>, openings: &[Revision], now: Time) -> Vec<u64> {
 
 #[test]
 fn a_waiter_between_two_queries_keeps_its_turn() {
-    let mut line = line_of(&[1, 2]);
+    let mut line = queue_of(&[1, 2]);
     let now = Time::ZERO + QUERY_WAIT;
     assert_eq!(line.advance(&[], now).len(), 2);
     join(&mut line, 2, now);
@@ -44,7 +44,7 @@ fn a_waiter_between_two_queries_keeps_its_turn() {
 
 #[test]
 fn all_queries_of_a_waiter_get_its_turn_and_leaving_passes_it_on() {
-    let mut line = line_of(&[1, 2, 1]);
+    let mut line = queue_of(&[1, 2, 1]);
     assert_eq!(called(&mut line, FREE, Time::ZERO), [1, 1]);
     line.leave(1, Time::ZERO);
     assert_eq!(called(&mut line, FREE, Time::ZERO), [2]);
@@ -52,7 +52,7 @@ fn all_queries_of_a_waiter_get_its_turn_and_leaving_passes_it_on() {
 
 #[test]
 fn a_waiter_that_never_takes_its_opening_cannot_hold_up_the_line() {
-    let mut line = line_of(&[1, 2]);
+    let mut line = queue_of(&[1, 2]);
     assert_eq!(called(&mut line, FREE, Time::ZERO), [1]);
     let now = Time::ZERO + CALL_TIME;
     join(&mut line, 1, now);
@@ -61,7 +61,7 @@ fn a_waiter_that_never_takes_its_opening_cannot_hold_up_the_line() {
 
 #[test]
 fn a_waiter_that_was_too_slow_gets_more_time() {
-    let mut line = line_of(&[1, 2, 3]);
+    let mut line = queue_of(&[1, 2, 3]);
     let after = |calls: u32| Time::ZERO + CALL_TIME * calls;
     assert_eq!(called(&mut line, FREE, after(0)), [1]);
     assert_eq!(called(&mut line, FREE, after(1)), [2]);
@@ -74,7 +74,7 @@ fn a_waiter_that_was_too_slow_gets_more_time() {
 
 #[test]
 fn waiters_that_never_return_leave_nothing_behind() {
-    let mut line = line_of(&[1, 2, 3]);
+    let mut line = queue_of(&[1, 2, 3]);
     line.advance(FREE, Time::ZERO);
     for round in 1..=2 {
         line.advance(&[], Time::ZERO + QUERY_WAIT * round);

@@ -563,7 +563,7 @@ impl ClusterState {
     /// Adds a member to those of its lists that are not full.
     pub(super) fn add_to_lists(&mut self, member: &MemberInfo) {
         for list in MemberList::of(member) {
-            let has_list = self.listed.contains_key(&list) || self.has_room_for_list(&list);
+            let has_list = self.listed.contains_key(&list) || self.has_capacity_for_list(&list);
             if has_list
                 && self
                     .listed

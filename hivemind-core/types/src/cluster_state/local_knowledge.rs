@@ -14,7 +14,7 @@ use crate::wire::site::SiteName;
 #[derive(Clone, Debug, Default)]
 pub(crate) struct LocalKnowledge {
     pub(crate) last_configs: OrdMap<NodeId, Arc<SignedConfig>>,
-    pub(crate) port_trials: Option<Arc<PortTrials>>,
+    pub(crate) port_probes: Option<Arc<PortTrials>>,
     pub(crate) nearest_sites: Arc<[Option<SiteName>]>,
     pub(crate) home_voters: OrdMap<NodeId, NodeId>,
     pub(crate) overdue_restarts: OrdSet<NodeId>,

@@ -568,14 +568,14 @@ impl ClusterState {
             .flat_map(|role| role.requires.iter().map(|required| (required, &role.name)));
         // A full table of lists says nothing about a role without a list.
         required.filter(|(required, _)| {
-            self.has_room_for_list(&MemberList::Role(SectionKind::clone(required)))
+            self.has_capacity_for_list(&MemberList::Role(SectionKind::clone(required)))
                 && self.performers(required).next().is_none()
         })
     }
 
     /// Each region has a role. These get only half of the lists, or hosts would not find the
     /// subscribers that join a large fleet.
-    fn has_room_for_list(&self, list: &MemberList) -> bool {
+    fn has_capacity_for_list(&self, list: &MemberList) -> bool {
         let is_of_region =
             matches!(list, MemberList::Role(role) if RegionName::of_role(role).is_some());
         let limit = if is_of_region && self.has_feature(feature::V0_1_3) {

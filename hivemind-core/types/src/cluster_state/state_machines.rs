@@ -163,6 +163,7 @@ impl ClusterState {
 
     /// Whether the cluster can have another region with the content of this group.
     #[doc(hidden)]
+    #[doc(alias = "capacity")]
     pub fn has_room_for(&self, group: GroupId) -> bool {
         let of_records = self.record_regions().count();
         let existing = if group.is_state_machine() {

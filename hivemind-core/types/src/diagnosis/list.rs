@@ -250,8 +250,8 @@ fn by_message(id: &str, reports: &[&SymptomReport]) -> Vec<Diagnosis> {
         {
             Some(known) => {
                 known.since = known.since.min(*since);
-                if let Err(place) = known.reported_by.binary_search(member) {
-                    known.reported_by.insert(place, member.clone());
+                if let Err(index) = known.reported_by.binary_search(member) {
+                    known.reported_by.insert(index, member.clone());
                 }
             }
             None => merged.push(Diagnosis {

@@ -3,21 +3,22 @@
 use bytes::Bytes;
 use serde::{Deserialize, Serialize};
 
-/// A part of something large.
+/// One chunk of a blob. The released layouts record the name of this type, so it stays.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[doc(alias = "chunk")]
 pub struct Piece {
     /// The size of the whole in bytes.
     pub size: u64,
-    /// The number of bytes before this piece.
+    /// The number of bytes before this chunk.
     pub offset: u64,
-    /// Without any, the piece only asks how much has arrived.
+    /// Without any, the chunk only asks how much has arrived.
     pub bytes: Bytes,
 }
 
 impl Piece {
-    /// The size of the largest piece.
+    /// The size of the largest chunk.
     pub const MAX_BYTES: u64 = 512 << 10;
-    /// Only the last piece may be smaller.
+    /// Only the last chunk may be smaller.
     pub const MIN_BYTES: u64 = 1 << 10;
     /// The size for a link whose speed is unknown. It takes a second at 128 kbit/s.
     pub const DEFAULT_BYTES: u64 = 16 << 10;
@@ -34,12 +35,12 @@ impl Piece {
         }
     }
 
-    /// The offset of the next piece.
+    /// The offset of the next chunk.
     pub fn end(&self) -> u64 {
         self.offset.saturating_add(self.bytes.len() as u64)
     }
 
-    /// Whether it keeps the limits of a piece, and the whole has at most `max_size` bytes.
+    /// Whether it keeps the limits of a chunk, and the whole has at most `max_size` bytes.
     pub fn is_valid(&self, max_size: u64) -> bool {
         let length = self.bytes.len() as u64;
         let may_be_short = length == 0 || self.end() == self.size;

@@ -20,8 +20,8 @@ impl EffectHash {
 
     /// Begins with a number that tells this effect from others, such as a revision.
     #[inline]
-    pub fn new(place: u64) -> Self {
-        EffectHash(MULTIPLIER).number(place)
+    pub fn new(seed: u64) -> Self {
+        EffectHash(MULTIPLIER).number(seed)
     }
 
     /// Adds a number.

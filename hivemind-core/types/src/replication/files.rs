@@ -143,9 +143,10 @@ pub trait Files: Debug + Send + Sync {
 
     /// By how many bytes the regions may grow until their large streams must stop. Negative if they
     /// are beyond that, and `i64::MIN` without a disk. Does not wait for the disk.
+    #[doc(alias = "free_space")]
     fn room(&self) -> i64;
 
-    /// The room together with what is left of the [`DISK_RESERVE`].
+    /// The free space together with what is left of the [`DISK_RESERVE`].
     fn room_with_reserve(&self) -> u64 {
         let room = self.room();
         if room == i64::MIN {
@@ -195,7 +196,7 @@ pub trait File: Debug + Send + Sync {
         0
     }
 
-    /// Frees the room of the file, although handles of it exist. Their reads fail from now on.
+    /// Frees the space of the file, although handles of it exist. Their reads fail from now on.
     fn discard(&self) {}
 
     /// Like [`File::read`], for bytes that must pass a check. The file may cache checked bytes.

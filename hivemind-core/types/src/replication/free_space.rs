@@ -8,11 +8,13 @@ const MARKER: u8 = 201;
 const MAX_BYTES: usize = 2 << 20;
 
 /// Tells the leader how much [free disk space](super::files::Files::room) a voter has.
+#[doc(alias = "free_space")]
 pub fn encode_room(bytes: i64) -> Vec<u8> {
     codec::encode(&(MARKER, bytes))
 }
 
 /// The reverse of [`encode_room`].
+#[doc(alias = "free_space")]
 pub fn decode_room(query: &[u8]) -> Option<i64> {
     codec::decode::<i64, MAX_BYTES>(query.strip_prefix(&[MARKER])?).ok()
 }

@@ -125,11 +125,11 @@ impl RevisionSetExt for RevisionSet {
     }
 
     fn last_through(&self, revision: Revision) -> Option<Revision> {
-        let place = self
+        let index = self
             .ranges
             .partition_point(|(first, _)| *first <= revision.0)
             .checked_sub(1)?;
-        Some(revision.min(Revision(self.ranges[place].1)))
+        Some(revision.min(Revision(self.ranges[index].1)))
     }
 
     fn insert(&mut self, range: RangeInclusive<Revision>) {
@@ -215,8 +215,8 @@ impl FromIterator<Revision> for RevisionSet {
 /// Such as `7, 12 to 20`. A long list is cut.
 impl fmt::Display for RevisionSet {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        for (place, (first, last)) in self.ranges.iter().take(MAX_SHOWN).enumerate() {
-            write!(f, "{}{first}", if place == 0 { "" } else { ", " })?;
+        for (index, (first, last)) in self.ranges.iter().take(MAX_SHOWN).enumerate() {
+            write!(f, "{}{first}", if index == 0 { "" } else { ", " })?;
             if last > first {
                 write!(f, " to {last}")?;
             }

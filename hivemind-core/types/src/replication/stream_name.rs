@@ -7,7 +7,7 @@ use thiserror::Error;
 pub const SESSIONS_TABLE: &str = ".sessions";
 
 /// The table with the chunks of the files and outputs of runs.
-pub const PIECES_TABLE: &str = ".pieces";
+pub const CHUNKS_TABLE: &str = ".pieces";
 
 /// The name of a stream or a consumer: 1 to 64 characters of `a-z`, `0-9`, `-` and `_`.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -62,7 +62,7 @@ impl StreamName {
     }
 
     fn decode(name: &str) -> Result<Self, StreamNameError> {
-        if [SESSIONS_TABLE, PIECES_TABLE].contains(&name) {
+        if [SESSIONS_TABLE, CHUNKS_TABLE].contains(&name) {
             Ok(StreamName(name.into()))
         } else {
             StreamName::new(name)

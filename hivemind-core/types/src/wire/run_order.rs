@@ -77,6 +77,7 @@ pub struct SignedReport {
 
 /// What only a voter can answer, because it knows and reaches all hosts.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[doc(alias = "request")]
 pub enum RunQuestion {
     /// The admitted hosts that match. Answered with [`RunResponse::Targets`].
     Targets(HostSelector),

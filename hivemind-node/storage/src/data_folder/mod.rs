@@ -141,7 +141,7 @@ pub(super) fn create(path: &Path) -> Result<(), OpenError> {
 }
 
 /// Whether the disk of a folder can take this many bytes, and a few small writes.
-pub(super) fn has_room(path: &Path, bytes: u64) -> io::Result<bool> {
+pub(super) fn has_space(path: &Path, bytes: u64) -> io::Result<bool> {
     const SMALL_WRITES: u64 = 64 << 10;
     let space = Space::of(path)?;
     Ok(space.size == 0 || space.usable >= bytes + SMALL_WRITES)
@@ -228,7 +228,7 @@ pub fn lock_folder(path: &Path) -> Result<File, OpenError> {
     file.set_len(0).map_err(failed)?;
     file.rewind().map_err(failed)?;
     match writeln!(file, "{}", std::process::id()) {
-        // Only the holder of the lock can make room.
+        // Only the holder of the lock can make space.
         Err(error) if error.kind() == io::ErrorKind::StorageFull => Ok(file),
         written => written.map(|()| file).map_err(failed),
     }

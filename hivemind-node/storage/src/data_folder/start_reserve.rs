@@ -1,6 +1,6 @@
 //! Lets a node start on a disk that another program, or an earlier version, has filled.
 //!
-//! A running node keeps a file without content. A start that lacks room deletes it, and then other
+//! A running node keeps a file without content. A start that lacks space deletes it, and then other
 //! files that it can do without.
 
 use std::fs::{self, OpenOptions};
@@ -22,7 +22,7 @@ fn reserve_bytes(space: Space) -> u64 {
 /// Creates the reserve in a data folder, unless it is there.
 ///
 /// # Errors
-/// The disk has no room for it, or cannot allocate space in advance.
+/// The disk has no space for it, or cannot allocate space in advance.
 pub fn keep_start_reserve(folder: &Path, budget: &DiskBudget) -> io::Result<()> {
     let path = folder.join(FILE);
     let bytes = budget.space().map_or(0, reserve_bytes);
@@ -39,21 +39,21 @@ pub fn keep_start_reserve(folder: &Path, budget: &DiskBudget) -> io::Result<()> 
     Ok(fallocate(&file, FallocateFlags::empty(), 0, bytes)?)
 }
 
-/// Deletes dispensable files of a locked data folder until a start has room.
-pub(crate) fn make_room(folder: &Path, budget: &DiskBudget) {
-    let lacks_room = || {
+/// Deletes dispensable files of a locked data folder until a start has space.
+pub(crate) fn free_up_space(folder: &Path, budget: &DiskBudget) {
+    let lacks_space = || {
         budget
             .space()
             .is_some_and(|space| space.usable < reserve_bytes(space) / 2)
     };
     for name in [FILE, "cache.damaged", "cache.spare"] {
-        if !lacks_room() {
+        if !lacks_space() {
             return;
         }
         let is_only_cache = name == "cache.spare"
             && crate::cache::read_cache(&folder.join("cache")).is_none_or(|found| found.is_empty());
         if !is_only_cache {
-            // If the start needs this room, its first write reports that.
+            // If the start needs this space, its first write reports that.
             let _ = fs::remove_file(folder.join(name));
         }
     }
@@ -76,7 +76,7 @@ mod tests {
         ] {
             budget.simulate(2 << 30, free);
             keep_start_reserve(folder.path(), &budget).unwrap();
-            make_room(folder.path(), &budget);
+            free_up_space(folder.path(), &budget);
             assert_eq!(content_names(folder.path()).unwrap(), expected);
             assert_eq!(keep_start_reserve(folder.path(), &budget).is_ok(), free > 0);
         }

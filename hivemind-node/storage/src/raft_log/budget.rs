@@ -1,4 +1,4 @@
-//! Stops the logs of the regions before they take the room of the control plane. The other voters
+//! Stops the logs of the regions before they take the space of the control plane. The other voters
 //! write on meanwhile.
 
 use std::io;
@@ -15,12 +15,12 @@ const OVERDRAFT_BYTES: u64 = 64 << 10;
 const UNMEASURED_BYTES: u64 = 8 << 10;
 /// The approximate size of a record of the log without its entries.
 const RECORD_OVERHEAD: u64 = 64;
-/// Without room, only one in this many attempts opens the logs again.
+/// Without space, only one in this many attempts opens the logs again.
 const ATTEMPTS_PER_OPENING: u32 = 8;
 
 pub(crate) struct LogBudget {
     budget: DiskBudget,
-    /// The bytes that were written since the budget last had room, or an opening renewed the
+    /// The bytes that were written since the budget last had space, or an opening renewed the
     /// overdraft.
     overdrawn: u64,
     /// The size of the write that has stopped the logs.
@@ -38,7 +38,7 @@ impl LogBudget {
         }
     }
 
-    /// Checks that a write has room. Votes and removals always pass.
+    /// Checks that a write has space. Votes and removals always pass.
     pub(crate) fn check(&mut self, write: &RaftWrite) -> io::Result<()> {
         let content: usize = match write {
             RaftWrite::Append { entries, .. } if !entries.is_empty() => {
@@ -79,13 +79,13 @@ impl LogBudget {
     }
 
     /// Whether to open the logs now, which reads all of them. Now and then that is worth it without
-    /// room: only a running copy learns that its records were deleted, and frees their files.
+    /// space: only a running copy learns that its records were deleted, and frees their files.
     pub(crate) fn allows_opening(&mut self) -> bool {
         self.attempts += 1;
-        let lacks_room = self
+        let lacks_space = self
             .refused
             .is_some_and(|bytes| self.budget.check(DiskUse::RegionLogs, bytes).is_err());
-        if lacks_room && self.attempts < ATTEMPTS_PER_OPENING {
+        if lacks_space && self.attempts < ATTEMPTS_PER_OPENING {
             return false;
         }
         if self.budget.can_lend(OVERDRAFT_BYTES) {

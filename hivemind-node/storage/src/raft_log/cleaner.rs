@@ -28,13 +28,13 @@ use raft_engine::internals::LogQueue;
 use super::fail_stop_file_system::{FailStopFileSystem, FirstFailure, OpenedEngine, catch_panic};
 use super::receipt::OpenReceipt;
 use super::repair::NewestFile;
-use crate::data_folder::has_room;
+use crate::data_folder::has_space;
 use crate::record_files::lock;
 
 /// This empty file exists until an erasure has finished, so that the next start can continue it.
 const ERASURE_MARK: &str = "erasing";
 /// An erasure waits this long, so that it serves the requests of several groups. It also looks for
-/// room at this interval.
+/// space at this interval.
 const ERASURE_DELAY: Duration = Duration::from_millis(200);
 /// The time until the next attempt, if entries could not be read.
 const RETRY_DELAY: Duration = Duration::from_secs(10);
@@ -213,7 +213,7 @@ impl<F: FileSystem> Shared<F> {
             self.delete_unused_files()?;
         }
         // A copy that fills the disk would stop all groups.
-        if !has_room(&self.dir, taken.live_bytes)? {
+        if !has_space(&self.dir, taken.live_bytes)? {
             return Ok(());
         }
         if taken.due > taken.erased {

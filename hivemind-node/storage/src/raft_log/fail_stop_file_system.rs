@@ -27,7 +27,7 @@ use raft_engine::env::{FileSystem, Handle, Permission, WriteExt};
 
 use super::files::{LogFile, Queue};
 use super::receipt::OpenReceipt;
-use crate::data_folder::has_room;
+use crate::data_folder::has_space;
 
 /// A small record gets zeros ahead of it for this many more of its size. The first write to a block
 /// changes the metadata of the file, so its sync needs further writes of the disk.
@@ -243,23 +243,24 @@ pub(crate) struct FailStopWriter<F: FileSystem> {
     position: usize,
     /// The end of the zeros that were written ahead.
     written: usize,
-    /// The end of the room that the file system has reserved. Zeros within it cannot fill the disk.
+    /// The end of the space that the file system has reserved. Zeros within it cannot fill the
+    /// disk.
     allocated: usize,
 }
 
 /// Fills a range that begins at the position of the file, for records of about this size.
 ///
 /// Linux may cache the bytes of one write as one unit (a large folio), and each later sync then
-/// handles that whole unit. So the pieces are about as small as the records.
+/// handles that whole unit. So the chunks are about as small as the records.
 fn write_zeros(
     file: &mut impl Write,
     mut range: Range<usize>,
     record_bytes: usize,
 ) -> io::Result<()> {
-    let piece = vec![0; record_bytes.next_power_of_two().max(PAGE_BYTES)];
+    let zeros = vec![0; record_bytes.next_power_of_two().max(PAGE_BYTES)];
     while !range.is_empty() {
-        let length = range.len().min(piece.len() - range.start % piece.len());
-        file.write_all(&piece[..length])?;
+        let length = range.len().min(zeros.len() - range.start % zeros.len());
+        file.write_all(&zeros[..length])?;
         range.start += length;
     }
     Ok(())
@@ -323,13 +324,13 @@ impl<F: FileSystem> WriteExt for FailStopWriter<F> {
     /// Preallocates space. A failure here is ignored, because the write itself then fails.
     fn allocate(&mut self, offset: usize, size: usize) -> io::Result<()> {
         self.handle.failure.check()?;
-        // No client waits for rewritten records, so speed is not worth the room.
+        // No client waits for rewritten records, so speed is not worth the space.
         if self.handle.syncs_every_record {
             return Ok(());
         }
-        // Other files need the last room. Some file systems also keep what a failed allocation has
+        // Other files need the last space. Some file systems also keep what a failed allocation has
         // taken.
-        if matches!(has_room(&self.handle.path, 2 * size as u64), Ok(false)) {
+        if matches!(has_space(&self.handle.path, 2 * size as u64), Ok(false)) {
             return Ok(());
         }
         self.inner

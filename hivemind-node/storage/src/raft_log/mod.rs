@@ -147,8 +147,8 @@ impl GroupLog {
     }
 
     fn term_of(&self, index: u64) -> Option<u64> {
-        let place = index.checked_sub(self.index_range?.0)?;
-        self.entries.get(place as usize).map(|entry| entry.term)
+        let offset = index.checked_sub(self.index_range?.0)?;
+        self.entries.get(offset as usize).map(|entry| entry.term)
     }
 
     /// The term of the entry or snapshot that precedes an index. 0 if there is neither.

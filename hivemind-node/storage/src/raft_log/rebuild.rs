@@ -15,7 +15,7 @@ use raft_engine::env::DefaultFileSystem;
 use super::salvage::{SalvagedGroup, owner_of, salvage};
 use super::{ENTRY_OVERHEAD, FILE_BYTES, OpenedLog, RaftLog};
 use crate::data_folder::damaged_files::set_log_aside;
-use crate::data_folder::has_room;
+use crate::data_folder::has_space;
 use crate::error::{LogError, WriteError};
 use crate::raft_log::{self};
 use crate::raft_store::folders::RaftFolders;
@@ -67,14 +67,14 @@ pub(crate) fn open_or_rebuild(
     RaftLog::open(&dir, DefaultFileSystem, FILE_BYTES)
 }
 
-/// The logs of regions can wait for room while the node runs. That of the control plane would stop
+/// The logs of regions can wait for space while the node runs. That of the control plane would stop
 /// the start, so it counts as lost.
 fn rebuild_error(folders: &RaftFolders, source: io::Error, damage: LogError) -> LogError {
-    let lacks_room = matches!(
+    let lacks_space = matches!(
         source.kind(),
         io::ErrorKind::StorageFull | io::ErrorKind::QuotaExceeded
     );
-    if lacks_room && folders.is_for(GroupId::CONTROL) {
+    if lacks_space && folders.is_for(GroupId::CONTROL) {
         damage
     } else {
         LogError::Io {
@@ -103,7 +103,7 @@ fn finish_rebuild(dir: &Path) -> io::Result<()> {
     raft_log::remove_discarded(dir)
 }
 
-/// Writes the new log next to the damaged one in `dir`. A failure takes no room, because the rest
+/// Writes the new log next to the damaged one in `dir`. A failure takes no space, because the rest
 /// of the node may go on.
 fn write_replacement(
     dir: &Path,
@@ -114,7 +114,7 @@ fn write_replacement(
     let bytes: u64 = entries
         .map(|entry| (entry.bytes.len() + ENTRY_OVERHEAD) as u64)
         .sum();
-    if !has_room(dir, bytes)? {
+    if !has_space(dir, bytes)? {
         return Err(io::ErrorKind::StorageFull.into());
     }
     let rebuilt = rebuilt_path(dir);
@@ -213,7 +213,7 @@ mod tests {
             };
             let error =
                 write_replacement(&dir, owner, &BTreeMap::from([(GLOBAL, group)])).unwrap_err();
-            let fits = has_room(&dir, count as u64 * size as u64).unwrap();
+            let fits = has_space(&dir, count as u64 * size as u64).unwrap();
             assert_eq!(error.kind() != io::ErrorKind::StorageFull, fits);
             assert_eq!(fs::read_dir(folder.path()).unwrap().count(), 1);
         }

@@ -155,7 +155,7 @@ pub(crate) struct OpenReceipt {
     path: PathBuf,
     /// Is in the name and in the content, so that the receipt of another log is invalid here.
     log_id: u64,
-    /// `None` if the disk had no room for it.
+    /// `None` if the disk had no space for it.
     file: Option<Arc<File>>,
     /// `None` without a file, or if the thread could not start.
     sync: Option<BackgroundSync>,

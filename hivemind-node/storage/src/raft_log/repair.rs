@@ -246,7 +246,7 @@ impl VerifiedFile {
 }
 
 /// Makes `valid` the durable content of a file that begins with it. Without a record, the header is
-/// written again. This needs no new room.
+/// written again. This needs no new space.
 fn write_last_record_again(file: &Path, valid: &[u8]) -> io::Result<()> {
     let mut last = 0;
     let mut next = FILE_HEADER.len();

@@ -28,7 +28,7 @@ use raft::eraftpb::{Entry, HardState};
 
 use super::files::{Item, Queue, decode_items};
 use super::receipt::{GroupSummary, Receipt};
-use super::scan::{Piece, scan};
+use super::scan::{Span, scan};
 use super::stored_entry::{HistoryId, Link, LogTag, decode_entry};
 use super::{
     ABOVE_ALL_ENTRIES, FLOOR_KEY, HARD_STATE_KEY, LogContent, NO_SNAPSHOT, OWNER_KEY, SNAPSHOT_KEY,
@@ -109,13 +109,13 @@ pub(crate) fn owner_of(dir: &Path) -> Result<Option<LogOwner>, LogError> {
     let receipt = Receipt::read(dir).map_err(failed)?;
     let mut owner = receipt.owner;
     if owner.is_none() {
-        let named_by = |piece: Piece<'_>| {
-            decode_items(piece.record?)?
+        let named_by = |span: Span<'_>| {
+            decode_items(span.record?)?
                 .iter()
                 .find_map(|(_, item)| owner_in(item))
         };
-        scan(dir, &receipt, |piece| {
-            owner = owner.or_else(|| named_by(piece))
+        scan(dir, &receipt, |span| {
+            owner = owner.or_else(|| named_by(span))
         })
         .map_err(failed)?;
     }
@@ -168,17 +168,17 @@ impl Salvage {
             has_hole_after_receipt: false,
             knows_all_writes,
         };
-        scan(dir, &receipt, |piece| log.add(&piece)).map_err(failed)?;
+        scan(dir, &receipt, |span| log.add(&span)).map_err(failed)?;
         Ok(log)
     }
 
-    fn add(&mut self, piece: &Piece<'_>) {
-        let Some(items) = piece.record.and_then(|record| self.own_items(record)) else {
-            return self.add_hole(piece);
+    fn add(&mut self, span: &Span<'_>) {
+        let Some(items) = span.record.and_then(|record| self.own_items(record)) else {
+            return self.add_hole(span);
         };
         for (group, item) in items {
-            if !piece.is_in_receipt {
-                self.expect(group, &item, piece.queue);
+            if !span.is_in_receipt {
+                self.expect(group, &item, span.queue);
             }
             self.remains.entry(group).or_default().add(item, self.holes);
         }
@@ -209,9 +209,9 @@ impl Salvage {
         Some(items)
     }
 
-    fn add_hole(&mut self, piece: &Piece<'_>) {
+    fn add_hole(&mut self, span: &Span<'_>) {
         self.holes += 1;
-        if piece.is_in_receipt {
+        if span.is_in_receipt {
             return;
         }
         self.has_hole_after_receipt = true;

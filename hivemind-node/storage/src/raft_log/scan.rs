@@ -18,7 +18,7 @@ use super::{HARD_STATE_KEY, group_of};
 use crate::snapshot_files::parity::BLOCK;
 
 /// A record or a hole.
-pub(crate) struct Piece<'a> {
+pub(crate) struct Span<'a> {
     pub(crate) queue: Queue,
     /// `None` for a hole. A record has valid checksums, but the disk may have misplaced it.
     pub(crate) record: Option<&'a [u8]>,
@@ -26,29 +26,29 @@ pub(crate) struct Piece<'a> {
     pub(crate) is_in_receipt: bool,
 }
 
-/// Visits all pieces in the order of their writes. A torn end is not a hole.
+/// Visits all spans in the order of their writes. A torn end is not a hole.
 pub(crate) fn scan(
     dir: &Path,
     receipt: &Receipt,
-    mut visit: impl FnMut(Piece<'_>),
+    mut visit: impl FnMut(Span<'_>),
 ) -> io::Result<()> {
     for queue in Queue::ALL {
         let files = queue.files(dir)?;
         // The receipt may be old, so it covers a missing file only if it names a later one.
-        let missing = |number| Piece {
+        let missing = |number| Span {
             queue,
             record: None,
             is_in_receipt: receipt_end(receipt, LogFile { queue, number }) == usize::MAX,
         };
-        for (place, &file) in files.iter().enumerate() {
-            if place > 0 && files[place - 1].number + 1 != file.number {
+        for (index, &file) in files.iter().enumerate() {
+            if index > 0 && files[index - 1].number + 1 != file.number {
                 visit(missing(file.number - 1));
             }
             let content = fs::read(file.path(dir))?;
             FileScan {
                 file,
                 content: &content,
-                is_last: place + 1 == files.len(),
+                is_last: index + 1 == files.len(),
             }
             .run(receipt, &mut visit);
         }
@@ -121,7 +121,7 @@ struct FileScan<'a> {
 }
 
 impl FileScan<'_> {
-    fn run(&self, receipt: &Receipt, visit: &mut impl FnMut(Piece<'_>)) {
+    fn run(&self, receipt: &Receipt, visit: &mut impl FnMut(Span<'_>)) {
         let queue = self.file.queue;
         let records = self.records();
         let receipt_end = receipt_end(receipt, self.file);
@@ -142,14 +142,14 @@ impl FileScan<'_> {
                 continue;
             }
             if record.start > end {
-                visit(Piece {
+                visit(Span {
                     queue,
                     record: None,
                     is_in_receipt: record.start <= receipt_end,
                 });
             }
             end = record.end;
-            visit(Piece {
+            visit(Span {
                 queue,
                 record: Some(&self.content[record]),
                 is_in_receipt: end <= receipt_end,
@@ -158,7 +158,7 @@ impl FileScan<'_> {
         // A torn write leaves confirmed records intact. So this is damage, and nothing shows how
         // many later records it has taken.
         if may_have_later_write && end < receipt_end && receipt_end != usize::MAX {
-            return visit(Piece {
+            return visit(Span {
                 queue,
                 record: None,
                 is_in_receipt: false,
@@ -171,7 +171,7 @@ impl FileScan<'_> {
             self.content.len() == end
         };
         if !is_whole {
-            visit(Piece {
+            visit(Span {
                 queue,
                 record: None,
                 is_in_receipt: self.content.len() <= receipt_end,

@@ -90,7 +90,7 @@ impl LogCheck {
             if set_aside.contains(&group) {
                 return false;
             }
-            // A snapshot of version 0.1.2 has no parity if the start had no room for one.
+            // A snapshot of version 0.1.2 has no parity if the start had no space for one.
             let parity = snapshot_files::parity_path(&path);
             is_damaged(
                 &path,

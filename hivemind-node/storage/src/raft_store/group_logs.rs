@@ -9,14 +9,14 @@ use hivemind_core::storage::{RaftSnapshot, RecoveredRaftLog, Write};
 
 use super::RaftStore;
 use super::folders::RaftFolders;
-use crate::data_folder::{DataFolder, has_room};
+use crate::data_folder::{DataFolder, has_space};
 use crate::disk_budget::DiskBudget;
 use crate::error::{OpenError, WriteError};
 use crate::raft_log::budget::LogBudget;
 use crate::record_files::lock;
 use crate::snapshot_files::early::EarlySnapshot;
 use crate::snapshot_files::{LogOwner, SnapshotFiles};
-use crate::sync_pacer::MIN_PIECE_BYTES;
+use crate::sync_pacer::MIN_CHUNK_BYTES;
 
 /// The result of a successful [`Storage::write`](crate::Storage::write).
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -122,7 +122,7 @@ impl SnapshotWriter {
     /// Makes the later write of this snapshot quick. If it fails, that write does the work, and
     /// reports the error.
     pub fn write_ahead(&self, group: GroupId, snapshot: &RaftSnapshot) {
-        if let Some((files, owner)) = self.place_for(group, snapshot.bytes.len())
+        if let Some((files, owner)) = self.destination_for(group, snapshot.bytes.len())
             && let Ok(early) = EarlySnapshot::write(&files, owner, snapshot)
             && let Some(logs) = self.0.upgrade()
         {
@@ -130,8 +130,8 @@ impl SnapshotWriter {
         }
     }
 
-    fn place_for(&self, group: GroupId, bytes: usize) -> Option<(SnapshotFiles, LogOwner)> {
-        if bytes < MIN_PIECE_BYTES {
+    fn destination_for(&self, group: GroupId, bytes: usize) -> Option<(SnapshotFiles, LogOwner)> {
+        if bytes < MIN_CHUNK_BYTES {
             return None;
         }
         let logs = self.0.upgrade()?;
@@ -196,8 +196,8 @@ impl GroupLogs {
             found.retain(|group, _| group.is_created_region());
             logs.must_drop_installed = false;
         }
-        // This comes last, because opening frees the room of a torn record.
-        if !has_room(path, 0).map_err(|error| OpenError::io(path, error).cause())? {
+        // This comes last, because opening frees the space of a torn record.
+        if !has_space(path, 0).map_err(|error| OpenError::io(path, error).cause())? {
             return Err(OpenError::DiskFull {
                 path: path.to_path_buf(),
             }

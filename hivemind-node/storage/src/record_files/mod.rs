@@ -69,7 +69,7 @@ struct Folder {
     changing: Mutex<()>,
     /// The data folder is not locked any more, so no name may change.
     is_closed: AtomicBool,
-    room: AtomicI64,
+    free_space: AtomicI64,
     budget: DiskBudget,
     damaged: Arc<Mutex<BTreeSet<FileId>>>,
     cache: Arc<Mutex<BlockCache>>,
@@ -141,7 +141,7 @@ pub(super) fn parse_name(name: &str) -> Option<FileId> {
         .split_once('-')
         .filter(|(digest, _)| digest.len() == 64)?;
     let digest = (0..32)
-        .map(|place| u8::from_str_radix(digest.get(2 * place..2 * place + 2)?, 16).ok())
+        .map(|index| u8::from_str_radix(digest.get(2 * index..2 * index + 2)?, 16).ok())
         .collect::<Option<Vec<u8>>>()?;
     Some(FileId {
         digest: Digest256(digest.try_into().ok()?),
@@ -153,13 +153,13 @@ impl RecordFiles {
     /// Lists the files, and removes unfinished ones. The folder is created with the first file.
     pub(super) fn open(data_folder: &Path, budget: DiskBudget) -> Result<Self, OpenError> {
         let path = data_folder.join(FOLDER);
-        let room = AtomicI64::new(i64::MAX / 2);
+        let free_space = AtomicI64::new(i64::MAX / 2);
         let folder = Folder {
             path,
             files: Mutex::default(),
             changing: Mutex::default(),
             is_closed: AtomicBool::new(false),
-            room,
+            free_space,
             budget,
             damaged: Arc::default(),
             cache: Arc::default(),
@@ -186,8 +186,9 @@ impl RecordFiles {
     }
 
     /// Sets [`Files::room`]. Until the next call, new and deleted files change it.
+    #[doc(alias = "free_space")]
     pub fn set_room(&self, bytes: i64) {
-        self.0.room.store(bytes, Ordering::Relaxed);
+        self.0.free_space.store(bytes, Ordering::Relaxed);
     }
 
     fn remove(&self, id: FileId) {
@@ -198,7 +199,12 @@ impl RecordFiles {
         }
         lock(&self.0.damaged).remove(&id);
         match fs::remove_file(self.0.path_of(id)) {
-            Ok(()) => _ = self.0.room.fetch_add(id.bytes as i64, Ordering::Relaxed),
+            Ok(()) => {
+                _ = self
+                    .0
+                    .free_space
+                    .fetch_add(id.bytes as i64, Ordering::Relaxed)
+            }
             Err(error) if error.kind() == io::ErrorKind::NotFound => {}
             Err(error) => {
                 tracing::warn!(file = %self.0.path_of(id).display(), %error, "cannot delete a file; the next start tries again")
@@ -269,7 +275,7 @@ impl Files for RecordFiles {
     }
 
     fn room(&self) -> i64 {
-        self.0.room.load(Ordering::Relaxed)
+        self.0.free_space.load(Ordering::Relaxed)
     }
 
     fn damaged(&self) -> Vec<FileId> {
@@ -288,10 +294,10 @@ impl RecordFile {
             || open_patiently(|| fs::File::open(&self.path)).map(Arc::new),
             Ok,
         )?;
-        let take_place = |count: usize| (count < MAX_OPEN_FILES).then_some(count + 1);
+        let take_slot = |count: usize| (count < MAX_OPEN_FILES).then_some(count + 1);
         if open.is_none()
             && OPEN_FILES
-                .fetch_update(Ordering::Relaxed, Ordering::Relaxed, take_place)
+                .fetch_update(Ordering::Relaxed, Ordering::Relaxed, take_slot)
                 .is_ok()
         {
             *open = Some(Arc::clone(&file));
@@ -417,7 +423,7 @@ impl NewFile for TemporaryFile {
             .check(DiskUse::RecordFiles, bytes.len() as u64)
             .map_err(|error| failed(&self.folder.path, &error))?;
         self.folder
-            .room
+            .free_space
             .fetch_sub(bytes.len() as i64, Ordering::Relaxed);
         self.pacer.note_write(bytes.len());
         self.folder

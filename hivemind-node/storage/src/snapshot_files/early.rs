@@ -17,7 +17,7 @@ use hivemind_core::storage::RaftSnapshot;
 use super::parity::Parity;
 use super::{LogOwner, SnapshotFiles, SnapshotId};
 use crate::snapshot_files::{self};
-use crate::sync_pacer::{MIN_PIECE_BYTES, SyncPacer};
+use crate::sync_pacer::{MIN_CHUNK_BYTES, SyncPacer};
 
 /// Makes each name unique. The job of a node that has stopped may still write.
 static NEXT_NUMBER: AtomicU64 = AtomicU64::new(0);
@@ -63,10 +63,10 @@ impl EarlySnapshot {
         };
         file.write_all(&beginning)?;
         let mut pacer = SyncPacer::default();
-        for piece in snapshot.bytes.chunks(MIN_PIECE_BYTES) {
+        for chunk in snapshot.bytes.chunks(MIN_CHUNK_BYTES) {
             pacer.pace(&file)?;
-            file.write_all(piece)?;
-            pacer.note_write(piece.len());
+            file.write_all(chunk)?;
+            pacer.note_write(chunk.len());
         }
         file.sync_data()?;
         Ok(early)

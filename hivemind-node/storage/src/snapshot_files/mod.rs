@@ -29,9 +29,9 @@ const SUFFIX: &str = ".snapshot";
 /// Version 0.1.2 deletes files that end like this when it starts. It would keep any other name, and
 /// with it values that it has purged.
 const PARITY_EXTENSION: &str = "parity.tmp";
-/// With less room on the disk, in bytes, the next write may need the blocks of a removed snapshot
+/// With less space on the disk, in bytes, the next write may need the blocks of a removed snapshot
 /// at once.
-const AMPLE_ROOM: u64 = 1 << 30;
+const AMPLE_FREE_SPACE: u64 = 1 << 30;
 
 /// The member that a log belongs to. Stored in the log to detect a log of another member.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -175,7 +175,7 @@ impl SnapshotFiles {
             .try_for_each(fs::remove_file)
             .map_err(failed)?;
         atomic_file::sync_folder(&self.dir).map_err(failed)?;
-        if data_folder::has_room(&self.dir, AMPLE_ROOM).unwrap_or(false) {
+        if data_folder::has_space(&self.dir, AMPLE_FREE_SPACE).unwrap_or(false) {
             run_in_background(Box::new(move || drop(open)));
         }
         Ok(())
@@ -245,7 +245,7 @@ pub(super) fn read_and_repair(
 fn replace_if_possible(path: &Path, content: &[u8]) {
     if path
         .parent()
-        .is_some_and(|dir| data_folder::has_room(dir, content.len() as u64).unwrap_or(false))
+        .is_some_and(|dir| data_folder::has_space(dir, content.len() as u64).unwrap_or(false))
     {
         let _next_snapshot_replaces_it = atomic_file::replace(path, content);
     }

@@ -1,5 +1,5 @@
-//! What the leader checks before it appends a command: the rights of its sender, and the room in
-//! the region.
+//! What the leader checks before it appends a command: the rights of its sender, and the capacity
+//! in the region.
 
 mod admin_keys;
 pub(crate) mod consul_switch;
@@ -12,11 +12,11 @@ use hivemind_types::wire::grants::Right;
 use hivemind_types::wire::run::RunFile;
 
 use self::stream_access::check_stream_access;
-use super::capacity::Room;
+use super::capacity::Capacity;
 use super::{audit, losses, run_blobs, transaction};
 use crate::file_jobs::FileJobs;
 use crate::model::{
-    ConsumerScan, MAX_BODY_BYTES, PIECES_TABLE, RUNS_STREAM, Revision, RevisionSetExt as _,
+    CHUNKS_TABLE, ConsumerScan, MAX_BODY_BYTES, RUNS_STREAM, Revision, RevisionSetExt as _,
     SESSIONS_TABLE, StreamName,
 };
 use crate::request::access::{Access, AccessError};
@@ -48,7 +48,7 @@ fn check_name(stream: &StreamName) -> Result<(), GroupOutcome> {
             "only `hivemind session` changes this table",
         )));
     }
-    if stream.as_str() == PIECES_TABLE {
+    if stream.as_str() == CHUNKS_TABLE {
         return Err(GroupOutcome::Invalid);
     }
     Ok(())
@@ -58,7 +58,7 @@ fn check_name(stream: &StreamName) -> Result<(), GroupOutcome> {
 pub(crate) struct Admission<'a> {
     data: &'a RegionData,
     jobs: Option<&'a FileJobs>,
-    room: Room<'a>,
+    capacity: Capacity<'a>,
     access: &'a Access<'a>,
 }
 
@@ -73,7 +73,7 @@ impl<'a> Admission<'a> {
         Admission {
             data,
             jobs,
-            room: Room::new(&data.streams, jobs, max_bytes),
+            capacity: Capacity::new(&data.streams, jobs, max_bytes),
             access,
         }
     }
@@ -82,7 +82,7 @@ impl<'a> Admission<'a> {
         step.request().check_sender(self.access).map_err(denied)?;
         let is_repeated = || self.data.receipts.result_of(step).is_some();
         match self.admit(operation) {
-            // A repetition needs no room.
+            // A repetition needs no capacity.
             Err(GroupOutcome::Full { .. } | GroupOutcome::NoDiskSpace) if is_repeated() => Ok(()),
             Ok(()) if self.data.receipts.is_full() && !operation.is_renewal() && !is_repeated() => {
                 Err(GroupOutcome::Busy)
@@ -120,7 +120,7 @@ impl<'a> Admission<'a> {
                 .consumer_has_records(
                     consumer,
                     &mut ConsumerScan::default(),
-                    self.data.streams.consumer_room(),
+                    self.data.streams.consumer_capacity(),
                 )
                 .map(drop),
             Operation::Transact { transaction, .. } => {
@@ -178,13 +178,13 @@ impl<'a> Admission<'a> {
                 if batch.is_some_and(|batch| self.data.batches.get(batch).is_some()) {
                     return Ok(());
                 }
-                self.room
+                self.capacity
                     .check_record_sizes(stream, records)
                     .map_err(denied)?;
                 if records.iter().all(|record| record.is_deletion) {
                     Ok(())
                 } else {
-                    self.room.check(Some(stream))
+                    self.capacity.check(Some(stream))
                 }
             }
             Operation::Purge { stream, author, .. } => {
@@ -194,7 +194,7 @@ impl<'a> Admission<'a> {
             Operation::ConfigureStream { stream, is_new, .. } => {
                 check_name(stream)?;
                 if *is_new {
-                    self.room.check(None)
+                    self.capacity.check(None)
                 } else {
                     Ok(())
                 }
@@ -216,7 +216,7 @@ impl<'a> Admission<'a> {
                 stream, consumer, ..
             } => {
                 [consumer, stream].into_iter().try_for_each(check_name)?;
-                self.room.check(None)
+                self.capacity.check(None)
             }
             Operation::DeleteConsumer { stream, consumer } => {
                 [consumer, stream].into_iter().try_for_each(check_name)
@@ -319,7 +319,7 @@ impl<'a> Admission<'a> {
         check_name(&transaction.table)?;
         check_author(author, transaction.table.as_str(), access)?;
         if transaction.adds_data() {
-            self.room.check(Some(&transaction.table))
+            self.capacity.check(Some(&transaction.table))
         } else {
             Ok(())
         }
@@ -342,7 +342,7 @@ impl<'a> Admission<'a> {
             }
             Operation::UploadRunFile { piece, .. } => {
                 access.check(Right::Write, RUNS_STREAM).map_err(denied)?;
-                run_blobs::check_room(self.data, &self.room, piece).map_err(denied)
+                run_blobs::check_capacity(self.data, &self.capacity, piece).map_err(denied)
             }
             Operation::DiscardRunFile { .. } => {
                 access.check(Right::Write, RUNS_STREAM).map_err(denied)
@@ -352,13 +352,11 @@ impl<'a> Admission<'a> {
             {
                 Err(GroupOutcome::Invalid)
             }
-            Operation::KeepOutput { piece, .. }
-                if !piece.is_valid(run_blobs::MAX_OUTPUT_PARCEL) =>
-            {
+            Operation::KeepOutput { piece, .. } if !piece.is_valid(run_blobs::MAX_OUTPUT_BLOB) => {
                 Err(GroupOutcome::Invalid)
             }
             Operation::ReportReceived { .. } | Operation::KeepOutput { .. } => {
-                self.room.check(Some(&blobs::TABLE))
+                self.capacity.check(Some(&blobs::TABLE))
             }
             _ => Err(GroupOutcome::Invalid),
         }
@@ -374,14 +372,14 @@ impl<'a> Admission<'a> {
                 {
                     return Err(GroupOutcome::Invalid);
                 }
-                // Each piece needs the rights and the room of the whole event, so a refusal comes
-                // before the bytes cross.
+                // Each chunk needs the rights and the capacity of the whole event, so a refusal
+                // comes before the bytes cross.
                 let mut batch = batch.clone();
                 batch.events[0].body = vec![0; piece.size as usize].into();
                 self.admit(&Operation::WriteQueued { batch })
             }
             // Voters of version 0.1.2 could not decode that name.
-            Operation::WriteQueued { batch } if batch.stream.as_str() == PIECES_TABLE => {
+            Operation::WriteQueued { batch } if batch.stream.as_str() == CHUNKS_TABLE => {
                 Err(GroupOutcome::Invalid)
             }
             Operation::WriteQueued { batch } if !access.is_from_queue_of(&batch.host) => {

@@ -44,7 +44,7 @@ const REPEATED_MARKER: u8 = 203;
 pub enum LaterCommand {
     /// The region uses the rules and the format of the feature from now on. The leader proposes it.
     Upgrade,
-    /// Removes the oldest former versions of keys, because the region needs room. The leader
+    /// Removes the oldest former versions of keys, because the region needs space. The leader
     /// proposes it.
     TrimHistory {
         /// The size of the records to remove, in bytes.
@@ -175,7 +175,7 @@ pub(crate) struct ResultWithRecords {
     pub(crate) records: Vec<Arc<Record>>,
 }
 
-/// A question about a region. It never waits.
+/// A query about a region. It never waits.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[non_exhaustive]
 pub enum LaterQuery {
@@ -184,7 +184,7 @@ pub enum LaterQuery {
     At {
         /// The revision of the state.
         revision: Revision,
-        /// The question.
+        /// The query.
         query: RegionQuery,
     },
     /// The number of former versions of each key that a table keeps. Answered with

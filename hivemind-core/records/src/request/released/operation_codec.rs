@@ -99,7 +99,7 @@ pub(crate) fn encode_operation(operation: &Operation) -> Option<Vec<u8>> {
             author,
         } => later(7, (transaction, author)),
         Operation::BeginRules {
-            rules: Rules::Paced,
+            rules: Rules::Records3,
         } => later(8, ()),
         Operation::Purge {
             stream,
@@ -289,7 +289,7 @@ pub(crate) fn decode_operation(
             rules: Rules::Sessions,
         },
         LaterCommand::BeginPacing => Operation::BeginRules {
-            rules: Rules::Paced,
+            rules: Rules::Records3,
         },
         LaterCommand::TrimHistory { bytes } => Operation::TrimHistory { bytes },
         LaterCommand::RenewTies(ties) => Operation::RenewTies { ties },

@@ -12,7 +12,7 @@ use crate::model::{
 use crate::request::Query;
 use crate::request::runs::{RunAnswer, RunQuery};
 
-/// A question about a region.
+/// A query about a region.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum RegionQuery {
     /// The newest record of each selected subject, in the order of the subjects. Answered with
@@ -83,7 +83,7 @@ pub enum RegionQuery {
         /// The consumer.
         consumer: StreamName,
     },
-    /// A question about runs. Answered with [`RegionAnswer::Runs`].
+    /// A query about runs. Answered with [`RegionAnswer::Runs`].
     Runs(RunQuery),
 }
 
@@ -121,7 +121,7 @@ pub enum RegionAnswer {
         /// If not, ask again. Also set if a fetch would report a gap, or has many records to pass
         /// over.
         has_records: bool,
-        /// For the next question.
+        /// For the next query.
         scan: ConsumerScan,
         /// The first of these records, if all earlier ones are settled. A reader may start to
         /// process it before it fetches it, if a repetition does no harm: another reader may get

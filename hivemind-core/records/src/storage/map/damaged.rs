@@ -18,11 +18,11 @@ impl Part {
         Leaves::of(&self.file, K::HAS_FILTERS)
             .read()
             .flat_map(|leaf| {
-                let places = leaf
+                let indexes = leaf
                     .numbers
                     .enumerate()
                     .filter(|(_, number)| self.has(*number));
-                places.filter_map(move |(place, _)| K::read(leaf.block.entry(place)?.key))
+                indexes.filter_map(move |(index, _)| K::read(leaf.block.entry(index)?.key))
             })
     }
 
@@ -38,8 +38,8 @@ impl Part {
                 leaf.numbers
                     .enumerate()
                     .filter(|(_, number)| self.has(*number))
-                    .filter_map(move |(place, _)| {
-                        let entry = leaf.block.entry(place)?;
+                    .filter_map(move |(index, _)| {
+                        let entry = leaf.block.entry(index)?;
                         let key = K::read(entry.key).filter(is_wanted)?;
                         let body = Bytes::from(self.file.whole_body(entry).ok()?.into_owned());
                         Some((key, V::read(entry.value, Body::Here(body))?))

@@ -33,9 +33,9 @@ pub(crate) struct Sweep<'a, K, V> {
     positions: Vec<Position<'a>>,
     /// The place of the part that had the last key.
     last_hit: usize,
-    /// Room for encoded keys.
+    /// Space for encoded keys.
     buffers: [Vec<u8>; 2],
-    /// Room for the entries of a range that are in memory, the first one last.
+    /// Space for the entries of a range that are in memory, the first one last.
     in_memory: Vec<(&'a K, &'a V)>,
 }
 
@@ -49,11 +49,11 @@ impl<'a, K: Key, V: Value> Sweep<'a, K, V> {
     fn find_in_files(&mut self, key: &K) -> Result<Option<&Position<'a>>, FileError> {
         let key = encode_in(&mut self.buffers[0], key);
         let hash = K::HAS_FILTERS.then(|| KeyHash::of(key));
-        for place in (self.last_hit..self.positions.len()).chain(0..self.last_hit) {
-            let position = &mut self.positions[place];
+        for index in (self.last_hit..self.positions.len()).chain(0..self.last_hit) {
+            let position = &mut self.positions[index];
             if position.part.may_have(key, hash)? && position.find(key)? {
-                self.last_hit = place;
-                return Ok(Some(&self.positions[place]));
+                self.last_hit = index;
+                return Ok(Some(&self.positions[index]));
             }
         }
         Ok(None)

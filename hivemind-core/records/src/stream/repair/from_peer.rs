@@ -104,7 +104,7 @@ impl Stream {
 
     /// Takes those of these records that are missing. The stream must have kept all. Returns their
     /// number.
-    pub(crate) fn refill(
+    pub(crate) fn restore_missing(
         &mut self,
         records: impl IntoIterator<Item = (Arc<Record>, Attributes)>,
     ) -> u64 {

@@ -4,7 +4,7 @@
 //! their gaps itself. Records that it cannot read become
 //! [missing](crate::stream::record_map::Missing).
 //!
-//! A plain file with a wrong hash may have misplaced pieces that pass their checksums. So an index
+//! A plain file with a wrong hash may have misplaced extents that pass their checksums. So an index
 //! in such a file is derived as a whole, and all its records become missing. A record returns if
 //! the index confirms it, from another voter, or as the [last resort](Evidence).
 
@@ -17,15 +17,15 @@ use crate::model::{
     Attributes, Revision, RevisionExt as _, RevisionSet, RevisionSetExt as _, Subject,
 };
 use crate::storage::{
-    AnyMap, Evidence, FileError, FileReader, Files, Key, KeyRange, Layout, Merge, Part, ReadError,
-    Rescue, fill_gaps,
+    AnyMap, Evidence, FileError, FileReader, FileRepair, Files, Key, KeyRange, Layout, Merge, Part,
+    ReadError, fill_gaps,
 };
 use crate::stream::Stream;
 use crate::stream::history::Replaced;
 use crate::stream::record_map::revisions_of;
 use crate::stream::stored::{Newest, StoredRecord};
 
-/// The places of the indexes in [`Stream::maps`].
+/// The slots of the indexes in [`Stream::maps`].
 const SUBJECTS: usize = 1;
 const HISTORY: usize = 2;
 const HISTORY_BY_SUBJECT: usize = 3;
@@ -33,35 +33,35 @@ const HISTORY_BY_SUBJECT: usize = 3;
 const MAX_SELECTED: usize = 100_000;
 
 /// The result of one step.
-pub(crate) enum Mending {
+pub(crate) enum RepairStep {
     /// These files match their names, so their fault has passed.
     Intact(Vec<Part>),
     Records {
-        rescue: Box<Rescue>,
+        file_repair: Box<FileRepair>,
         missing: RevisionSet,
     },
-    Indexes(Vec<MendedIndex>),
+    Indexes(Vec<RepairedIndex>),
     /// Missing records that this node can read again.
     Returned(Vec<StoredRecord>),
 }
 
-pub(crate) struct MendedIndex {
-    place: usize,
-    rescues: Vec<Rescue>,
-    /// The entries that the rescues lack.
+pub(crate) struct RepairedIndex {
+    slot: usize,
+    file_repairs: Vec<FileRepair>,
+    /// The entries that the repairs lack.
     filling: Part,
 }
 
 #[derive(Clone, Debug)]
-pub(crate) enum MendingError {
+pub(crate) enum RepairError {
     Unreadable(ReadError),
     /// An entry of an index is damaged, and so is all that it follows from.
     NotDerivable,
 }
 
-impl<E: Into<ReadError>> From<E> for MendingError {
+impl<E: Into<ReadError>> From<E> for RepairError {
     fn from(error: E) -> Self {
-        MendingError::Unreadable(error.into())
+        RepairError::Unreadable(error.into())
     }
 }
 
@@ -89,7 +89,7 @@ impl Selection {
 }
 
 /// The keys at the two ends of a gap.
-fn ends<K: Key>((start, end): &KeyRange) -> Result<(K, K), MendingError> {
+fn ends<K: Key>((start, end): &KeyRange) -> Result<(K, K), RepairError> {
     let key = |bound: &Bound<Vec<u8>>| {
         if let Included(key) | Excluded(key) = bound {
             K::read(key)
@@ -97,23 +97,24 @@ fn ends<K: Key>((start, end): &KeyRange) -> Result<(K, K), MendingError> {
             None
         }
     };
-    key(start).zip(key(end)).ok_or(MendingError::NotDerivable)
+    key(start).zip(key(end)).ok_or(RepairError::NotDerivable)
 }
 
 /// If an entry is doubted, its key may be wrong too. Then the whole file is one gap.
-fn rescue_index(
+fn repair_index_file(
     part: &Part,
     has_filters: bool,
     evidence: Evidence,
     files: &dyn Files,
-) -> Result<Rescue, FileError> {
+) -> Result<FileRepair, FileError> {
     let mut has_doubted = false;
-    let mut rescue = Rescue::run(part, has_filters, evidence, files, |_| has_doubted = true)?;
+    let mut file_repair =
+        FileRepair::run(part, has_filters, evidence, files, |_| has_doubted = true)?;
     if has_doubted {
         let (first, last) = part.key_range();
-        rescue.gaps = vec![(Included(first.to_vec()), Included(last.to_vec()))];
+        file_repair.gaps = vec![(Included(first.to_vec()), Included(last.to_vec()))];
     }
-    Ok(rescue)
+    Ok(file_repair)
 }
 
 fn suspects(map: &dyn AnyMap) -> impl Iterator<Item = &Part> {
@@ -163,11 +164,11 @@ impl Stream {
     }
 
     /// Does the next step on a clone. It may read the whole stream.
-    pub(crate) fn mend(
+    pub(crate) fn repair_locally(
         self,
         evidence: Evidence,
         files: &dyn Files,
-    ) -> Result<Mending, MendingError> {
+    ) -> Result<RepairStep, RepairError> {
         // The steps rely on each file that is not suspect.
         for part in self
             .maps()
@@ -184,14 +185,14 @@ impl Stream {
         let damaged_records = suspects(&self.records.map).next().cloned();
         if let Some(part) = damaged_records {
             return if is_intact(&part) {
-                Ok(Mending::Intact(vec![part]))
+                Ok(RepairStep::Intact(vec![part]))
             } else {
-                self.rescue_records(&part, files)
+                self.repair_record_file(&part, files)
             };
         }
         let returned = self.read_missing_again(evidence, files.sizes().memory_bytes);
         if !returned.is_empty() || self.suspect_files().next().is_none() {
-            return Ok(Mending::Returned(returned));
+            return Ok(RepairStep::Returned(returned));
         }
         let intact: Vec<Part> = self
             .suspect_files()
@@ -199,56 +200,62 @@ impl Stream {
             .cloned()
             .collect();
         if !intact.is_empty() {
-            return Ok(Mending::Intact(intact));
+            return Ok(RepairStep::Intact(intact));
         }
-        match self.clone().mend_indexes(Evidence::Confirmed, files) {
-            Err(MendingError::NotDerivable) if evidence == Evidence::Plausible => {
-                self.mend_indexes(evidence, files)
+        match self.clone().repair_indexes(Evidence::Confirmed, files) {
+            Err(RepairError::NotDerivable) if evidence == Evidence::Plausible => {
+                self.repair_indexes(evidence, files)
             }
             result => result,
         }
     }
 
-    /// Takes the result of [`Stream::mend`]. Returns whether it has changed something.
-    pub(crate) fn finish_mending(&mut self, mending: &Mending) -> bool {
+    /// Takes the result of [`Stream::repair_locally`]. Returns whether it has changed something.
+    pub(crate) fn finish_repair(&mut self, step: &RepairStep) -> bool {
         let counts = self.counts();
-        match mending {
-            Mending::Intact(parts) => parts.iter().for_each(|part| part.set_suspect(false)),
-            Mending::Records { rescue, missing } => {
-                if !rescue.is_current(self.records.map.parts()) {
+        match step {
+            RepairStep::Intact(parts) => parts.iter().for_each(|part| part.set_suspect(false)),
+            RepairStep::Records {
+                file_repair,
+                missing,
+            } => {
+                if !file_repair.is_current(self.records.map.parts()) {
                     return false;
                 }
-                self.records.map.finish_rescue(rescue);
-                if rescue.unreadable.len() > 0 {
-                    self.records.missing.count += u64::from(rescue.unreadable.len());
+                self.records.map.finish_file_repair(file_repair);
+                if file_repair.unreadable.len() > 0 {
+                    self.records.missing.count += u64::from(file_repair.unreadable.len());
                     self.records.missing.revisions.add(missing);
-                    self.records.missing.sources.push(rescue.unreadable.clone());
+                    self.records
+                        .missing
+                        .sources
+                        .push(file_repair.unreadable.clone());
                 }
             }
-            Mending::Indexes(indexes) => {
+            RepairStep::Indexes(indexes) => {
                 let maps = self.maps_mut();
                 if !indexes.iter().all(|index| {
                     index
-                        .rescues
+                        .file_repairs
                         .iter()
-                        .all(|rescue| rescue.is_current(maps[index.place].parts()))
+                        .all(|file_repair| file_repair.is_current(maps[index.slot].parts()))
                 }) {
                     return false;
                 }
-                for MendedIndex {
-                    place,
-                    rescues,
+                for RepairedIndex {
+                    slot,
+                    file_repairs,
                     filling,
                 } in indexes
                 {
-                    for rescue in rescues.iter() {
-                        maps[*place].finish_rescue(rescue);
+                    for file_repair in file_repairs.iter() {
+                        maps[*slot].finish_file_repair(file_repair);
                     }
-                    maps[*place].add_part(filling.clone());
+                    maps[*slot].add_part(filling.clone());
                 }
             }
-            Mending::Returned(records) => {
-                return self.refill(
+            RepairStep::Returned(records) => {
+                return self.restore_missing(
                     records
                         .iter()
                         .map(|record| (record.head.clone().into_arc(), record.attributes)),
@@ -263,14 +270,18 @@ impl Stream {
         true
     }
 
-    fn rescue_records(&self, damaged: &Part, files: &dyn Files) -> Result<Mending, MendingError> {
+    fn repair_record_file(
+        &self,
+        damaged: &Part,
+        files: &dyn Files,
+    ) -> Result<RepairStep, RepairError> {
         let mut missing = RevisionSet::default();
-        let rescue = Rescue::run(damaged, false, Evidence::Confirmed, files, |key| {
+        let file_repair = FileRepair::run(damaged, false, Evidence::Confirmed, files, |key| {
             if let Some(revision) = Revision::read(key) {
                 missing.insert(revision..=revision);
             }
         })?;
-        for gap in &rescue.gaps {
+        for gap in &file_repair.gaps {
             let (first, last) = ends::<Revision>(gap)?;
             let first = if matches!(gap.0, Excluded(_)) {
                 first.next()
@@ -313,8 +324,8 @@ impl Stream {
         if !self.config.is_table {
             missing = missing.without(&self.removed_from_log());
         }
-        Ok(Mending::Records {
-            rescue: Box::new(rescue),
+        Ok(RepairStep::Records {
+            file_repair: Box::new(file_repair),
             missing,
         })
     }
@@ -366,40 +377,37 @@ impl Stream {
         found
     }
 
-    fn mend_indexes(
+    fn repair_indexes(
         mut self,
         evidence: Evidence,
         files: &dyn Files,
-    ) -> Result<Mending, MendingError> {
+    ) -> Result<RepairStep, RepairError> {
         let layout = self.layout();
         let missing = self.heads_of_missing()?;
-        let mut rescued = Vec::new();
-        for (place, map) in self.maps_mut().into_iter().enumerate().skip(SUBJECTS) {
-            let rescues = suspects(map)
-                .map(|part| rescue_index(part, map.has_filters(), evidence, files))
+        let mut repaired = Vec::new();
+        for (slot, map) in self.maps_mut().into_iter().enumerate().skip(SUBJECTS) {
+            let file_repairs = suspects(map)
+                .map(|part| repair_index_file(part, map.has_filters(), evidence, files))
                 .collect::<Result<Vec<_>, _>>()?;
-            for rescue in rescues.iter() {
-                map.finish_rescue(rescue);
+            for file_repair in file_repairs.iter() {
+                map.finish_file_repair(file_repair);
             }
-            let gaps: Vec<KeyRange> = rescues
+            let gaps: Vec<KeyRange> = file_repairs
                 .iter()
-                .flat_map(|rescue| rescue.gaps.iter().cloned())
+                .flat_map(|file_repair| file_repair.gaps.iter().cloned())
                 .collect();
-            rescued.extend((!rescues.is_empty()).then_some((place, rescues, gaps)));
+            repaired.extend((!file_repairs.is_empty()).then_some((slot, file_repairs, gaps)));
         }
         let mut selection = Selection {
             listed: missing.values().map(|head| head.subject.clone()).collect(),
             ..Selection::default()
         };
-        for (place, _, gaps) in &rescued {
+        for (slot, _, gaps) in &repaired {
             gaps.iter()
-                .try_for_each(|gap| self.select(*place, gap, &mut selection))?;
+                .try_for_each(|gap| self.select(*slot, gap, &mut selection))?;
         }
         let mut derived = self.derive_indexes(&selection, missing, files)?;
-        if rescued
-            .iter()
-            .any(|(place, ..)| *place > HISTORY_BY_SUBJECT)
-        {
+        if repaired.iter().any(|(slot, ..)| *slot > HISTORY_BY_SUBJECT) {
             derived.lifetimes.paused_ms = self.lifetimes.paused_ms;
             for (revision, end) in self.lifetimes.readable() {
                 derived.lifetimes.set(revision, end)?;
@@ -408,33 +416,33 @@ impl Stream {
         }
         derived.spill(0, layout, files)?;
         let mut indexes = Vec::new();
-        for (place, rescues, gaps) in rescued {
+        for (slot, file_repairs, gaps) in repaired {
             let filling = fill_gaps(
-                self.maps()[place],
+                self.maps()[slot],
                 &gaps,
-                derived.maps()[place].parts(),
+                derived.maps()[slot].parts(),
                 files,
             )?;
             if filling.len()
-                != rescues
+                != file_repairs
                     .iter()
-                    .map(|rescue| rescue.unreadable.len())
+                    .map(|file_repair| file_repair.unreadable.len())
                     .sum::<u32>()
             {
-                return Err(MendingError::NotDerivable);
+                return Err(RepairError::NotDerivable);
             }
-            indexes.push(MendedIndex {
-                place,
-                rescues,
+            indexes.push(RepairedIndex {
+                slot,
+                file_repairs,
                 filling,
             });
         }
-        Ok(Mending::Indexes(indexes))
+        Ok(RepairStep::Indexes(indexes))
     }
 
     /// What the indexes know about the missing records. Without one of them, an older record of its
     /// subject would seem to be the newest.
-    fn heads_of_missing(&self) -> Result<BTreeMap<Revision, Head>, MendingError> {
+    fn heads_of_missing(&self) -> Result<BTreeMap<Revision, Head>, RepairError> {
         let missing = &self.records.missing;
         let mut heads = BTreeMap::new();
         if missing.count == 0 {
@@ -481,18 +489,18 @@ impl Stream {
         if heads.len() as u64 == missing.count || is_final {
             Ok(heads)
         } else {
-            Err(MendingError::NotDerivable)
+            Err(RepairError::NotDerivable)
         }
     }
 
     /// Adds the subjects that may have entries in the gap of an index.
     fn select(
         &self,
-        place: usize,
+        slot: usize,
         gap: &KeyRange,
         selection: &mut Selection,
-    ) -> Result<(), MendingError> {
-        match place {
+    ) -> Result<(), RepairError> {
+        match slot {
             SUBJECTS => selection
                 .ranges
                 .push(ends(gap).map(|(first, last)| first..=last)?),

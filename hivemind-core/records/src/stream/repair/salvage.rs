@@ -52,7 +52,7 @@ impl Stream {
             .records
             .lost
             .without(&wanted.iter().map(|(record, _)| record.revision).collect());
-        self.refill(wanted);
+        self.restore_missing(wanted);
         Ok(count)
     }
 

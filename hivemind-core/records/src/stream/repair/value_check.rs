@@ -80,10 +80,10 @@ impl Stream {
         expected.sort_unstable();
         let mut is_matched = vec![false; expected.len()];
         self.records.map.for_each_by_file(|revision, record| {
-            if let Ok(place) =
+            if let Ok(index) =
                 expected.binary_search_by_key(&revision, |expected| expected.revision)
             {
-                is_matched[place] = expected[place].matches(&*record.load(None)?);
+                is_matched[index] = expected[index].matches(&*record.load(None)?);
             }
             Ok(())
         })?;
