@@ -1,4 +1,34 @@
-//! Runs the [repairing](crate::stream::RepairStep) of damaged streams, one step at a time.
+//! Schedules the repair of damaged streams from this node's own files.
+//!
+//! # The problem
+//!
+//! Raft assumes that applied state stays intact, but a disk can corrupt a file long after the log
+//! behind it was compacted. Dropping the whole replica would also drop good records, of which this
+//! voter may have the last copy. So the voter keeps what it can read, and rebuilds its indexes from
+//! the records. It [fetches](crate::repair::Repair) only the unreadable records from other voters.
+//!
+//! A repair may read a whole stream, which is too slow for the thread that applies commands. So it
+//! runs as a series of [steps](RepairStep), each in a background job. A region runs one at a time.
+//!
+//! # The states of a stream
+//!
+//! | state | meaning | next |
+//! |---|---|---|
+//! | intact | no file is suspect, no record is missing | damaged, if a read or scrub fails |
+//! | damaged | it waits for the job | running |
+//! | running | a job works on a clone | intact or damaged after progress, else backing off |
+//! | backing off | the last step made no progress | damaged, after a pause or in a new [`Situation`] |
+//!
+//! # Why it is safe
+//!
+//! - Files are immutable. A job writes new ones, and only [`Stream::finish_repair`] puts them into
+//!   the live stream, between commands.
+//! - Commands continue during the job. If they have removed an entry that the job found unreadable,
+//!   the result is stale and is dropped.
+//! - An unreadable record is counted as *missing*, not as deleted. A read that needs it fails, so
+//!   this replica cannot silently compute another result than the others.
+//! - Entries that are only [plausible](Evidence::Plausible) are a last resort. They are accepted
+//!   once all voters were asked in vain, or if the copy [continues alone](FileJobs::repair_alone).
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -21,9 +51,11 @@ const MAX_PAUSE_BEFORE_LOSS: Duration = Duration::from_secs(2);
 /// What keeps a node from repairing a stream.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum BlockReason {
+    /// The operating system has failed a read or a write.
     Disk(FileError),
     /// Earlier versions can neither send records, nor read a manifest that misses some.
     NeedsFeature,
+    /// An index is damaged, and so is the data from which it could be rebuilt.
     NotDerivable,
 }
 
@@ -66,6 +98,7 @@ struct Situation {
     evidence: Evidence,
 }
 
+/// The schedule of one region. It is neither replicated nor stored.
 #[derive(Clone, Default)]
 pub(crate) struct LocalRepair {
     /// Whether the cluster has the feature `records-3`.
@@ -147,6 +180,7 @@ impl FileJobs {
             &mut local_repair.has_suspects,
             streams.parts().any(|part| part.is_suspect()),
         );
+        // Disk faults come in groups, so the first one triggers a scrub of all files.
         if local_repair.has_suspects && !had_suspects && !self.scrubber.is_running() {
             self.scrubber.check_all();
         }

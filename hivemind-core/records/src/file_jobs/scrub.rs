@@ -1,5 +1,7 @@
-//! Compares each file with its name, so that damage is found while the other voters still have
-//! their copies.
+//! Scrubs the files of a region: reads each one, and compares its hash with its name.
+//!
+//! Old records may go unread for months. Without a scrub, they could decay on one voter after the
+//! other. With it, damage is found while the other voters still have their copies.
 
 use std::sync::Arc;
 use std::time::Duration;

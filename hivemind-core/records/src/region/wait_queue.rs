@@ -1,5 +1,9 @@
-//! The waiters for one lock or consumer. Each permit *calls* one of them, in the order of their
-//! tickets.
+//! The queue of the waiters for one lock or consumer.
+//!
+//! If a released lock woke all its waiters, each would propose a write, and all but one would fail.
+//! The queue avoids this thundering herd. A *permit* is a free lock or a deliverable record. Each
+//! permit *calls* (wakes) one waiter, in the order of their tickets. Waiters use long polls, which
+//! end with an *idle answer* if their turn has not come.
 //!
 //! | a waiter | can be called | until |
 //! |---|---|---|

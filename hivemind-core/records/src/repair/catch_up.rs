@@ -1,5 +1,9 @@
 //! Brings this voter to the state of the leader's snapshot. The voter keeps its own files.
 //!
+//! In plain Raft, a follower behind the leader's log installs a whole snapshot. A region can be as
+//! large as a disk, and two voters split the same records into different files. So that would
+//! transfer and store everything again. A catch-up transfers only the difference.
+//!
 //! It makes three passes over the streams, each with its [stages](Stage). All that is not in the
 //! maps comes with the manifest.
 //!

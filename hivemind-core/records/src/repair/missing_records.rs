@@ -1,5 +1,9 @@
 //! Fetches missing records from the other voters, and finds out if none has them.
 //!
+//! A replica cannot apply an entry that needs a record which it cannot read: its result could
+//! differ from that of the others. It *stalls* until the record is back. If no voter has the
+//! record, all would stall for ever, so the leader marks it as lost with a command in the log.
+//!
 //! | state of a record | meaning | next |
 //! |---|---|---|
 //! | missing | this node cannot read it; each [`Round`] asks all voters for it | whole, or nowhere |

@@ -1,4 +1,11 @@
-//! What a region remembers of its last requests, and for how long.
+//! The idempotency records of a region, and how long they stay.
+//!
+//! A client whose write times out cannot know whether it was committed, so it retries. The region
+//! keeps the result of each [step](RequestStep) as a [`Receipt`]. A retry gets that result instead
+//! of a second effect.
+//!
+//! Receipts are replicated state and expire by the log clock, so a new leader knows the same ones.
+//! None is evicted within its first minute: if there are too many, the leader refuses new steps.
 
 use std::sync::Arc;
 

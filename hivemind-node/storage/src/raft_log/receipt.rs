@@ -1,4 +1,8 @@
-//! The *receipt* of a Raft log: a small file that says what the disk has confirmed.
+//! The *receipt* of a Raft log is its durable watermark: a small file that says how far the disk
+//! has confirmed the log.
+//!
+//! Raft relies on a voter keeping each entry that it has acknowledged. A voter whose disk has
+//! dropped such entries must notice that, or it could help elect a leader that lacks them.
 //!
 //! A log cannot show that its own end is missing. So the receipt is overwritten after each sync of
 //! the log. A [thread](super::background_sync) syncs it soon afterwards.

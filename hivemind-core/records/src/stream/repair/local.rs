@@ -1,12 +1,20 @@
-//! What a node can do about the damaged files of a stream without other voters.
+//! The steps that repair a stream from this node's own files.
 //!
-//! It saves the readable entries in new files. The indexes follow from the records, so it fills
-//! their gaps itself. Records that it cannot read become
-//! [missing](crate::stream::record_map::Missing).
+//! The records are the source of truth, and the indexes are derived from them. So each call of
+//! [`Stream::repair_locally`] takes the first of these steps that applies:
 //!
-//! A plain file with a wrong hash may have misplaced extents that pass their checksums. So an index
-//! in such a file is derived as a whole, and all its records become missing. A record returns if
-//! the index confirms it, from another voter, or as the [last resort](Evidence).
+//! 1. It copies the readable entries of a damaged file of records to a new file. The others become
+//!    [missing](crate::stream::record_map::Missing).
+//! 2. It reads missing records again, because the fault may have been temporary.
+//! 3. It copies the readable entries of damaged indexes, and derives the rest. It must derive
+//!    exactly as many entries as were unreadable.
+//!
+//! A suspect file that turns out to match its hash is kept as it is.
+//!
+//! A file in the [plain layout](Layout::Plain) with a wrong hash may have misplaced extents that
+//! pass their checksums. So an index in such a file is derived as a whole, and all its records
+//! become missing. A record returns if the index confirms it, from another voter, or as the
+//! [last resort](Evidence).
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Bound::{self, Excluded, Included, Unbounded};
