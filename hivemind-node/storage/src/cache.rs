@@ -147,7 +147,9 @@ impl Cache {
         }) else {
             return;
         };
-        self.spare = CacheFile::create(&with_suffix(&self.path, SPARE_SUFFIX), &entries).ok();
+        self.spare = CacheFile::create(&with_suffix(&self.path, SPARE_SUFFIX), &entries).inspect_err(|error| {
+tracing::debug!(file = %self.path.display(), %error, "cannot create the spare cache");
+}).ok();
         match CacheFile::create(&self.path, &entries) {
             Ok(file) => self.file = Some(file),
             Err(error) => {
@@ -186,11 +188,10 @@ impl Cache {
         let record = record(changes);
         self.pause_if_disk_is_full(record.len() as u64);
         let spare_path = with_suffix(&self.path, SPARE_SUFFIX);
-        if self
-            .spare
-            .as_mut()
-            .is_some_and(|spare| spare.append(&spare_path, &record).is_err())
+        if let Some(spare) = &mut self.spare
+            && let Err(error) = spare.append(&spare_path, &record)
         {
+            tracing::debug!(file = %spare_path.display(), %error, "cannot write the spare cache");
             self.spare = None;
         }
         // What was cleared must not return. If this fails too, the node still rejects the data of

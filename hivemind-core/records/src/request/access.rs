@@ -330,7 +330,7 @@ impl<'a> Access<'a> {
         })
     }
 
-    /// Whether the sender [reads this region in chunks](reads_in_pieces).
+    /// Whether the sender reads this region in chunks. See [`reads_in_pieces`].
     pub(crate) fn takes_chunks(&self) -> bool {
         let Some((rules, node)) = self.origin else {
             return false;

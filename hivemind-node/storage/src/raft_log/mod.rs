@@ -218,8 +218,10 @@ impl<F: FileSystem> Drop for RaftLog<F> {
     fn drop(&mut self) {
         self.cleaner.finish();
         // After a failure, the last record may not be durable.
-        if self.failure.get().is_none() {
-            let _older_receipt_stays = self.receipt.close();
+        if self.failure.get().is_none()
+            && let Err(error) = self.receipt.close()
+        {
+            tracing::debug!(%error, "cannot save the receipt of a log; the older one stays");
         }
     }
 }
@@ -321,7 +323,9 @@ impl<F: FileSystem + 'static> RaftLog<F> {
         }
         opened.receipt.set_groups(owner, summaries);
         // After the next write, the disk must not say any more that the log is closed.
-        let _older_receipt_stays = opened.receipt.save_durably();
+        if let Err(error) = opened.receipt.save_durably() {
+            tracing::debug!(%error, "cannot save the receipt of a log; the older one stays");
+        }
         let mut log = RaftLog::new(dir, opened, owner, file_bytes).map_err(failed)?;
         let mut contents = BTreeMap::new();
         for (
@@ -524,7 +528,9 @@ impl<F: FileSystem + 'static> RaftLog<F> {
         self.commit()?;
         // With an older receipt, a hole could hide this record, and the former entries would seem
         // to continue the next snapshot.
-        let _older_receipt_stays = self.receipt.save_durably();
+        if let Err(error) = self.receipt.save_durably() {
+            tracing::debug!(%error, "cannot save the receipt of a log; the older one stays");
+        }
         Ok(())
     }
 
@@ -696,7 +702,8 @@ fn read_value<T: DeserializeOwned, F: FileSystem>(
     stored
         .map(|value| codec::decode::<T, 256>(&value))
         .transpose()
-        .map_err(|_| {
+        .map_err(|error| {
+            tracing::debug!(group = group.0, what, %error, "cannot decode a value of a log");
             io::Error::new(
                 io::ErrorKind::InvalidData,
                 format!("{what} cannot be decoded"),

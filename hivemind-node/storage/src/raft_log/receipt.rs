@@ -21,7 +21,7 @@ use std::fs::{self, File, OpenOptions};
 use std::io;
 use std::os::unix::fs::{FileExt as _, OpenOptionsExt as _};
 use std::path::{Path, PathBuf};
-use std::sync::atomic::AtomicBool;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex};
 use std::time::SystemTime;
 
@@ -97,7 +97,10 @@ impl Receipt {
         let Some((log_id, path)) = list_files(dir, SUFFIX)?.pop() else {
             return Ok(Receipt::default());
         };
-        let receipt = fs::read(path)
+        let receipt = fs::read(&path)
+            .inspect_err(|error| {
+                tracing::debug!(file = %path.display(), %error, "cannot read the receipt of a log");
+            })
             .ok()
             .and_then(|bytes| Receipt::decode(&bytes, log_id))
             .unwrap_or_default();
@@ -166,6 +169,8 @@ pub(crate) struct OpenReceipt {
     content: Mutex<Receipt>,
     /// Whether a file of the log may not match the receipt. Each check sets it anew.
     pub(crate) is_suspect: AtomicBool,
+    /// A save follows each sync of the log, so only its first failure is logged.
+    has_logged_failure: AtomicBool,
     /// The groups whose snapshots were set aside. The log still names them, but no check looks for
     /// them.
     pub(crate) set_aside: Mutex<BTreeSet<GroupId>>,
@@ -183,7 +188,12 @@ impl OpenReceipt {
             exactness: Exactness::of_open_log(),
             ..Receipt::default()
         });
-        let file = open(&path).ok().map(Arc::new);
+        let file = open(&path)
+            .inspect_err(|error| {
+                tracing::debug!(file = %path.display(), %error, "cannot open the receipt of a log");
+            })
+            .ok()
+            .map(Arc::new);
         // After a failed sync, the disk has an older receipt.
         let sync = file
             .clone()
@@ -195,6 +205,7 @@ impl OpenReceipt {
             log_id,
             content,
             is_suspect: AtomicBool::new(false),
+            has_logged_failure: AtomicBool::new(false),
             set_aside: Mutex::default(),
         })
     }
@@ -238,8 +249,12 @@ impl OpenReceipt {
     /// Writes the receipt, and does not wait for its sync. All its records must be durable, and its
     /// groups up to date.
     pub(crate) fn save(&self) {
-        if let Some(file) = &self.file {
-            let _older_receipt_stays = self.write_to(file);
+        // After a failure, the older receipt stays.
+        if let Some(file) = &self.file
+            && let Err(error) = self.write_to(file)
+            && !self.has_logged_failure.swap(true, Ordering::Relaxed)
+        {
+            tracing::debug!(file = %self.path.display(), %error, "cannot write the receipt of a log");
         }
         if let Some(sync) = &self.sync {
             sync.request();

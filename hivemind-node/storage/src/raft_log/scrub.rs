@@ -139,9 +139,15 @@ fn is_damaged(
         let _only_advice = fadvise(&file, 0, None, Advice::DontNeed);
         is_intact(file)
     });
-    if result.unwrap_or_else(|error| lacks_descriptor(&error)) || !is_needed() {
+    let error = match result {
+        Ok(true) => return false,
+        Ok(false) => None,
+        Err(error) if lacks_descriptor(&error) => return false,
+        Err(error) => Some(tracing::field::display(error)),
+    };
+    if !is_needed() {
         return false;
     }
-    tracing::warn!(file = %path.display(), "a Raft log or snapshot is damaged or unreadable; writing it again, but check the disk");
+    tracing::warn!(file = %path.display(), error, "a Raft log or snapshot is damaged or unreadable; writing it again, but check the disk");
     true
 }

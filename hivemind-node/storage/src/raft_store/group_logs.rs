@@ -122,11 +122,16 @@ impl SnapshotWriter {
     /// Makes the later write of this snapshot quick. If it fails, that write does the work, and
     /// reports the error.
     pub fn write_ahead(&self, group: GroupId, snapshot: &RaftSnapshot) {
-        if let Some((files, owner)) = self.destination_for(group, snapshot.bytes.len())
-            && let Ok(early) = EarlySnapshot::write(&files, owner, snapshot)
-            && let Some(logs) = self.0.upgrade()
-        {
-            lock(&logs).store.keep_early(group, snapshot.index, early);
+        let Some((files, owner)) = self.destination_for(group, snapshot.bytes.len()) else {
+            return;
+        };
+        match EarlySnapshot::write(&files, owner, snapshot) {
+            Ok(early) => {
+                if let Some(logs) = self.0.upgrade() {
+                    lock(&logs).store.keep_early(group, snapshot.index, early);
+                }
+            }
+            Err(error) => tracing::debug!(group = group.0, %error, "cannot write a snapshot early"),
         }
     }
 

@@ -48,11 +48,12 @@ pub(super) fn run_in_background(job: Job) {
         job.into_iter().for_each(|job| job());
     };
     // Not supervised: each job reports its own result.
-    if thread::Builder::new()
+    if let Err(error) = thread::Builder::new()
         .name(JOB_THREAD.into())
         .spawn(run.clone())
-        .is_err()
     {
+        tracing::debug!(%error, "cannot start a thread; running the file job inline");
+
         run();
     }
 }

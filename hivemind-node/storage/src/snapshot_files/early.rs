@@ -78,7 +78,12 @@ impl EarlySnapshot {
         // The index does not prove that: the leader's snapshot may replace a state that differs.
         let is_same =
             owner == self.owner && self.bytes.as_ptr_range() == snapshot.bytes.as_ptr_range();
-        is_same && self.rename().is_ok()
+        if !is_same {
+            return false;
+        }
+        self.rename().inspect_err(|error| {
+tracing::debug!(file = %self.target.display(), %error, "cannot rename an early snapshot");
+}).is_ok()
     }
 
     /// The parity goes first, as in [`SnapshotFiles::write`].

@@ -246,8 +246,10 @@ fn replace_if_possible(path: &Path, content: &[u8]) {
     if path
         .parent()
         .is_some_and(|dir| data_folder::has_space(dir, content.len() as u64).unwrap_or(false))
+        && let Err(error) = atomic_file::replace(path, content)
     {
-        let _next_snapshot_replaces_it = atomic_file::replace(path, content);
+        // The next snapshot replaces it.
+        tracing::debug!(file = %path.display(), %error, "cannot rewrite a snapshot file");
     }
 }
 
