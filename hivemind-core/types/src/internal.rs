@@ -7,6 +7,7 @@ pub use crate::diagnosis::{
     ProblemSubject, QUORUM_PROBLEM, Symptom, SymptomReport, problem_tolerance,
 };
 pub use crate::port_probes::{HostTrials, PortState, PortTrials};
+pub use crate::released::free_space::{decode_room, encode_room};
 pub use crate::released::operations::check_encoding;
 pub use crate::replication::chunk::Piece;
 pub use crate::replication::content_digest::{Agreement, ContentDigest, Difference, StreamDigest};
@@ -15,7 +16,6 @@ pub use crate::replication::files::{
     DISK_RESERVE, File, FileError, FileId, FileReader, FileWriter, Files, Job, NewFile, Pass,
     ReadError, Sizes, pace_writer,
 };
-pub use crate::replication::free_space::{decode_room, encode_room};
 pub use crate::replication::known_date::{KnownDate, MAX_CLOCK_STEP_MS};
 pub use crate::replication::outcome::GroupOutcome;
 pub use crate::replication::range_sums::{RangeSums, hash_of, hash_of_all};

@@ -14,6 +14,7 @@
 
 pub(crate) mod command;
 pub mod feature_hold;
+pub(crate) mod free_space;
 pub mod later_command;
 mod location;
 pub(crate) mod operations;

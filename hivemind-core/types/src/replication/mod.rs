@@ -8,7 +8,6 @@ pub(crate) mod chunk;
 pub(crate) mod content_digest;
 pub(crate) mod effect_hash;
 pub(crate) mod files;
-pub(crate) mod free_space;
 pub(crate) mod known_date;
 pub(crate) mod outcome;
 pub(crate) mod range_sums;
