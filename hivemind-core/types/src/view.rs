@@ -7,7 +7,7 @@ use imbl::{OrdMap, OrdSet};
 
 use crate::cluster_state::ClusterState;
 use crate::ids::{NodeId, NodeName};
-use crate::port_trials::PortTrials;
+use crate::port_probes::PortTrials;
 use crate::wire::host_config::SignedConfig;
 use crate::wire::member_info::MemberInfo;
 use crate::wire::site::SiteName;
@@ -189,12 +189,12 @@ impl View {
 impl PortTrials {
     /// The results in a view. `None` if its node tries no ports.
     pub fn of(view: &View) -> Option<&Self> {
-        view.cluster_state.local.port_trials.as_deref()
+        view.cluster_state.local.port_probes.as_deref()
     }
 
     /// Replaces the results in a view.
-    pub fn set(view: &mut View, trials: Option<Arc<Self>>) {
-        view.cluster_state.local.port_trials = trials;
+    pub fn set(view: &mut View, probes: Option<Arc<Self>>) {
+        view.cluster_state.local.port_probes = probes;
     }
 
     /// The hosts that restart, are unreachable, or are down. A host can occur several times.

@@ -8,7 +8,7 @@ use hivemind_types::ids::NodeId;
 use hivemind_types::time::Time;
 
 use super::pages::wanted_records;
-use crate::handlers::voters::{Asked, Question};
+use crate::handlers::repair_requests::{Asked, Question};
 use crate::model::{Revision, RevisionExt as _, RevisionSet, RevisionSetExt as _, StreamName};
 use crate::stream::map::StreamMap;
 
@@ -122,7 +122,7 @@ impl Round {
     }
 
     /// Opens the next request that is still useful. `None`: the round is over.
-    pub(super) fn ask_next(
+    pub(super) fn open_next_request(
         &mut self,
         still_missing: &MissingRevisions,
         max_bytes: u64,

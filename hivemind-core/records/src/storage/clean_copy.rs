@@ -1,4 +1,4 @@
-//! A file without its removed entries, for a backup. It takes no room on disk: its bytes are
+//! A file without its removed entries, for a backup. It takes no space on disk: its bytes are
 //! encoded once for its name, and again while they are read.
 
 use std::fmt;
@@ -130,7 +130,9 @@ pub(super) fn clean_copy(
     let mut hasher = Hasher::default();
     let top = loop {
         hasher.update(&original.take(&mut pass, FileReader::CHUNK_BYTES)?);
-        if let Some(top) = pass.top.filter(|_| pass.encoder.output.is_empty()) {
+        if let Some(top) = pass.top
+            && pass.encoder.output.is_empty()
+        {
             break top;
         }
     };

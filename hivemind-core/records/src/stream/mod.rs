@@ -1,6 +1,5 @@
 //! One stream: its records and their indexes.
 
-mod catch_up;
 pub(crate) mod consumer;
 mod consumers;
 mod digest;
@@ -10,15 +9,12 @@ mod keys;
 mod lifetimes;
 mod manifest;
 pub(crate) mod map;
-mod mending;
 mod pending;
 pub(crate) mod record_chunk;
 pub(crate) mod record_map;
-mod refill;
+mod repair;
 mod retention;
-mod salvage;
 pub(crate) mod stored;
-mod value_check;
 
 use std::ops::Bound;
 use std::sync::Arc;
@@ -45,12 +41,12 @@ use crate::request::queue::QueuedEvent;
 use crate::request::subject_limits::check_short;
 use crate::storage::{FileError, Map, ReadError};
 
-pub(crate) use catch_up::{Correction, EndPage, RemovalPage};
 pub(crate) use digest::StreamScan;
 pub(crate) use keys::KeyState;
 pub(crate) use manifest::{LocalState, StreamManifest};
-pub(crate) use mending::{Mending, MendingError};
-pub(crate) use refill::RecordPage;
+pub(crate) use repair::catch_up::{Correction, EndPage, RemovalPage};
+pub(crate) use repair::from_peer::RecordPage;
+pub(crate) use repair::local::{RepairError, RepairStep};
 
 #[derive(Clone, Debug)]
 pub(crate) struct Stream {
@@ -100,7 +96,7 @@ pub(crate) struct Stream {
     pub(super) written: Vec<Subject>,
     /// The sum of the hashes of all writes and renewals since this node has loaded the stream.
     written_effects: u64,
-    /// Has room only during a batch.
+    /// Has capacity only during a batch.
     pub(super) chunk: RecordChunk,
 }
 
@@ -614,7 +610,9 @@ impl Stream {
         let former = match is_deletion {
             true => self.newest.remove(&record.subject)?,
             false => self.newest.replace(&record.subject, |former| {
-                if let Some(former) = former.filter(|_| keeps_attributes) {
+                if let Some(former) = former
+                    && keeps_attributes
+                {
                     attributes = former.attributes.at(former.revision);
                 }
                 newest(attributes)
@@ -630,7 +628,8 @@ impl Stream {
                 ),
             );
         }
-        if let Some(former) = former.filter(|_| self.config.is_table)
+        if let Some(former) = former
+            && self.config.is_table
             && let Some(end) = self.lifetimes.remove(former.revision)?
         {
             self.set_last_end(former.revision, end)?;
@@ -651,8 +650,8 @@ impl Stream {
 
     /// The history shows the last end that a replaced record had.
     fn set_last_end(&mut self, revision: Revision, end: Timestamp) -> Result<(), ReadError> {
-        // Without a history, the next sweep removes the record. Deleting a parcel would bring all
-        // its pieces into memory for nothing.
+        // Without a history, the next sweep removes the record. Deleting a blob would bring all
+        // its chunks into memory for nothing.
         if self.config.max_records == Some(0) && self.versions() == 0 {
             return Ok(());
         }

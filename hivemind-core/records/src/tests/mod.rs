@@ -1,6 +1,8 @@
 //! Tests of a region without Raft.
 
 mod batches;
+mod capacity;
+mod chunks;
 mod churn;
 mod clock_jumps;
 mod closed_tables;
@@ -11,20 +13,18 @@ mod fences;
 mod files;
 mod history;
 mod instance_filters;
-mod lines;
 mod long_keys;
 mod misplaced_blocks;
-mod pieces;
 mod properties;
 mod queues;
 mod repairs;
 mod retention;
 mod retries;
-mod room;
-mod run_parcels;
+mod run_blobs;
 mod salvage;
 mod sessions;
 mod streams;
+mod wait_queues;
 mod wire;
 
 use std::sync::Arc;
@@ -77,7 +77,7 @@ impl TestRegion {
     /// A region in a cluster that has all features.
     fn upgraded() -> Self {
         let mut test = TestRegion::new();
-        test.do_upkeep(u64::MAX);
+        test.run_maintenance(u64::MAX);
         test
     }
 
@@ -107,7 +107,7 @@ impl TestRegion {
     }
 
     /// Does what the leader does for a region with this limit.
-    fn do_upkeep(&mut self, max_bytes: u64) {
+    fn run_maintenance(&mut self, max_bytes: u64) {
         while let Some(command) = self.region.upkeep_command(max_bytes, &|_| true) {
             self.region.apply(&command, Timestamp(self.now));
         }
