@@ -43,7 +43,7 @@ const RESTRICTIONS: [Restriction; 4] = [
         is_restricted: searches_message,
         // `hivemind explain` searches the texts of the cluster's problems, which have no fields for
         // their subjects.
-        allowed_in: &["services/explain.rs"],
+        allowed_in: &["services/explain/mod.rs"],
         advice: "decide by the variant or problem type of an error, not by its text",
     },
 ];

@@ -368,62 +368,82 @@ pub(crate) async fn list(
     };
     let versions = HostVersions::fetch(client, printer).await;
     printer.data(&hosts, |hosts| {
-        let mut rows = BTreeMap::new();
-        rows.extend(hosts.absent.iter().flatten().map(|host| {
-            (
-                &host.name,
-                other_row(&host.name, "absent".to_owned(), &host.roles),
-            )
-        }));
-        for host in hosts.failed.iter().flatten() {
-            let admitted = rows.remove(&host.failure.name);
-            rows.insert(&host.failure.name, failed_row(host, admitted, printer));
+        let rows = host_rows(hosts, &versions, printer);
+        if args.all {
+            table_with_last_seen(hosts, rows, &last_seen)
+        } else {
+            table_with_regions(&HEADERS[..10], rows.into_values().collect())
         }
-        rows.extend(
-            hosts
-                .members
-                .members
-                .iter()
-                .map(|member| (&member.item.name, member_row(member, printer))),
-        );
-        for (name, row) in &mut rows {
-            row.push(versions.of(name));
-        }
-        if !args.all {
-            return table_with_regions(&HEADERS[..10], rows.into_values().collect());
-        }
-        let reachable = hosts
-            .members
-            .members
-            .iter()
-            .map(|member| &member.item)
-            .filter(|member| member.state == MemberState::Reachable);
-        let reachable: BTreeSet<&String> = reachable.map(|member| &member.name).collect();
-        let ephemeral: BTreeMap<&String, String> = hosts
-            .ephemeral
-            .iter()
-            .flatten()
-            .map(|host| (&host.item.name, ephemeral_cell(host)))
-            .collect();
-        let with_time = |(name, row): (&String, Vec<String>)| {
-            let time = match last_seen.get(name) {
-                _ if reachable.contains(name) => "now".to_owned(),
-                Some(last_seen) => format_time(Some(*last_seen)),
-                // Without join tokens, the cluster does not remember it.
-                None => "unknown".to_owned(),
-            };
-            [
-                row,
-                vec![time, ephemeral.get(name).cloned().unwrap_or_default()],
-            ]
-            .concat()
-        };
-        table_with_regions(&HEADERS, rows.into_iter().map(with_time).collect())
     })?;
     if !hosts.members.complete {
         printer.note("this node may not know all members, and no voter has answered it");
     }
     Ok(())
+}
+
+/// One row for each name. A member replaces a failed host, which replaces an absent one.
+fn host_rows<'a>(
+    hosts: &'a Hosts,
+    versions: &HostVersions,
+    printer: &Printer,
+) -> BTreeMap<&'a String, Vec<String>> {
+    let mut rows = BTreeMap::new();
+    rows.extend(hosts.absent.iter().flatten().map(|host| {
+        (
+            &host.name,
+            other_row(&host.name, "absent".to_owned(), &host.roles),
+        )
+    }));
+    for host in hosts.failed.iter().flatten() {
+        let admitted = rows.remove(&host.failure.name);
+        rows.insert(&host.failure.name, failed_row(host, admitted, printer));
+    }
+    rows.extend(
+        hosts
+            .members
+            .members
+            .iter()
+            .map(|member| (&member.item.name, member_row(member, printer))),
+    );
+    for (name, row) in &mut rows {
+        row.push(versions.of(name));
+    }
+    rows
+}
+
+/// The table of `--all`, which also says when each host was last seen, and whether it is ephemeral.
+fn table_with_last_seen(
+    hosts: &Hosts,
+    rows: BTreeMap<&String, Vec<String>>,
+    last_seen: &BTreeMap<String, u64>,
+) -> String {
+    let reachable = hosts
+        .members
+        .members
+        .iter()
+        .map(|member| &member.item)
+        .filter(|member| member.state == MemberState::Reachable);
+    let reachable: BTreeSet<&String> = reachable.map(|member| &member.name).collect();
+    let ephemeral: BTreeMap<&String, String> = hosts
+        .ephemeral
+        .iter()
+        .flatten()
+        .map(|host| (&host.item.name, ephemeral_cell(host)))
+        .collect();
+    let with_time = |(name, row): (&String, Vec<String>)| {
+        let time = match last_seen.get(name) {
+            _ if reachable.contains(name) => "now".to_owned(),
+            Some(last_seen) => format_time(Some(*last_seen)),
+            // Without join tokens, the cluster does not remember it.
+            None => "unknown".to_owned(),
+        };
+        [
+            row,
+            vec![time, ephemeral.get(name).cloned().unwrap_or_default()],
+        ]
+        .concat()
+    };
+    table_with_regions(&HEADERS, rows.into_iter().map(with_time).collect())
 }
 
 /// The names of the hosts of a site, which must have some.

@@ -30,118 +30,119 @@ pub(crate) async fn status(client: &ApiClient, printer: &Printer) -> Result<(), 
             ));
             Vec::new()
         });
-    printer.data(
-        &NodeReport {
-            status,
-            reported_by_others,
-        },
-        |NodeReport {
-             status,
-             reported_by_others: others,
-         }| {
-            let StatusReport {
-                status,
-                state_machines,
-                ..
-            } = status;
-            let link = if status.cut_off {
-                ", cut off from a majority of the voters"
-            } else {
-                ""
-            };
-            let site = status
-                .site
-                .as_ref()
-                .map(|site| ("site", format!("{site}{link}")));
-            let status = &status.item;
-            let phase = serde_json::to_value(status.phase)
-                .ok()
-                .and_then(|phase| phase.as_str().map(str::to_owned))
-                .unwrap_or_default();
-            let lines = [
-                ("name", status.name.clone()),
-                (
-                    "member",
-                    status.id.clone().unwrap_or_else(|| "none".to_owned()),
-                ),
-                (
-                    "cluster",
-                    status
-                        .cluster_id
-                        .clone()
-                        .unwrap_or_else(|| "unknown".to_owned()),
-                ),
-                ("phase", phase),
-                ("condition", format_condition(status)),
-                (
-                    "voting status",
-                    voting_status_name(status.voting_status).to_owned(),
-                ),
-                ("leader", format_leader(status)),
-                (
-                    "last contact",
-                    status.leader_last_contact_ms.map_or_else(
-                        || "none since the start".to_owned(),
-                        |time| format!("{time} ms ago"),
-                    ),
-                ),
-                ("position", status.position.clone().unwrap_or_default()),
-                ("members", status.members.to_string()),
-                ("configs", status.configs.to_string()),
-                (
-                    "roles",
-                    format_roles(status, |role| {
-                        region_of(role).is_none().then(|| role.to_owned())
-                    }),
-                ),
-                (
-                    "certificate",
-                    status
-                        .certificate
-                        .as_ref()
-                        .map(format_certificate)
-                        .unwrap_or_default(),
-                ),
-                ("version", status.version.clone()),
-            ];
-            let regions = format_roles(status, |role| {
-                region_of(role).filter(|name| !state_machines.contains(name))
-            });
-            let regions = Some(("regions", regions)).filter(|(_, regions)| !regions.is_empty());
-            let copies = status.table_copies.iter().map(|copy| {
-                let state = copy.stale_since.as_ref().map_or_else(
-                    || "up to date".to_owned(),
-                    |time| format!("stale: no voter answers since {time}"),
-                );
-                (
-                    "copy",
-                    format!(
-                        "table {} of the region {}, {state}",
-                        copy.table, copy.region
-                    ),
-                )
-            });
-            let problems = status
-                .problems
+    let report = NodeReport {
+        status,
+        reported_by_others,
+    };
+    printer.data(&report, format_report)
+}
+
+fn format_report(report: &NodeReport) -> String {
+    let StatusReport {
+        status,
+        state_machines,
+        ..
+    } = &report.status;
+    let link = if status.cut_off {
+        ", cut off from a majority of the voters"
+    } else {
+        ""
+    };
+    let site = status
+        .site
+        .as_ref()
+        .map(|site| ("site", format!("{site}{link}")));
+    let status = &status.item;
+    let regions = format_roles(status, |role| {
+        region_of(role).filter(|name| !state_machines.contains(name))
+    });
+    let regions = Some(("regions", regions)).filter(|(_, regions)| !regions.is_empty());
+    let copies = status.table_copies.iter().map(|copy| {
+        let state = copy.stale_since.as_ref().map_or_else(
+            || "up to date".to_owned(),
+            |time| format!("stale: no voter answers since {time}"),
+        );
+        (
+            "copy",
+            format!(
+                "table {} of the region {}, {state}",
+                copy.table, copy.region
+            ),
+        )
+    });
+    let problems = status
+        .problems
+        .iter()
+        .map(|problem| &problem.message)
+        .chain(&report.reported_by_others)
+        .map(|message| ("problem", message.clone()));
+    common_lines(status)
+        .into_iter()
+        .chain(site)
+        .chain(regions)
+        .chain(
+            state_machines
                 .iter()
-                .map(|problem| &problem.message)
-                .chain(others)
-                .map(|message| ("problem", message.clone()));
-            lines
-                .into_iter()
-                .chain(site)
-                .chain(regions)
-                .chain(
-                    state_machines
-                        .iter()
-                        .map(|name| ("state machine", name.clone())),
-                )
-                .chain(copies)
-                .chain(problems)
-                .map(|(label, value)| format!("{label:<13} {value}").trim_end().to_owned() + "\n")
-                .collect()
-        },
-    )
+                .map(|name| ("state machine", name.clone())),
+        )
+        .chain(copies)
+        .chain(problems)
+        .map(|(label, value)| format!("{label:<13} {value}").trim_end().to_owned() + "\n")
+        .collect()
+}
+
+/// The labels and values that every node has.
+fn common_lines(status: &Status) -> Vec<(&'static str, String)> {
+    let phase = serde_json::to_value(status.phase)
+        .ok()
+        .and_then(|phase| phase.as_str().map(str::to_owned))
+        .unwrap_or_default();
+    vec![
+        ("name", status.name.clone()),
+        (
+            "member",
+            status.id.clone().unwrap_or_else(|| "none".to_owned()),
+        ),
+        (
+            "cluster",
+            status
+                .cluster_id
+                .clone()
+                .unwrap_or_else(|| "unknown".to_owned()),
+        ),
+        ("phase", phase),
+        ("condition", format_condition(status)),
+        (
+            "voting status",
+            voting_status_name(status.voting_status).to_owned(),
+        ),
+        ("leader", format_leader(status)),
+        (
+            "last contact",
+            status.leader_last_contact_ms.map_or_else(
+                || "none since the start".to_owned(),
+                |time| format!("{time} ms ago"),
+            ),
+        ),
+        ("position", status.position.clone().unwrap_or_default()),
+        ("members", status.members.to_string()),
+        ("configs", status.configs.to_string()),
+        (
+            "roles",
+            format_roles(status, |role| {
+                region_of(role).is_none().then(|| role.to_owned())
+            }),
+        ),
+        (
+            "certificate",
+            status
+                .certificate
+                .as_ref()
+                .map(format_certificate)
+                .unwrap_or_default(),
+        ),
+        ("version", status.version.clone()),
+    ]
 }
 
 /// Only voters know which member is the leader.

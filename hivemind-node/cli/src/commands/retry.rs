@@ -9,7 +9,7 @@ use clap::Args;
 use hivemind_api::model::SignedRequest;
 use hivemind_core::ids::NodeName;
 use hivemind_core::wire::codec;
-use hivemind_core::wire::run::{MAX_REQUEST_BYTES, SignedRun};
+use hivemind_core::wire::run::{MAX_REQUEST_BYTES, RunSpec, SignedRun};
 use hivemind_core::wire::target_tree::TargetTree;
 use hivemind_pki::node_keys::Ed25519Keys;
 use hivemind_runtime::runs::input::chosen_folder;
@@ -52,14 +52,12 @@ pub(crate) async fn retry(
     let key = signing_key::load(&args.key)?;
     let state = RunState::load(&client, &args.id).await?;
     let id = &state.run().id;
-    let (
-        SignedRun {
-            mut request,
-            signer,
-            ..
-        },
-        mut hosts,
-    ) = verified(&client, &state).await?;
+    let (signed, mut hosts) = verified(&client, &state).await?;
+    let SignedRun {
+        mut request,
+        signer,
+        ..
+    } = signed;
     let open: Vec<&str> = state
         .targets
         .values()
@@ -103,33 +101,7 @@ pub(crate) async fn retry(
         }
         (_, upload) => upload,
     };
-    let command = command_text(request.spec.method.as_str(), &request.spec.arguments);
-    printer.note(&format!(
-        "this runs again on {}: {command}",
-        name_list(hosts.iter().map(NodeName::as_str))
-    ));
-    let variables = request
-        .spec
-        .environment
-        .iter()
-        .map(|(name, _)| name.as_str())
-        .collect();
-    let options: [(_, Vec<&str>); 3] = [
-        ("--user", Vec::from_iter(request.spec.user.as_deref())),
-        ("--folder", Vec::from_iter(chosen_folder(&request.spec))),
-        ("--env", variables),
-    ];
-    for (option, values) in options.into_iter().filter(|(_, values)| !values.is_empty()) {
-        printer.note(&format!("  with {option} {}", values.join(", ")));
-    }
-    if let Some(rollout) = &request.spec.rollout {
-        let outage = if rollout.allows_outage {
-            " --allow-outage"
-        } else {
-            ""
-        };
-        printer.note(&format!("  with --rollout {}{outage}", rollout.service));
-    }
+    print_command(&request.spec, &hosts, printer);
     let is_own = signer.to_string() == key.public();
     if !is_own {
         printer.note(&format!(
@@ -155,6 +127,36 @@ pub(crate) async fn retry(
         printer,
     )
     .await
+}
+
+/// Shows the operator what the key is about to sign.
+fn print_command(spec: &RunSpec, hosts: &[NodeName], printer: &Printer) {
+    let command = command_text(spec.method.as_str(), &spec.arguments);
+    printer.note(&format!(
+        "this runs again on {}: {command}",
+        name_list(hosts.iter().map(NodeName::as_str))
+    ));
+    let variables = spec
+        .environment
+        .iter()
+        .map(|(name, _)| name.as_str())
+        .collect();
+    let options: [(_, Vec<&str>); 3] = [
+        ("--user", Vec::from_iter(spec.user.as_deref())),
+        ("--folder", Vec::from_iter(chosen_folder(spec))),
+        ("--env", variables),
+    ];
+    for (option, values) in options.into_iter().filter(|(_, values)| !values.is_empty()) {
+        printer.note(&format!("  with {option} {}", values.join(", ")));
+    }
+    if let Some(rollout) = &spec.rollout {
+        let outage = if rollout.allows_outage {
+            " --allow-outage"
+        } else {
+            ""
+        };
+        printer.note(&format!("  with --rollout {}{outage}", rollout.service));
+    }
 }
 
 /// The signed run and its hosts. The node must not get a signature for another command, or for

@@ -215,53 +215,17 @@ pub(crate) async fn run(
     }
     let upload = run_file::open(args.file.as_deref()).await?;
     if upload.is_some() || args.keep_output {
-        require_feature(
-            &client,
-            if upload.is_some() {
-                "--file"
-            } else {
-                "--keep-output"
-            },
-        )
-        .await?;
+        let option = if upload.is_some() {
+            "--file"
+        } else {
+            "--keep-output"
+        };
+        require_feature(&client, option).await?;
     }
-    let SelectedTargets {
-        cluster,
-        targets,
-        admitted,
-    } = select(&client, args, printer).await?;
-    let is_named = !args.on.is_empty() && args.on.iter().all(|name| !name.contains(['*', '?']));
-    // A small cluster runs its service on all hosts. With its default limits, a rollout stops at
-    // the first that fails.
-    let is_careful =
-        args.rollout.rollout.is_some() && args.at_once.is_none() && args.stop_after.is_none();
-    if targets.len() == admitted as usize && !is_named && !is_careful && !args.all {
-        if !io::stdin().is_terminal() {
-            return Err(CliError::Usage(format!(
-                "all {admitted} hosts of the cluster match; pass --all if you mean that"
-            )));
-        }
-        printer.note(&format!("this runs on all {admitted} hosts of the cluster"));
-        confirm(false, printer)?;
-    }
+    let selected = select(&client, args, printer).await?;
+    confirm_all_hosts(&selected, args, printer)?;
     let is_input_settled = args.stdin || run_input::confirm_unread(printer)?;
-    // The node must not get a signature for other hosts than the operator has named.
-    let selector = HostSelector::named(&args.on);
-    let names: Option<Vec<NodeName>> = targets
-        .iter()
-        .map(|name| {
-            NodeName::new(name)
-                .ok()
-                .filter(|_| selector.allows_name(name))
-        })
-        .collect();
-    let (names, cluster) = names
-        .zip(u64::from_str_radix(&cluster, 16).ok())
-        .ok_or_else(|| {
-            CliError::Refused(format!(
-                "{client} answered with hosts that do not match --on; do not trust this node"
-            ))
-        })?;
+    let (names, cluster) = verified_targets(&client, &selected, args)?;
     spec.at_once = args
         .at_once
         .map_or(spec.at_once, |share| share.of(names.len()));
@@ -273,7 +237,7 @@ pub(crate) async fn run(
     }
     let result = send(
         client,
-        &key.sign(spec, &names, ClusterId(cluster), wall_time()),
+        &key.sign(spec, &names, cluster, wall_time()),
         &names,
         &args.follow,
         printer,
@@ -284,6 +248,56 @@ pub(crate) async fn run(
         run_input::warn_if_waiting(printer);
     }
     result
+}
+
+/// Asks for confirmation if the run reaches all hosts, and the options do not show that intent.
+fn confirm_all_hosts(
+    selected: &SelectedTargets,
+    args: &RunArgs,
+    printer: &Printer,
+) -> Result<(), CliError> {
+    let admitted = selected.admitted;
+    let is_named = !args.on.is_empty() && args.on.iter().all(|name| !name.contains(['*', '?']));
+    // A small cluster runs its service on all hosts. With its default limits, a rollout stops at
+    // the first that fails.
+    let is_careful =
+        args.rollout.rollout.is_some() && args.at_once.is_none() && args.stop_after.is_none();
+    if selected.targets.len() == admitted as usize && !is_named && !is_careful && !args.all {
+        if !io::stdin().is_terminal() {
+            return Err(CliError::Usage(format!(
+                "all {admitted} hosts of the cluster match; pass --all if you mean that"
+            )));
+        }
+        printer.note(&format!("this runs on all {admitted} hosts of the cluster"));
+        confirm(false, printer)?;
+    }
+    Ok(())
+}
+
+/// Checks the node's selection: it must not get a signature for hosts that `--on` excludes.
+fn verified_targets(
+    client: &ApiClient,
+    selected: &SelectedTargets,
+    args: &RunArgs,
+) -> Result<(Vec<NodeName>, ClusterId), CliError> {
+    let selector = HostSelector::named(&args.on);
+    let names: Option<Vec<NodeName>> = selected
+        .targets
+        .iter()
+        .map(|name| {
+            NodeName::new(name)
+                .ok()
+                .filter(|_| selector.allows_name(name))
+        })
+        .collect();
+    let cluster = u64::from_str_radix(&selected.cluster, 16)
+        .ok()
+        .map(ClusterId);
+    names.zip(cluster).ok_or_else(|| {
+        CliError::Refused(format!(
+            "{client} answered with hosts that do not match --on; do not trust this node"
+        ))
+    })
 }
 
 /// Sends a run that was signed for these hosts, and follows it.

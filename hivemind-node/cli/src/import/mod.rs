@@ -208,18 +208,27 @@ pub(crate) async fn run(
         ));
         return Ok(());
     }
+    apply_plan(import, &datacenters, &plan, printer).await
+}
+
+/// Makes the planned writes, unless a signal interrupts them.
+async fn apply_plan(
+    import: Import<'_>, datacenters: &Datacenters,
+    plan: &Plan,
+    printer: &Printer,
+) -> Result<(), CliError> {
     if let Some(shared) = &import.shared {
         shared.check()?;
     }
     let mut signals = StopSignals::all()?;
     tokio::select! {
-        result = import.apply(&datacenters) => result.map_err(|error| error.after(INCOMPLETE))?,
+        result = import.apply(datacenters) => result.map_err(|error| error.after(INCOMPLETE))?,
         stop = signals.next() => {
             printer.note("the import was interrupted, and nothing is lost; the same command finishes it");
             return Err(stop.error());
         }
     }
-    printer.result(&plan, Plan::text)?;
+    printer.result(plan, Plan::text)?;
     printer.note(&format!(
         "{}; this plan is applied; to compare both systems, use --verify",
         plan.summary()

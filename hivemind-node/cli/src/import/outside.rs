@@ -209,8 +209,14 @@ impl OutsideServices {
                 }
             }
         }
+        all.plan_deletions(former, ledger, plan);
+        Ok(all)
+    }
+
+    /// `former` has the paths that an earlier import has written, and Consul no longer has.
+    fn plan_deletions(&mut self, former: Vec<String>, ledger: &mut Ledger, plan: &mut Plan) {
         for path in former {
-            match all.decide(&path, None, ledger) {
+            match self.decide(&path, None, ledger) {
                 Step::Delete => plan.add(
                     Kind::OutsideService,
                     path,
@@ -223,7 +229,6 @@ impl OutsideServices {
                 _ => {}
             }
         }
-        Ok(all)
     }
 
     fn decide(&mut self, path: &str, body: Option<Vec<u8>>, ledger: &mut Ledger) -> Step {

@@ -283,10 +283,46 @@ fn plan_anonymous(
     if highest == Access::Write && wanted != Anonymous::Write {
         differences.push("They cannot write, because the setting would allow too much; give their programs a credential".to_owned());
     }
+    differences.extend(anonymous_grant_differences(rules, wanted, cluster, scope));
+    let subject = if site.acl.is_enabled {
+        "the anonymous token"
+    } else {
+        "requests without a token"
+    };
+    plan.add_moved(
+        Kind::Token,
+        subject,
+        format!("the setting http.anonymous = \"{name}\" takes its place"),
+        &differences,
+    );
+    if !site.acl.is_enabled {
+        let ignores = cluster.setting(CONSUL_ROLE, "ignore_unknown_tokens", SettingValue::boolean)
+            == Some(true);
+        let advice = "Consul has no ACLs, and ignores them; if a program sends one, set roles.consul_api.ignore_unknown_tokens = true";
+        plan.compare("unknown tokens", ignores, advice);
+    }
+    if site.agent.has_list_policy {
+        plan.add(
+            Kind::Setting,
+            "enable_key_list_policy",
+            Verdict::Differs,
+            "a credential can list all keys that it can read",
+        );
+    }
+    (name, wanted)
+}
+
+/// Requests without a token have the grants of their host. Says how these differ from `rules`.
+fn anonymous_grant_differences(
+    rules: &Rules,
+    wanted: Anonymous,
+    cluster: &Cluster,
+    scope: &Scope<'_>,
+) -> Vec<String> {
     let Rights {
         mut grants, losses, ..
     } = scope.rights(rules);
-    differences.extend(losses);
+    let mut differences = Vec::from_iter(losses);
     if wanted == Anonymous::Write && rules.nodes.lowest() == Access::Write {
         // For `catalog/register`.
         grants.push("write global/registry".to_owned());
@@ -314,32 +350,7 @@ fn plan_anonymous(
     {
         differences.push("A voter has all grants, so there they also write the keys that Consul lets them only read".to_owned());
     }
-    let subject = if site.acl.is_enabled {
-        "the anonymous token"
-    } else {
-        "requests without a token"
-    };
-    plan.add_moved(
-        Kind::Token,
-        subject,
-        format!("the setting http.anonymous = \"{name}\" takes its place"),
-        &differences,
-    );
-    if !site.acl.is_enabled {
-        let ignores = cluster.setting(CONSUL_ROLE, "ignore_unknown_tokens", SettingValue::boolean)
-            == Some(true);
-        let advice = "Consul has no ACLs, and ignores them; if a program sends one, set roles.consul_api.ignore_unknown_tokens = true";
-        plan.compare("unknown tokens", ignores, advice);
-    }
-    if site.agent.has_list_policy {
-        plan.add(
-            Kind::Setting,
-            "enable_key_list_policy",
-            Verdict::Differs,
-            "a credential can list all keys that it can read",
-        );
-    }
-    (name, wanted)
+    differences
 }
 
 /// A value can be a secret, so a line has only the name.

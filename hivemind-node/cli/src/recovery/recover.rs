@@ -85,55 +85,25 @@ pub(crate) async fn recover(
             "the problems of the kind `recovered` end on all hosts within seconds\n".to_owned()
         });
     }
-    let WholeRecoveryPlan {
-        cluster: plan,
-        regions,
-    } = client.get(PATH).await?;
+    become_only_voter(client, args, printer).await
+}
+
+/// Shows the plan, and after confirmation starts a new generation with this node as its voter.
+async fn become_only_voter(
+    client: &ApiClient,
+    args: &RecoverArgs,
+    printer: &Printer,
+) -> Result<(), CliError> {
+    let plan: WholeRecoveryPlan = client.get(PATH).await?;
     let statement: RecoveryStatement = plan
+        .cluster
         .statement
         .parse()
         .map_err(|error| CliError::Refused(format!("unexpected answer: {error}")))?;
     if !statement.0.recovery.kept_until.contains_key(&GLOBAL) && !args.empty_global {
         return Err(CliError::Refused(NO_COPY_OF_GLOBAL.to_owned()));
     }
-    let names = |voters: &[MemberRef]| {
-        voters
-            .iter()
-            .map(member_name)
-            .collect::<Vec<_>>()
-            .join(", ")
-    };
-    if !plan.running_voters.is_empty() {
-        printer.note(&format!(
-            "{} still runs, and will follow this host",
-            names(&plan.running_voters)
-        ));
-    }
-    if !plan.lost_voters.is_empty() {
-        printer.note(&format!(
-            "no answer from {}. Continue only if these voters are lost for good, and this host becomes the only voter. If they still run, repair the \
-             connection instead: they would follow this host as soon as they can reach it, and discard everything that they changed without it.",
-            names(&plan.lost_voters)
-        ));
-    }
-    printer.note(&format!(
-        "This host knows all changes up to event {}. Later ones are lost, even if the other voters return: these set their records aside.{}",
-        plan.position,
-        describe_plans(&regions, |_| {
-            "it continues when a majority of its voters runs".to_owned()
-        })
-    ));
-    if statement
-        .0
-        .recovery
-        .kept_until
-        .keys()
-        .any(|group| group.is_state_machine())
-    {
-        printer.note(
-            "Each state machine that this plan does not name continues with the copy of this host.",
-        );
-    }
+    print_plan(&plan, &statement, printer);
     if args.without_key {
         lock_out::warn_if_known(
             SHIPS_WITHOUT_KEY,
@@ -170,6 +140,51 @@ pub(crate) async fn recover(
         "{others}\n  hivemind recover --follow {statement}"
     ));
     Ok(())
+}
+
+fn print_plan(plan: &WholeRecoveryPlan, statement: &RecoveryStatement, printer: &Printer) {
+    let WholeRecoveryPlan {
+        cluster: plan,
+        regions,
+    } = plan;
+    let names = |voters: &[MemberRef]| {
+        voters
+            .iter()
+            .map(member_name)
+            .collect::<Vec<_>>()
+            .join(", ")
+    };
+    if !plan.running_voters.is_empty() {
+        printer.note(&format!(
+            "{} still runs, and will follow this host",
+            names(&plan.running_voters)
+        ));
+    }
+    if !plan.lost_voters.is_empty() {
+        printer.note(&format!(
+            "no answer from {}. Continue only if these voters are lost for good, and this host becomes the only voter. If they still run, repair the \
+             connection instead: they would follow this host as soon as they can reach it, and discard everything that they changed without it.",
+            names(&plan.lost_voters)
+        ));
+    }
+    printer.note(&format!(
+        "This host knows all changes up to event {}. Later ones are lost, even if the other voters return: these set their records aside.{}",
+        plan.position,
+        describe_plans(regions, |_| {
+            "it continues when a majority of its voters runs".to_owned()
+        })
+    ));
+    if statement
+        .0
+        .recovery
+        .kept_until
+        .keys()
+        .any(|group| group.is_state_machine())
+    {
+        printer.note(
+            "Each state machine that this plan does not name continues with the copy of this host.",
+        );
+    }
 }
 
 /// The output of `hivemind recovery-key`.

@@ -13,11 +13,12 @@ use hivemind_core::internal::{RegionBackup, is_recovered_with_cluster};
 use hivemind_core::machine::{Backup, DecodedBackup};
 use hivemind_core::regions::GLOBAL;
 use hivemind_core::role::RoleDescriptor;
+use hivemind_core::time::Timestamp;
 use hivemind_core::wire::region::RegionName;
 use hivemind_daemon::ROLES;
 use hivemind_daemon::settings_file::{EffectiveSettings, NodeSettings, SettingsSources};
 use hivemind_pki::CertificateAuthority;
-use hivemind_runtime::backup::{BackupFile, RestoredVoter};
+use hivemind_runtime::backup::{BackupFile, RestoredVoter, SealedText};
 use hivemind_runtime::enroll::{
     ClusterStatus, ask_for_copies, ask_members, likely_hosts_of_copies,
 };
@@ -124,6 +125,22 @@ struct RestoredCluster {
     rejoin: Vec<Rejoin>,
 }
 
+impl RestoredCluster {
+    fn to_text(&self) -> String {
+        let commands = self.rejoin.iter().flat_map(|rejoin| {
+            rejoin
+                .hosts
+                .iter()
+                .map(|host| format!("{} --name {host}\n", rejoin.command))
+        });
+        format!(
+            "this node is the only voter of generation {} of the cluster\n{}",
+            self.generation,
+            commands.collect::<String>()
+        )
+    }
+}
+
 pub(crate) async fn restore(
     server: &ServerArgs,
     args: &RestoreArgs,
@@ -153,41 +170,15 @@ pub(crate) async fn restore(
         .decode()
         .map_err(|error| unusable(&args.file, error))?;
     let state = backup.cluster_state().clone();
-    let in_backup = state
-        .members()
-        .values()
-        .filter(|member| !member.is_aboard())
-        .filter_map(|member| member.addresses.first().copied());
-    let members: Vec<SocketAddr> = args
-        .running_hosts
-        .iter()
-        .copied()
-        .chain(in_backup)
-        .collect();
+    let members = member_addresses(&state, args);
     let mut options = NewNodeOptions::sole_voter(args.name.as_ref(), &members);
     take_over_roles(&mut options, &state, &voter, server);
     let new_node = NewNode::prepare(&server.config, &args.node, &options, printer)?;
-    if let Some(name) = args
-        .reset_regions
-        .iter()
-        .find(|name| !backup.has_region(name))
-    {
-        return Err(CliError::Usage(format!(
-            "the backup has no records of a region {name} that you created; correct --reset-region"
-        )));
+    let reset = regions_to_reset(&backup, args)?;
+    for name in &reset {
+        backup.go_back(name);
     }
-    let has_lost_hosts =
-        |name: &RegionName| args.all_hosts_lost || is_recovered_with_cluster(&state, name);
-    let is_reset = |name: &RegionName| {
-        args.reset_regions.contains(name) || (has_lost_hosts(name) && backup.has_region(name))
-    };
-    let reset: Vec<RegionName> = state
-        .regions()
-        .values()
-        .map(|region| region.name.clone())
-        .filter(is_reset)
-        .collect();
-    reset.iter().for_each(|name| backup.go_back(name));
+
     let (latest, regions) = tokio::join!(
         ask_running_members(&state, &trusted_cas, args, printer),
         region_plan(&backup, &trusted_cas, args, &reset)
@@ -198,91 +189,39 @@ pub(crate) async fn restore(
         .as_ref()
         .map_or(0, |latest| latest.generation)
         .max(args.last_generation);
-    printer.note(&format!(
-        "{voter} created this backup at {}, with {}. Changes after that are lost, also of the records in the region global. Hosts that joined later \
-         must join again, and those that were evicted later are admitted again. Later revocations of credentials, tokens and grants \
-         are undone.{runs}\n\
-         This host becomes the only voter.{}{regions}",
-        rfc3339(created),
-        member_names(&state),
-        if args.all_hosts_lost {
-            " All other hosts are evicted, and can join again with empty data folders."
-        } else if args.without_key {
-            ""
-        } else {
-            " If the cluster still works somewhere, its hosts will follow this one as soon as they can reach it, and discard everything that is \
-             newer than the backup. To test a backup, run `hivemind backup verify FILE`."
-        }
-    ));
+    print_plan(&state, &voter, created, &runs, &regions, args, printer);
     warn_of_ships(&state, args, printer);
     if latest.is_none() && args.makes_hosts_follow() {
         printer.note("warning: no host answers, so the cluster may still work out of reach. For a rehearsal, pass --all-hosts-lost: no host follows that");
     }
     confirm(args.yes, printer)?;
+
     let recovery_key = read_recovery_key(args.key_file.as_deref(), args.without_key, printer)?;
     if let Some(key) = &recovery_key {
-        let was_replaced = latest
-            .as_ref()
-            .is_some_and(|latest| latest.recovery_key != state.recovery_key());
-        let accepted = latest
-            .as_ref()
-            .map_or(state.recovery_key(), |latest| latest.recovery_key);
-        if accepted != Some(key.public()) {
-            let message = if was_replaced {
-                "the recovery key was replaced after this backup, and the running hosts accept only the new one; pass that one"
-            } else {
-                "this is not the recovery key that the cluster had at the time of the backup. If it was replaced later, start one of the other \
-                 hosts, and try again: this command asks it for the current key. If that host has another address now, pass `--running-host ADDR`"
-            };
-            return Err(CliError::Refused(message.to_owned()));
-        }
+        check_recovery_key(key, &state, latest.as_ref())?;
         backup.set_recovery_key(key.public());
     }
-    // Hosts trust a new CA if the recovery key signed it.
-    let is_trusted = |ca: &CertificateAuthority| {
-        latest
-            .as_ref()
-            .is_none_or(|latest| latest.trusted_cas.contains(&ca.digest()))
-    };
-    let ca = match ca_key.filter(|_| !args.new_ca) {
-        Some(ca_key) => {
-            let passphrase = read_passphrase(args.passphrase_file.as_deref(), false, printer)?;
-            // Released versions took a byte order mark as a part of the passphrase.
-            let pem = ca_key
-                .open(&passphrase)
-                .or_else(|| ca_key.open(&format!("\u{feff}{passphrase}")));
-            let pem = pem.ok_or_else(|| {
-                CliError::Refused(
-                    "this is not the passphrase of the CA key in the backup".to_owned(),
-                )
-            })?;
-            Some(
-                CertificateAuthority::from_pem_with_key(&pem)
-                    .map_err(|error| unusable(&args.file, error))?,
-            )
-            .filter(is_trusted)
-        }
-        None => None,
+    let ca = match ca_key {
+        Some(key) if !args.new_ca => open_ca(&key, latest.as_ref(), args, printer)?,
+        _ => None,
     };
     if ca.is_none() {
         printer.note("the cluster gets a new CA. Replace its certificate at the clients of the HTTP API: `hivemind ca` prints the new one");
     }
+
     let settings = new_node.settings();
     let signing_key = if args.makes_hosts_follow() {
         recovery_key.as_ref()
     } else {
         None
     };
-    let create = async || {
-        create_data_folder(
-            settings,
-            (backup, records, &trusted_cas),
-            ca,
-            last_generation,
-            signing_key,
-            printer,
-        )
+    let data = RestoredData {
+        backup,
+        records,
+        trusted_cas,
     };
+    let create =
+        async || create_data_folder(settings, data, ca, last_generation, signing_key, printer);
     let (statement, setup) = new_node.run_as_daemon_user(create).await?;
     let replace = async || {
         if args.all_hosts_lost {
@@ -296,6 +235,7 @@ pub(crate) async fn restore(
     new_node
         .run_as_daemon_user(async || setup.finish().map_err(CliError::refused))
         .await?;
+
     let restored = RestoredCluster {
         cluster: state.cluster().to_string(),
         generation: statement.0.recovery.epoch.generation.into(),
@@ -303,26 +243,138 @@ pub(crate) async fn restore(
         statement: statement.to_string(),
         rejoin,
     };
-    printer.result(&restored, |restored| {
-        let commands = restored.rejoin.iter().flat_map(|rejoin| {
-            rejoin
-                .hosts
-                .iter()
-                .map(|host| format!("{} --name {host}\n", rejoin.command))
-        });
-        format!(
-            "this node is the only voter of generation {} of the cluster\n{}",
-            restored.generation,
-            commands.collect::<String>()
-        )
-    })?;
+    printer.result(&restored, RestoredCluster::to_text)?;
     if has_state_machine {
         printer.note("a state machine that goes back to the backup continues when its program runs: with this data folder in place of the daemon, or \
              on a host that joins. A program needs only the token of a join command");
     }
+    print_next_steps(&statement, recovery_key.as_ref(), args, printer);
+    new_node.start(args.node.foreground, printer).await
+}
+
+/// The addresses in `--running-host`, and one of each member ashore.
+fn member_addresses(state: &ClusterState, args: &RestoreArgs) -> Vec<SocketAddr> {
+    let in_backup = state
+        .members()
+        .values()
+        .filter(|member| !member.is_aboard())
+        .filter_map(|member| member.addresses.first().copied());
+    args.running_hosts
+        .iter()
+        .copied()
+        .chain(in_backup)
+        .collect()
+}
+
+/// The regions that roll back to the backup: those in `--reset-region`, and those whose hosts are
+/// lost.
+fn regions_to_reset(
+    backup: &DecodedBackup,
+    args: &RestoreArgs,
+) -> Result<Vec<RegionName>, CliError> {
+    if let Some(name) = args
+        .reset_regions
+        .iter()
+        .find(|name| !backup.has_region(name))
+    {
+        return Err(CliError::Usage(format!(
+            "the backup has no records of a region {name} that you created; correct --reset-region"
+        )));
+    }
+    let state = backup.cluster_state();
+    let has_lost_hosts =
+        |name: &RegionName| args.all_hosts_lost || is_recovered_with_cluster(state, name);
+    let is_reset = |name: &RegionName| {
+        args.reset_regions.contains(name) || (has_lost_hosts(name) && backup.has_region(name))
+    };
+    Ok(state
+        .regions()
+        .values()
+        .map(|region| region.name.clone())
+        .filter(is_reset)
+        .collect())
+}
+
+/// Says what the restore will lose. `runs` and `regions` are the lines about these.
+fn print_plan(
+    state: &ClusterState,
+    voter: &NodeName,
+    created: Timestamp,
+    runs: &str,
+    regions: &str,
+    args: &RestoreArgs,
+    printer: &Printer,
+) {
+    printer.note(&format!(
+        "{voter} created this backup at {}, with {}. Changes after that are lost, also of the records in the region global. Hosts that joined later \
+         must join again, and those that were evicted later are admitted again. Later revocations of credentials, tokens and grants \
+         are undone.{runs}\n\
+         This host becomes the only voter.{}{regions}",
+        rfc3339(created),
+        member_names(state),
+        if args.all_hosts_lost {
+            " All other hosts are evicted, and can join again with empty data folders."
+        } else if args.without_key {
+            ""
+        } else {
+            " If the cluster still works somewhere, its hosts will follow this one as soon as they can reach it, and discard everything that is \
+             newer than the backup. To test a backup, run `hivemind backup verify FILE`."
+        }
+    ));
+}
+
+/// Requires the key that the running hosts accept. If none runs, requires the one in the backup.
+fn check_recovery_key(
+    key: &RecoveryKey,
+    state: &ClusterState,
+    latest: Option<&ClusterStatus>,
+) -> Result<(), CliError> {
+    let was_replaced = latest.is_some_and(|latest| latest.recovery_key != state.recovery_key());
+    let accepted = latest.map_or(state.recovery_key(), |latest| latest.recovery_key);
+    if accepted != Some(key.public()) {
+        let message = if was_replaced {
+            "the recovery key was replaced after this backup, and the running hosts accept only the new one; pass that one"
+        } else {
+            "this is not the recovery key that the cluster had at the time of the backup. If it was replaced later, start one of the other \
+                 hosts, and try again: this command asks it for the current key. If that host has another address now, pass `--running-host ADDR`"
+        };
+        return Err(CliError::Refused(message.to_owned()));
+    }
+    Ok(())
+}
+
+/// Decrypts the CA in the backup. `None` if the running hosts no longer trust it. They trust a new
+/// CA if the recovery key has signed it.
+fn open_ca(
+    ca_key: &SealedText,
+    latest: Option<&ClusterStatus>,
+    args: &RestoreArgs,
+    printer: &Printer,
+) -> Result<Option<CertificateAuthority>, CliError> {
+    let passphrase = read_passphrase(args.passphrase_file.as_deref(), false, printer)?;
+    // Released versions took a byte order mark as a part of the passphrase.
+    let pem = ca_key
+        .open(&passphrase)
+        .or_else(|| ca_key.open(&format!("\u{feff}{passphrase}")));
+    let pem = pem.ok_or_else(|| {
+        CliError::Refused("this is not the passphrase of the CA key in the backup".to_owned())
+    })?;
+    let ca = CertificateAuthority::from_pem_with_key(&pem)
+        .map_err(|error| unusable(&args.file, error))?;
+    let is_trusted = latest.is_none_or(|latest| latest.trusted_cas.contains(&ca.digest()));
+    Ok(is_trusted.then_some(ca))
+}
+
+/// Says how the other hosts return to the cluster.
+fn print_next_steps(
+    statement: &RecoveryStatement,
+    recovery_key: Option<&RecoveryKey>,
+    args: &RestoreArgs,
+    printer: &Printer,
+) {
     if args.all_hosts_lost {
         printer.note("within a day, run each of these commands on its host. If the host has its node.toml, only the token is needed");
-        return new_node.start(args.node.foreground, printer).await;
+        return;
     }
     let others = match recovery_key {
         Some(_) => {
@@ -336,7 +388,6 @@ pub(crate) async fn restore(
     printer.note(&format!(
         "{others}\n  hivemind recover --follow {statement}"
     ));
-    new_node.start(args.node.foreground, printer).await
 }
 
 /// Nothing ashore can ask a ship whether it runs, or tell it a new address.
@@ -576,10 +627,17 @@ async fn region_plan(
         .collect())
 }
 
+/// What the new voter takes from the backup.
+struct RestoredData {
+    backup: DecodedBackup,
+    records: Records,
+    trusted_cas: Vec<CertificateDer<'static>>,
+}
+
 /// Creates the data folder of the new voter.
 fn create_data_folder(
     settings: &NodeSettings,
-    (backup, records, trusted_cas): (DecodedBackup, Records, &[CertificateDer<'static>]),
+    data: RestoredData,
     ca: Option<CertificateAuthority>,
     last_generation: u16,
     recovery_key: Option<&RecoveryKey>,
@@ -608,13 +666,13 @@ fn create_data_folder(
         addresses: addresses.with_port(settings.listen.port()),
         roles: settings.role_specs(),
         ca,
-        files: records.offsets.clone(),
-        read_at: |buffer: &mut [u8], offset| records.read_at(buffer, offset),
+        files: data.records.offsets.clone(),
+        read_at: |buffer: &mut [u8], offset| data.records.read_at(buffer, offset),
     };
     let created = voter.create_data_folder(
         data_dir,
-        backup,
-        trusted_cas,
+        data.backup,
+        &data.trusted_cas,
         (last_generation, wall_time()),
         recovery_key,
     );

@@ -149,98 +149,99 @@ pub(crate) async fn list_services(
         failed,
         down,
     };
-    printer.data(
-        &list,
-        |ServiceList {
-             services,
-             failed,
-             down,
-         }| {
-            let instances = || services.services.iter().chain(down.iter().flatten());
-            let has_registered = instances().any(|listed| origin(listed).is_some());
-            let has_sites = instances().any(|listed| listed.site.is_some());
-            let mut headers = vec![
-                "SERVICE",
-                "HOST",
-                "HOST STATE",
-                "ADDRESSES",
-                "PORT",
-                "TAGS",
-                "STATUS",
-                "SERVED",
-            ];
-            headers.extend(has_sites.then_some("SITE"));
-            headers.extend(has_registered.then_some("REGISTERED"));
-            let row = |listed: &ListedInstance| {
-                let service = &listed.detail.instance;
-                let port = service.port.to_string();
-                let separator = if service.output.is_empty() { "" } else { ": " };
-                let status = format!("{}{separator}{}", service.status.name(), service.output);
-                let registered = has_registered.then(|| origin(listed).unwrap_or_default());
-                let served = match service.served {
-                    true => "yes",
-                    false if listed.only_in_dns => "in DNS",
-                    false
-                        if service.addresses.is_empty()
-                            && !listed.withheld_addresses.is_empty() =>
-                    {
-                        "not here"
-                    }
-                    false if listed.awaits_check => "no, awaits check",
-                    false if listed.flapping => "no, flaps",
-                    false => "no",
-                };
-                let tags: Vec<String> = listed
-                    .all_tags()
-                    .iter()
-                    .filter_map(|tag| names::dns_part(tag))
-                    .collect();
-                let state = match listed.down_since_ms {
-                    Some(since) => printer.failed_state(&format_time(Some(since))),
-                    None => printer.state(service.state),
-                };
-                let columns = [
-                    service.name.clone(),
-                    service.host.clone(),
-                    state,
-                    listed.shown_addresses(),
-                    port,
-                    tags.join(","),
-                    status,
-                    served.to_owned(),
-                ];
-                let site = has_sites.then(|| listed.site.clone().unwrap_or_default());
-                columns.into_iter().chain(site).chain(registered).collect()
-            };
-            let mut rows: Vec<Vec<String>> = instances().map(row).collect();
-            // Without the feature `hosts-2`, only the names of the services are known.
-            for DownHost {
-                failure: failed, ..
-            } in failed.iter().flatten().filter(|host| host.member.is_none())
-            {
-                let Some(host) = services.former.iter().find(|host| host.host == failed.name)
-                else {
-                    continue;
-                };
-                let state = printer.failed_state(&format_time(Some(failed.failed_ms)));
-                let row = |service: &String| {
-                    [
-                        service, &host.host, &state, "", "", "", "unknown", "no", "", "",
-                    ]
-                    .map(str::to_owned)
-                };
-                rows.extend(
-                    host.services
-                        .iter()
-                        .map(|service| row(service)[..headers.len()].to_vec()),
-                );
-            }
-            rows.sort_by(|one, other| one[..2].cmp(&other[..2]));
-            table(&headers, rows)
-        },
-    )?;
+    printer.data(&list, |list| services_table(list, printer))?;
     note_if_incomplete(printer, list.services.complete, "services");
     Ok(())
+}
+
+fn services_table(list: &ServiceList, printer: &Printer) -> String {
+    let ServiceList {
+        services,
+        failed,
+        down,
+    } = list;
+    let instances = || services.services.iter().chain(down.iter().flatten());
+    let has_registered = instances().any(|listed| origin(listed).is_some());
+    let has_sites = instances().any(|listed| listed.site.is_some());
+    let mut headers = vec![
+        "SERVICE",
+        "HOST",
+        "HOST STATE",
+        "ADDRESSES",
+        "PORT",
+        "TAGS",
+        "STATUS",
+        "SERVED",
+    ];
+    headers.extend(has_sites.then_some("SITE"));
+    headers.extend(has_registered.then_some("REGISTERED"));
+    let row = |listed: &ListedInstance| {
+        let service = &listed.detail.instance;
+        let port = service.port.to_string();
+        let separator = if service.output.is_empty() { "" } else { ": " };
+        let status = format!("{}{separator}{}", service.status.name(), service.output);
+        let registered = has_registered.then(|| origin(listed).unwrap_or_default());
+        let tags: Vec<String> = listed
+            .all_tags()
+            .iter()
+            .filter_map(|tag| names::dns_part(tag))
+            .collect();
+        let state = match listed.down_since_ms {
+            Some(since) => printer.failed_state(&format_time(Some(since))),
+            None => printer.state(service.state),
+        };
+        let columns = [
+            service.name.clone(),
+            service.host.clone(),
+            state,
+            listed.shown_addresses(),
+            port,
+            tags.join(","),
+            status,
+            served_cell(listed).to_owned(),
+        ];
+        let site = has_sites.then(|| listed.site.clone().unwrap_or_default());
+        columns.into_iter().chain(site).chain(registered).collect()
+    };
+    let mut rows: Vec<Vec<String>> = instances().map(row).collect();
+    // Without the feature `hosts-2`, only the names of the services are known.
+    for DownHost {
+        failure: failed, ..
+    } in failed.iter().flatten().filter(|host| host.member.is_none())
+    {
+        let Some(host) = services.former.iter().find(|host| host.host == failed.name) else {
+            continue;
+        };
+        let state = printer.failed_state(&format_time(Some(failed.failed_ms)));
+        let row = |service: &String| {
+            [
+                service, &host.host, &state, "", "", "", "unknown", "no", "", "",
+            ]
+            .map(str::to_owned)
+        };
+        rows.extend(
+            host.services
+                .iter()
+                .map(|service| row(service)[..headers.len()].to_vec()),
+        );
+    }
+    rows.sort_by(|one, other| one[..2].cmp(&other[..2]));
+    table(&headers, rows)
+}
+
+/// Whether clients get an instance, for the column `SERVED`.
+fn served_cell(listed: &ListedInstance) -> &'static str {
+    let service = &listed.detail.instance;
+    match service.served {
+        true => "yes",
+        false if listed.only_in_dns => "in DNS",
+        false if service.addresses.is_empty() && !listed.withheld_addresses.is_empty() => {
+            "not here"
+        }
+        false if listed.awaits_check => "no, awaits check",
+        false if listed.flapping => "no, flaps",
+        false => "no",
+    }
 }
 
 /// The entry of an instance in the registry, or its id if that says more than its name and port.

@@ -110,40 +110,40 @@ impl NewNode {
         let effective = EffectiveSettings::of(&draft.sources)?.complete()?;
         describe_addresses(&effective.settings, args, printer);
         draft.added.retain(|added| !added.is_default());
+        let mut node = NewNode {
+            effective,
+            config,
+            text: None,
+            kept: draft.added,
+            service,
+            observes_by_default,
+        };
+        node.create_role_folders(is_new)?;
         if !is_new {
-            // Root may have created /etc/hivemind for the file, so that the service's user cannot
-            // add a folder there.
-            for folder in role_folders(&effective.settings)
-                .iter()
-                .filter(|folder| folder.parent() == config.parent())
-            {
-                create_folder(folder, 0o755, service.as_ref())?;
-            }
-            printer.note(&format!("using the settings in {}", config.display()));
-            return Ok(NewNode {
-                effective,
-                config,
-                text: None,
-                kept: draft.added,
-                service,
-                observes_by_default,
-            });
-        }
-        for folder in role_folders(&effective.settings) {
-            create_folder(&folder, 0o755, service.as_ref())?;
+            printer.note(&format!("using the settings in {}", node.config.display()));
+            return Ok(node);
         }
         // A role that the user has not chosen must not prevent a restore.
-        check_roles(&effective.settings, !has_default_roles, printer)?;
-        if draft.sources.keeps_options_in_data_dir() {
-            return Ok(NewNode {
-                effective,
-                config,
-                text: None,
-                kept: draft.added,
-                service,
-                observes_by_default,
-            });
+        check_roles(node.settings(), !has_default_roles, printer)?;
+        if !draft.sources.keeps_options_in_data_dir() {
+            node.move_options_to_file();
         }
+        Ok(node)
+    }
+
+    fn create_role_folders(&self, has_new_config: bool) -> Result<(), CliError> {
+        for folder in role_folders(self.settings()) {
+            // Root may have created /etc/hivemind for an existing file, so that the service's user
+            // cannot add a folder there.
+            if has_new_config || folder.parent() == self.config.parent() {
+                create_folder(&folder, 0o755, self.service.as_ref())?;
+            }
+        }
+        Ok(())
+    }
+
+    /// Puts the options into the text of a new `node.toml`, instead of the data folder.
+    fn move_options_to_file(&mut self) {
         let value = |added: Assignment| {
             (
                 added.path,
@@ -153,15 +153,8 @@ impl NewNode {
                     .unwrap_or_default(),
             )
         };
-        let text = settings_template(&Vec::from_iter(draft.added.into_iter().map(value)));
-        Ok(NewNode {
-            effective,
-            config,
-            text: Some(text),
-            kept: Vec::new(),
-            service,
-            observes_by_default,
-        })
+        let values = Vec::from_iter(self.kept.drain(..).map(value));
+        self.text = Some(settings_template(&values));
     }
 
     pub(crate) fn settings(&self) -> &NodeSettings {

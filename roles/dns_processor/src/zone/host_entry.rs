@@ -8,10 +8,11 @@ use hivemind_types::ids::{NodeId, NodeName, SectionKind, Seq};
 
 use super::consul_names::with_rules_of_consul;
 use super::input::{HostContext, PublishedHost};
-use super::member_records::{self, NameRecords, outside_node_records};
+use super::member_records::{self, NameRecords, RecordsByName, outside_node_records};
 use super::rejected_data::{RejectReason, RejectedData};
 use super::service_records::service_records;
 use super::settings::ZoneSettings;
+use crate::dns_name::DnsName;
 
 /// The active sections of a host, which are the last valid ones, and their DNS records.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -38,7 +39,7 @@ impl HostEntry {
         settings: &ZoneSettings,
         node: NodeId,
         published: PublishedHost,
-        context: HostContext,
+        mut context: HostContext,
         last: Option<&HostEntry>,
     ) -> (Self, Vec<RejectedData>) {
         let mut rejected = Vec::new();
@@ -75,12 +76,12 @@ impl HostEntry {
         if context.has_old_results {
             services.outdate_results();
         }
-        services.add_from_registry(context.registered);
+        services.add_from_registry(std::mem::take(&mut context.registered));
         if let Some(node) = &context.outside_node {
             services.host_checks.clone_from(&node.checks);
         }
         let mut catalog = CatalogHost::new(published.name.clone(), addresses, services);
-        catalog.placement = context.placement;
+        catalog.placement = context.placement.clone();
         let needs_address = catalog.lacks_address();
         let dns = active_section(
             &published,
@@ -90,71 +91,29 @@ impl HostEntry {
         );
         let (dns, dns_records) = dns.unzip();
         // No entries overwrite each other: each section has its own source.
-        let mut all = service_records(settings, &dns_name, &catalog);
-        let host_records = host_records.unwrap_or_default();
-        let named_node = if context.is_disputed {
-            None
-        } else {
-            context.outside_node.as_ref()
-        };
-        // A name with dots could be below that of a host, where only that host may publish.
-        let mut short_node = named_node.filter(|node| !node.name.contains('.'));
-        if settings.consul_zones().next().is_some() {
-            let mut for_consul = service_records(
-                settings,
-                &dns_name,
-                &with_rules_of_consul(&catalog, published.readiness, context.voter),
-            );
-            for_consul.extend(host_records.clone());
-            for_consul.extend(
-                named_node
-                    .into_iter()
-                    .flat_map(|node| outside_node_records(settings, node)),
-            );
-            let datacenter = context.datacenter.as_deref();
-            let copies = member_records::mirrored(settings, &for_consul, datacenter);
-            if let Some((_, apex)) = settings
-                .consul_zones()
-                .find(|(zone, _)| zone == settings.cluster())
-            {
-                all = for_consul;
-                if !settings.has_datacenter(apex, datacenter) {
-                    all.clear();
-                    short_node = None;
-                }
-            }
-            all.extend(copies);
-        }
-        all.extend(host_records);
-        all.extend(
-            short_node
-                .into_iter()
-                .flat_map(|node| outside_node_records(settings, node)),
+        let mut all = catalog_records(
+            settings,
+            &dns_name,
+            &catalog,
+            published.readiness,
+            &context,
+            host_records.unwrap_or_default(),
         );
         all.extend(dns_records.into_iter().flatten());
         member_records::remove_unserved(&catalog.placement, &mut all);
-        let PublishedHost {
-            name,
-            joined,
-            seq,
-            readiness,
-            sections: _,
-        } = published;
-        (
-            HostEntry {
-                name,
-                joined,
-                seq,
-                readiness,
-                distance: catalog.placement.distance,
-                needs_address,
-                host,
-                service,
-                dns,
-                name_records: member_records::into_name_records(all),
-            },
-            rejected,
-        )
+        let entry = HostEntry {
+            name: published.name,
+            joined: published.joined,
+            seq: published.seq,
+            readiness: published.readiness,
+            distance: catalog.placement.distance,
+            needs_address,
+            host,
+            service,
+            dns,
+            name_records: member_records::into_name_records(all),
+        };
+        (entry, rejected)
     }
 
     pub(super) fn encoded_section(&self, kind: &SectionKind) -> Option<Bytes> {
@@ -170,6 +129,58 @@ impl HostEntry {
     pub(super) fn lacks_address(&self) -> bool {
         self.readiness == Readiness::Ready && self.needs_address
     }
+}
+
+/// The records of a host and its services, in the cluster's zone and in the zones of Consul.
+fn catalog_records(
+    settings: &ZoneSettings,
+    dns_name: &DnsName,
+    catalog: &CatalogHost,
+    readiness: Readiness,
+    context: &HostContext,
+    host_records: RecordsByName,
+) -> RecordsByName {
+    let mut all = service_records(settings, dns_name, catalog);
+    let named_node = if context.is_disputed {
+        None
+    } else {
+        context.outside_node.as_ref()
+    };
+    // A name with dots could be below that of a host, where only that host may publish.
+    let mut short_node = named_node.filter(|node| !node.name.contains('.'));
+    if settings.consul_zones().next().is_some() {
+        let mut for_consul = service_records(
+            settings,
+            dns_name,
+            &with_rules_of_consul(catalog, readiness, context.voter),
+        );
+        for_consul.extend(host_records.clone());
+        for_consul.extend(
+            named_node
+                .into_iter()
+                .flat_map(|node| outside_node_records(settings, node)),
+        );
+        let datacenter = context.datacenter.as_deref();
+        let copies = member_records::mirrored(settings, &for_consul, datacenter);
+        if let Some((_, apex)) = settings
+            .consul_zones()
+            .find(|(zone, _)| zone == settings.cluster())
+        {
+            all = for_consul;
+            if !settings.has_datacenter(apex, datacenter) {
+                all.clear();
+                short_node = None;
+            }
+        }
+        all.extend(copies);
+    }
+    all.extend(host_records);
+    all.extend(
+        short_node
+            .into_iter()
+            .flat_map(|node| outside_node_records(settings, node)),
+    );
+    all
 }
 
 /// The active section of one kind, converted: the published one if it is valid, otherwise the last

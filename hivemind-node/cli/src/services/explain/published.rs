@@ -1,0 +1,333 @@
+//! What the hosts publish at a name, and the rules by which DNS servers and proxies leave some of
+//! it out.
+
+use std::collections::BTreeSet;
+use std::net::IpAddr;
+
+use hivemind_api::model::{
+    ConfigDetail, HostListeners, ListedInstance, Member, MemberState, ProxyRoutes, Registration,
+};
+use hivemind_core::ids::NodeName;
+use hivemind_sections::catalog::{Distance, is_site_local};
+use hivemind_sections::internal::is_server_name_of;
+use hivemind_sections::{DnsSection, HostSection, HttpRoutes, Section};
+use serde::Serialize;
+
+/// What one host publishes at a name.
+#[derive(Debug, PartialEq, Eq, Serialize)]
+pub(super) struct Published {
+    pub(super) host: String,
+    /// What publishes it: `host`, `service`, `dns` or `http`, like the tables in host files.
+    pub(super) source: &'static str,
+    pub(super) data: String,
+    /// Why clients do not get it. `None` if they do, unless a problem says otherwise.
+    pub(super) left_out: Option<String>,
+    /// Why clients get it although it may not work.
+    pub(super) doubt: Option<&'static str>,
+    /// Whether it has a private address of a site behind NAT, which only clients in that site get.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub(super) only_aboard: bool,
+    /// The path and the service of an HTTP route.
+    #[serde(skip)]
+    pub(super) route: Option<(String, String)>,
+}
+
+impl Published {
+    fn new(host: &str, source: &'static str, data: String) -> Self {
+        Published {
+            host: host.to_owned(),
+            source,
+            data,
+            left_out: None,
+            doubt: None,
+            only_aboard: false,
+            route: None,
+        }
+    }
+}
+
+/// The names of the records and routes of a host.
+pub(super) fn names_in(config: &ConfigDetail) -> Vec<String> {
+    let records = section::<DnsSection>(config)
+        .into_iter()
+        .flat_map(|section| section.records)
+        .map(|record| record.name);
+    let routes = section::<HttpRoutes>(config)
+        .into_iter()
+        .flat_map(|http| http.section.routes)
+        .flat_map(|route| route.names);
+    records
+        .chain(routes)
+        .map(|name| name.trim_end_matches('.').to_owned())
+        .collect()
+}
+
+/// The name to which the reverse name of an address leads, if the host publishes the address.
+pub(super) fn pointer_to(config: &ConfigDetail, ip: IpAddr) -> Option<Published> {
+    let host = config.config.host.clone();
+    let has_address =
+        section::<HostSection>(config).is_some_and(|section| section.addresses.contains(&ip));
+    has_address.then(|| Published::new(&host, "host", format!("PTR to the node name of {host}")))
+}
+
+pub(super) fn of_instance(listed: &ListedInstance) -> Published {
+    let instance = &listed.detail.instance;
+    let left_out = listed
+        .reason()
+        .filter(|_| !instance.served && !listed.only_in_dns);
+    let mut data = format!("{} port {}", listed.shown_addresses(), instance.port);
+    if let Some(Registration { entry, author }) = &instance.registered {
+        data += &format!(", registered as {entry} by {author}");
+    }
+    if let Some(site) = &listed.site {
+        data += &format!(", in {site}");
+    }
+    let only_aboard = !listed.withheld_addresses.is_empty();
+    Published {
+        left_out,
+        doubt: listed.doubt(),
+        only_aboard,
+        ..Published::new(&instance.host, "service", data)
+    }
+}
+
+/// A name below `near` has only the instances of one site. Both lists have the same order.
+pub(super) fn prefer_nearest_site(published: &mut [Published], instances: &[&ListedInstance]) {
+    let distance = |listed: &ListedInstance| {
+        Distance::new(listed.distance.unwrap_or_default(), listed.site.as_deref())
+    };
+    let answered: Vec<_> = published
+        .iter_mut()
+        .zip(instances.iter().copied())
+        .filter(|(one, _)| one.left_out.is_none())
+        .collect();
+    let Some(nearest) = answered
+        .iter()
+        .map(|(_, listed)| *listed)
+        .min_by_key(|listed| distance(listed))
+    else {
+        return;
+    };
+    for (one, _) in answered
+        .into_iter()
+        .filter(|(_, listed)| listed.site != nearest.site)
+    {
+        one.left_out = Some(match &nearest.site {
+            Some(site) => format!("the site {site} is nearer"),
+            None => "the hosts without a site are nearer".to_owned(),
+        });
+    }
+}
+
+/// A name in a zone of Consul has the instances of one datacenter: the named one, or else the
+/// server's. Both lists have the same order.
+pub(super) fn prefer_datacenter(
+    published: &mut [Published],
+    instances: &[&ListedInstance],
+    name: &str,
+    server: &HostListeners,
+) {
+    let Some(relative) = name.strip_suffix(".consul.") else {
+        return;
+    };
+    let named = server
+        .datacenters
+        .values()
+        .find(|datacenter| relative.ends_with(&format!(".{datacenter}")));
+    let Some(asked) = named.or(server.datacenter.as_ref()) else {
+        return;
+    };
+    for (one, listed) in published.iter_mut().zip(instances) {
+        if listed.detail.instance.member_id.is_some()
+            && let Some(own) = server
+                .datacenters
+                .get(listed.site.as_deref().unwrap_or_default())
+            && own != asked
+        {
+            one.left_out = Some(format!("it is in the datacenter {own}"));
+        }
+    }
+}
+
+/// The records of a host file hide the instances at a name below `near`.
+pub(super) fn prefer_own_records(published: &mut [Published]) {
+    if published.iter().any(|one| one.source == "dns") {
+        for one in published.iter_mut().filter(|one| one.source == "service") {
+            one.left_out = Some("a host file has records at this name".to_owned());
+        }
+    }
+}
+
+/// Marks the private addresses of hosts on ships. `reversed` is the address of a reverse name.
+pub(super) fn mark_private_addresses(
+    published: &mut [Published],
+    members: &[Member],
+    reversed: Option<IpAddr>,
+) {
+    for one in published.iter_mut().filter(|one| one.source != "service") {
+        let address = reversed.or_else(|| one.data.rsplit(' ').next()?.parse().ok());
+        // Behind NAT, only a host with a site has addresses for its peers.
+        let is_aboard = members.iter().any(|member| {
+            member.name == one.host && member.behind_nat && !member.addresses.is_empty()
+        });
+        one.only_aboard = is_aboard && address.is_some_and(is_site_local);
+    }
+}
+
+/// The addresses, additional DNS records and HTTP routes of a host at a name. `served` are the
+/// services with instances that clients can use.
+pub(super) fn of_config(
+    config: &ConfigDetail,
+    host: Option<&NodeName>,
+    name: &str,
+    served: &BTreeSet<&str>,
+) -> Vec<Published> {
+    let published = |source, data| Published::new(&config.config.host, source, data);
+    let is_own_name = host.is_some_and(|host| host.as_str() == config.config.host);
+    let addresses: BTreeSet<String> = match section::<HostSection>(config).filter(|_| is_own_name) {
+        Some(section) => section.addresses.iter().map(ToString::to_string).collect(),
+        None => BTreeSet::new(),
+    };
+    let records = section::<DnsSection>(config)
+        .map(|section| section.records)
+        .unwrap_or_default();
+    let records = records.iter().filter(|record| record.name == name);
+    let records = records.map(|record| {
+        published(
+            "dns",
+            format!("{} {}", record.data.type_name(), record.data),
+        )
+    });
+    let http = section::<HttpRoutes>(config).unwrap_or_default();
+    let routes = http.section.routes.iter().enumerate();
+    let routes = routes.flat_map(|(position, route)| {
+        route
+            .names
+            .iter()
+            .map(move |server_name| (server_name, position, route))
+    });
+    let routes = routes.filter(|(server_name, ..)| is_server_name_of(server_name, name));
+    let routes = routes.map(|(server_name, position, route)| {
+        let near = if http.near.contains(&position) {
+            ", near first"
+        } else {
+            ""
+        };
+        let options: String = http
+            .options
+            .get(&position)
+            .copied()
+            .unwrap_or_default()
+            .names()
+            .flat_map(|name| [", ", name])
+            .collect();
+        let reason = || {
+            format!(
+                "clients get the status 503, because `{}` has no instance that they can use",
+                route.service
+            )
+        };
+        let left_out = (!served.contains(route.service.as_str())).then(reason);
+        let target = (route.path.clone(), route.service.clone());
+        Published {
+            left_out,
+            route: Some(target),
+            ..published(
+                "http",
+                format!(
+                    "{server_name}{} to {}{near}{options}",
+                    route.path, route.service
+                ),
+            )
+        }
+    });
+    addresses
+        .into_iter()
+        .map(|address| published("host", address))
+        .chain(records)
+        .chain(routes)
+        .collect()
+}
+
+/// Replaces what the configs suggest about routes with what a proxy does. It also has the routes of
+/// hosts that are down.
+pub(super) fn follow_proxy(published: &mut Vec<Published>, answer: ProxyRoutes) {
+    let Some(proxy) = answer.proxy else { return };
+    for one in published.iter_mut().filter(|one| one.source == "http") {
+        one.left_out = Some(format!("the proxy {proxy} does not have this route"));
+    }
+    for route in answer.routes {
+        let data = format!("{}{} to {}", route.server_name, route.path, route.service);
+        // The options follow after a comma.
+        let is_same = |one: &&mut Published| {
+            one.source == "http"
+                && one.host == route.host
+                && (one.data == data || one.data.starts_with(&format!("{data},")))
+        };
+        match published.iter_mut().find(is_same) {
+            Some(known) => known.left_out = route.left_out,
+            None => published.push(Published {
+                left_out: route.left_out,
+                route: Some((route.path, route.service)),
+                ..Published::new(&route.host, "http", data)
+            }),
+        }
+    }
+}
+
+/// `A` or `AAAA`, if this is such a record of a host file.
+pub(super) fn address_type(published: &Published) -> Option<&'static str> {
+    ["A", "AAAA"]
+        .into_iter()
+        .find(|rtype| published.source == "dns" && published.data.split(' ').next() == Some(rtype))
+}
+
+/// Of the addresses that several hosts publish at one name, clients get only those of the hosts
+/// that are most likely up.
+pub(super) fn prefer_running_hosts(published: &mut [Published], members: &[Member]) {
+    let rank = |one: &Published| match members.iter().find(|member| member.name == one.host) {
+        Some(member) if member.drained || member.state == MemberState::Unreachable => 2,
+        Some(member) if member.state == MemberState::Restarting => 1,
+        Some(_) | None => 0,
+    };
+    for rtype in [Some("A"), Some("AAAA")] {
+        let best = published
+            .iter()
+            .filter(|one| address_type(one) == rtype)
+            .map(rank)
+            .min();
+        for one in published
+            .iter_mut()
+            .filter(|one| address_type(one) == rtype && Some(rank(one)) > best)
+        {
+            one.left_out = Some(
+                "its host is stopped, unreachable or drained, and another host has an address here"
+                    .to_owned(),
+            );
+        }
+    }
+}
+
+/// Proxies only use a wildcard for names that have no route of their own.
+pub(super) fn prefer_exact_names(published: &mut [Published]) {
+    let is_wildcard = |one: &Published| one.data.starts_with('*');
+    if published
+        .iter()
+        .any(|one| one.source == "http" && !is_wildcard(one))
+    {
+        for one in published
+            .iter_mut()
+            .filter(|one| one.source == "http" && is_wildcard(one))
+        {
+            one.left_out = Some("the exact name has routes".to_owned());
+        }
+    }
+}
+
+fn section<S: Section>(config: &ConfigDetail) -> Option<S> {
+    let content = config
+        .contents
+        .iter()
+        .find(|content| content.kind == S::kind().as_str())?;
+    S::decode(content.json.as_ref()?.to_string().as_bytes()).ok()
+}
