@@ -340,9 +340,9 @@ impl Cluster {
     /// Call this after the stop.
     pub(crate) fn remove_temporary_folders(&self) {
         self.shared.data_folder.remove_if_temporary();
-        self.tool()
-            .into_iter()
-            .for_each(|tool| tool.folder.remove_if_temporary());
+        if let Some(tool) = self.tool() {
+            tool.folder.remove_if_temporary();
+        }
     }
 }
 

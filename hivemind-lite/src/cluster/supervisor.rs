@@ -356,12 +356,10 @@ impl Supervisor {
                     .as_ref()
                     .expect("the server was just bound")
                     .applier();
-                let server = self.dns_server.clone();
-                let served_zone = self.served_zone.clone();
                 let applier = ReportingApplier {
-                    server,
+                    server: self.dns_server.clone(),
                     applier,
-                    served_zone,
+                    served_zone: self.served_zone.clone(),
                     changed: shared.changed.clone(),
                 };
                 builder = builder.role((role, applier));

@@ -106,9 +106,9 @@ pub fn status(overview: &Overview, health: &str) -> String {
     if problems.is_empty() {
         line("problems", "none");
     }
-    problems
-        .iter()
-        .for_each(|problem| line("problem", &escape_control_characters(problem)));
+    for problem in &problems {
+        line("problem", &escape_control_characters(problem));
+    }
     text
 }
 

@@ -76,9 +76,9 @@ impl WriterThread {
         // Both calls always return an error: the marker was dropped, or the time is over.
         match deadline {
             Some(deadline) => {
-                drop(flushed.recv_timeout(deadline.saturating_duration_since(Instant::now())))
+                _ = flushed.recv_timeout(deadline.saturating_duration_since(Instant::now()));
             }
-            None => drop(flushed.recv()),
+            None => _ = flushed.recv(),
         }
     }
 }

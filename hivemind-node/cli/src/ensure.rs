@@ -230,9 +230,9 @@ impl EnsureArgs {
         loop {
             match self.execute(client, &mut plan).await {
                 Ok(secret) => {
-                    plan.warnings
-                        .iter()
-                        .for_each(|warning| printer.note(warning));
+                    for warning in &plan.warnings {
+                        printer.note(warning);
+                    }
                     return Ok(Report {
                         changed: plan.has_changes(),
                         dry_run: self.dry_run,

@@ -148,7 +148,9 @@ impl Host {
                 maintenance("Node Maintenance Mode", "", reason),
             );
         }
-        if let Some(peer) = peer.filter(|_| view.cluster_state.is_voter(node)) {
+        if let Some(peer) = peer
+            && view.cluster_state.is_voter(node)
+        {
             let voter = Arc::new(ServiceEntry::new(VOTER_SERVICE, peer.port()));
             host.instances
                 .entry(VOTER_SERVICE.to_owned())
@@ -304,7 +306,9 @@ impl Directory {
     }
 
     fn with_hosts(mut self, view: &View, nodes: impl Iterator<Item = NodeId>) -> Self {
-        nodes.for_each(|node| self.update_host(view, node));
+        for node in nodes {
+            self.update_host(view, node);
+        }
         let own_seq = view
             .configs
             .get(&view.node)

@@ -287,7 +287,9 @@ impl<'a> Publisher<'a> {
             .err()
             .map(|error| (newest, error));
         // Only the first update has a further content: that from before the restart.
-        if let Some(former) = contents.next().filter(|_| self.refused.is_some()) {
+        if let Some(former) = contents.next()
+            && self.refused.is_some()
+        {
             drop(self.set_host(&former).await);
         }
     }

@@ -468,9 +468,9 @@ impl Installer {
         }
         let mut groups = vec![names];
         while let Some(mut group) = groups.pop() {
-            group
-                .iter()
-                .for_each(|name| drop(self.refused.names.remove(name)));
+            for name in &group {
+                self.refused.names.remove(name);
+            }
             let Err(reason) = self.test(data, template, candidate).await? else {
                 continue;
             };

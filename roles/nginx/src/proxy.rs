@@ -413,8 +413,8 @@ impl Task {
                         let instances = routing.data.instances.len();
                         tracing::info!(server_names, instances, "nginx uses a new configuration");
                         self.count(|counters| {
-                            (counters.reloads, counters.loaded) =
-                                (counters.reloads + 1, Some(Instant::now()))
+                            counters.reloads += 1;
+                            counters.loaded = Some(Instant::now());
                         });
                     }
                     self.count(|counters| counters.pending = None);

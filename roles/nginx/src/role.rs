@@ -270,10 +270,9 @@ impl ProxyState {
         let Some(host) = host.map(Arc::new) else {
             return;
         };
-        host.section
-            .routes
-            .iter()
-            .for_each(|route| *self.route_counts.entry(route.service.clone()).or_default() += 1);
+        for route in &host.section.routes {
+            *self.route_counts.entry(route.service.clone()).or_default() += 1;
+        }
         self.hosts_by_age
             .insert((host.joined, host.host.clone(), node), Arc::clone(&host));
         self.hosts.insert(node, host);
@@ -431,11 +430,13 @@ impl Role for Nginx {
                 .chain(view.last_configs().keys())
                 .chain(last.hosts.keys())
                 .collect();
-            nodes
-                .into_iter()
-                .for_each(|node| state.update_host(view, *node));
+            for node in nodes {
+                state.update_host(view, *node);
+            }
             state.unusable_hosts.clear();
-            CatalogHost::ids(view).for_each(|node| state.check_services(view, node));
+            for node in CatalogHost::ids(view) {
+                state.check_services(view, node);
+            }
         } else {
             for node in changed.nodes() {
                 state.update_host(view, node);
@@ -457,9 +458,9 @@ impl Role for Nginx {
                 );
             }
         }
-        services
-            .iter()
-            .for_each(|service| state.update_service(service));
+        for service in &services {
+            state.update_service(service);
+        }
         state
     }
 }

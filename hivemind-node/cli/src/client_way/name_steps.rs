@@ -86,9 +86,9 @@ pub(super) async fn ask(question: &Question, resolver: Resolver, servers: &Serve
         && !question.served.is_empty()
         && servers.with_role(DNS_ROLE).next().is_none()
     {
-        steps
-            .iter_mut()
-            .for_each(|step| step.status = Outcome::NotTried);
+        for step in &mut steps {
+            step.status = Outcome::NotTried;
+        }
     }
     steps.insert(0, first);
     steps

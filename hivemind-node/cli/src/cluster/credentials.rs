@@ -487,9 +487,9 @@ fn print_secret(new: &WithDetail<NewCredential>, printer: &Printer) -> Result<()
 /// A node with an older version sends no detail.
 fn note_abilities(detail: Option<&CredentialDetail>, printer: &Printer) {
     if let Some(detail) = detail {
-        in_plain_words(detail)
-            .iter()
-            .for_each(|line| printer.note(line));
+        for line in &in_plain_words(detail) {
+            printer.note(line);
+        }
     }
 }
 
@@ -604,9 +604,9 @@ async fn revoke(client: &ApiClient, id_prefix: &str, printer: &Printer) -> Resul
 
 /// Names the voters that may still decide by former rights.
 pub(crate) fn note_unconfirmed(voters: &[String], printer: &Printer) {
-    unconfirmed_note(voters)
-        .iter()
-        .for_each(|note| printer.note(note));
+    if let Some(note) = &unconfirmed_note(voters) {
+        printer.note(note);
+    }
 }
 
 impl GrantChanges {
@@ -632,7 +632,7 @@ impl GrantChanges {
             grants.remove(position.ok_or_else(missing)?);
         }
         grants.extend(self.added.iter().map(ToString::to_string));
-        Ok(Some(grants).filter(|_| !self.is_empty()))
+        Ok((!self.is_empty()).then_some(grants))
     }
 }
 

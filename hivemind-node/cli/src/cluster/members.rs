@@ -615,7 +615,9 @@ async fn plan(client: &ApiClient, args: &SetArgs) -> Result<Plan, CliError> {
         warnings.extend(new_site_warning(client, args.site.as_ref(), "set the site again").await?);
         plan.post(format!("/api/v1/members/{name}/site"), &SiteBody::new(site));
     }
-    warnings.into_iter().for_each(|warning| plan.warn(warning));
+    for warning in warnings {
+        plan.warn(warning);
+    }
     Ok(plan)
 }
 
@@ -676,7 +678,9 @@ async fn set(
         format!("{name} may have {roles}, and {rest}\n")
     })?;
     note_unconfirmed(&result.unconfirmed, printer);
-    warnings.iter().for_each(|warning| printer.note(warning));
+    for warning in &warnings {
+        printer.note(warning);
+    }
     if !has_new_roles && voter.is_none() {
         return Ok(());
     }
@@ -708,7 +712,9 @@ async fn set_site(
             "unless it has that setting, set `site = \"{site}\"` on {name}, and restart its daemon"
         ));
     }
-    warning.iter().for_each(|warning| printer.note(warning));
+    if let Some(warning) = &warning {
+        printer.note(warning);
+    }
     Ok(())
 }
 

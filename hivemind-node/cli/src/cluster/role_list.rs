@@ -65,7 +65,9 @@ pub(crate) fn table_with_regions(headers: &[&str], mut rows: Vec<Vec<String>>) -
             .filter(|at| rows.iter().all(|row| row[*at].is_empty()))
         {
             headers.remove(column);
-            rows.iter_mut().for_each(|row| drop(row.remove(column)));
+            for row in &mut rows {
+                row.remove(column);
+            }
         }
     }
     table(&headers, rows)

@@ -83,14 +83,18 @@ pub(crate) async fn timeline(
         missing,
         ..
     } = client.get(&path).await?;
-    while let Some(after) = next.as_ref().filter(|_| entries.len() < *lines) {
+    while let Some(after) = next.as_ref()
+        && entries.len() < *lines
+    {
         let page: Timeline = client
             .get(&format!("{path}&after={}", percent_encoded(after)))
             .await?;
         entries.extend(page.entries);
         next = page.next;
     }
-    missing.iter().for_each(|missing| printer.note(missing));
+    for missing in &missing {
+        printer.note(missing);
+    }
     entries
         .iter()
         .take(*lines)

@@ -204,7 +204,9 @@ async fn create(client: &ApiClient, args: &TokenArgs, printer: &Printer) -> Resu
         }
     }
     warnings.extend(duplicate_warning(client, args.label.as_str(), &token.id).await);
-    warnings.iter().for_each(|warning| printer.note(warning));
+    for warning in &warnings {
+        printer.note(warning);
+    }
     Ok(())
 }
 

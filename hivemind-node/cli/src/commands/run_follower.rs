@@ -533,10 +533,10 @@ impl Follower<'_> {
         if self.printer.json {
             self.printer.result(&self.state, |_| String::new())?;
         } else {
-            groups.into_iter().for_each(|(text, hosts)| {
+            for (text, hosts) in groups {
                 self.printer
                     .note(&format!("{}: {text}", name_list(hosts.into_iter())))
-            });
+            }
             self.note_unfinished_turns();
             self.printer.note(&format!(
                 "run {id}: {succeeded} of {targets} {} succeeded",

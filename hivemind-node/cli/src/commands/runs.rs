@@ -134,7 +134,9 @@ fn counts(run: &Run) -> String {
 async fn list(client: &ApiClient, args: &ListArgs, printer: &Printer) -> Result<(), CliError> {
     let mut all = DescribedRuns::default();
     all.next = Some(0);
-    while let Some(after) = all.next.filter(|_| all.runs.len() < args.last) {
+    while let Some(after) = all.next
+        && all.runs.len() < args.last
+    {
         let limit = (args.last - all.runs.len()).min(1000);
         let page: DescribedRuns = client
             .get(&format!(

@@ -228,7 +228,9 @@ async fn create(
         } else {
             filter_warning(&before, &created.consumer.filter)
         };
-        warning.iter().for_each(|warning| printer.note(warning));
+        if let Some(warning) = &warning {
+            printer.note(warning);
+        }
     }
     Ok(())
 }

@@ -141,7 +141,9 @@ impl Check {
 
     fn add_request_options(&mut self, fields: &mut Fields, has_tls: bool) -> Result<(), String> {
         let mut headers = fields.map::<Vec<String>>("header", "a list of texts")?;
-        if let Some(name) = fields.text("tls_server_name")?.filter(|_| has_tls) {
+        if let Some(name) = fields.text("tls_server_name")?
+            && has_tls
+        {
             self.differences.push(
                 "The name in the certificate is the header Host, because both are one setting here"
                     .to_owned(),

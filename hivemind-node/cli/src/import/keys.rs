@@ -382,9 +382,9 @@ impl<'a> Keys<'a> {
                 bytes += key.bytes();
                 batch.push(key);
             }
-            batch
-                .iter()
-                .for_each(|key| ledger.announce(&key.decision, self.revision));
+            for key in &batch {
+                ledger.announce(&key.decision, self.revision);
+            }
             ledger.save(&cluster.client).await?;
             if let Err(error) = cluster::transact(
                 &cluster.key_client,
@@ -395,7 +395,9 @@ impl<'a> Keys<'a> {
             {
                 return Err(conflict(cluster, &batch, &error).await.unwrap_or(error));
             }
-            batch.iter().for_each(|key| ledger.confirm(&key.decision));
+            for key in &batch {
+                ledger.confirm(&key.decision);
+            }
         }
         ledger.save(&cluster.client).await
     }

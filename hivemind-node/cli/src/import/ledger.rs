@@ -241,14 +241,14 @@ impl Ledger {
         table: &str,
         key: &str,
     ) -> Result<(), CliError> {
+        if !self.has_open_creation(name) {
+            return Ok(());
+        }
         let announced = self
             .notes
             .get(name)
             .and_then(|note| note.announced.as_ref());
-        let Some(mut after) = announced
-            .filter(|_| self.has_open_creation(name))
-            .map(|write| write.after)
-        else {
+        let Some(mut after) = announced.map(|write| write.after) else {
             return Ok(());
         };
         if !client.exists(&routes::stream(table)).await? {

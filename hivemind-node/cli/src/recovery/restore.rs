@@ -561,7 +561,9 @@ async fn ask_running_members(
             name_of(&address)
         )));
     }
-    if let Some((address, _)) = answers.first().filter(|_| args.all_hosts_lost) {
+    if let Some((address, _)) = answers.first()
+        && args.all_hosts_lost
+    {
         return Err(CliError::Refused(format!(
             "{} at {address} still runs; omit --all-hosts-lost, or stop it",
             name_of(address)

@@ -126,10 +126,9 @@ pub(crate) fn check(
         counted(report.files as u64, "file"),
         counted(report.errors.len() as u64, "error")
     ));
-    report
-        .warnings
-        .iter()
-        .for_each(|warning| printer.note(&format!("warning: {warning}")));
+    for warning in &report.warnings {
+        printer.note(&format!("warning: {warning}"));
+    }
     if result.is_clean() {
         Ok(())
     } else {

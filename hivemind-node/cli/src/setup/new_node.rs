@@ -97,10 +97,8 @@ impl NewNode {
         if observes_by_default {
             draft.add(Assignment::role(VOTER_ROLE));
         }
-        if let Some(socket) = service
-            .as_ref()
-            .and_then(InstalledService::socket_path)
-            .filter(|_| gets_defaults)
+        if let Some(socket) = service.as_ref().and_then(InstalledService::socket_path)
+            && gets_defaults
         {
             draft.add(Assignment::new("http.socket", socket));
         }

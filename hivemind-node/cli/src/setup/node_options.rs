@@ -124,14 +124,15 @@ impl Draft {
             data_dir.map(|folder| Assignment::new("data_dir", &*folder.to_string_lossy())),
             args.listen
                 .map(|address| Assignment::new("listen", &*address.to_string())),
-            Some(Assignment::list("addresses", &args.addresses))
-                .filter(|_| !args.addresses.is_empty()),
-            Some(Assignment::new("voter", true)).filter(|_| options.voter),
+            (!args.addresses.is_empty()).then(|| Assignment::list("addresses", &args.addresses)),
+            options.voter.then(|| Assignment::new("voter", true)),
             args.site
                 .as_ref()
                 .map(|site| Assignment::new("site", site.as_str())),
-            Some(Assignment::new("behind_nat", true)).filter(|_| options.behind_nat),
-            Some(Assignment::list("regions", &args.regions)).filter(|_| !args.regions.is_empty()),
+            options
+                .behind_nat
+                .then(|| Assignment::new("behind_nat", true)),
+            (!args.regions.is_empty()).then(|| Assignment::list("regions", &args.regions)),
             args.http_listen
                 .map(|address| Assignment::new("http.listen", &*address.to_string())),
         ];
@@ -177,9 +178,9 @@ impl Draft {
         } else {
             &args.roles
         };
-        roles
-            .iter()
-            .for_each(|role| self.add(Assignment::role(role)));
+        for role in roles {
+            self.add(Assignment::role(role));
+        }
         let lacks_role = |set: &&Assignment| {
             set.role_name().is_some_and(|role| {
                 !in_files.contains(role) && !roles.iter().any(|one| one == role)

@@ -36,9 +36,9 @@ pub(crate) async fn show(
             .await
             .unwrap_or_else(|_| {
                 printer.note("the daemon does not answer, so this is from the files, and from the environment of this command");
-                own.missing
-                    .iter()
-                    .for_each(|missing| printer.note(&missing.to_string()));
+                if let Some(missing) = &own.missing {
+            printer.note(&missing.to_string());
+        }
                 DaemonSettings {
                     settings: own.values,
                 }

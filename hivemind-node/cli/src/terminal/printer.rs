@@ -241,7 +241,9 @@ fn with_colors(line: &[u8]) -> String {
             .count();
         match (part.first(), part.get(length + 1)) {
             (Some(b'['), Some(b'm')) => {
-                (text, reset) = (text + "\u{1b}" + &escaped(part), "\u{1b}[0m")
+                text.push('\u{1b}');
+                text += &escaped(part);
+                reset = "\u{1b}[0m";
             }
             // grep erases the rest of the line after each color, which changes nothing.
             (Some(b'['), Some(b'K')) if length == 0 => text += &escaped(&part[2..]),

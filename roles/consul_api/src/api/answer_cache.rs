@@ -150,7 +150,10 @@ async fn check_age(request: &Request<'_>) -> Result<(), Refusal> {
         _ if request.local_voter(&view).is_some() => true,
         _ => timeout(PATIENCE, request.node.until_current()).await == Ok(true),
     };
-    is_recent.then_some(()).ok_or_else(Refusal::no_leader)
+    if !is_recent {
+        return Err(Refusal::no_leader());
+    }
+    Ok(())
 }
 
 impl AnswerCache {

@@ -336,9 +336,9 @@ impl Query {
                 let mut names = BTreeMap::<String, BTreeSet<String>>::new();
                 let pairs: Vec<(String, Vec<String>)> =
                     serde_json::from_str(&array).expect("the parts are such pairs");
-                pairs
-                    .into_iter()
-                    .for_each(|(name, tags)| names.entry(name).or_default().extend(tags));
+                for (name, tags) in pairs {
+                    names.entry(name).or_default().extend(tags);
+                }
                 json!(names).to_string()
             }
             _ => array,

@@ -61,10 +61,8 @@ pub(super) fn parse_duration(text: &str) -> Option<Duration> {
         let (number, after) =
             rest.split_at(rest.find(|char: char| !char.is_ascii_digit() && char != '.')?);
         let (unit, factor) = UNITS.iter().find(|(unit, _)| after.starts_with(unit))?;
-        (rest, seconds) = (
-            &after[unit.len()..],
-            seconds + number.parse::<f64>().ok()? * factor,
-        );
+        seconds += number.parse::<f64>().ok()? * factor;
+        rest = &after[unit.len()..];
         if rest.is_empty() {
             return Duration::try_from_secs_f64(seconds).ok();
         }

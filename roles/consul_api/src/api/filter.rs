@@ -174,7 +174,9 @@ impl Filter {
             return Ok(Filter::All(Vec::new()));
         };
         let mut tokens = Vec::new();
-        while let Some(length) = token_length(rest).filter(|_| tokens.len() < MAX_TOKENS) {
+        while let Some(length) = token_length(rest)
+            && tokens.len() < MAX_TOKENS
+        {
             tokens.push(&rest[..length]);
             rest = rest[length..].trim_start();
         }

@@ -212,12 +212,13 @@ fn list(
 
 fn refuse_together(request: &Request<'_>, names: &[&'static str]) -> Result<(), Refusal> {
     let is_alone = names.iter().filter(|name| request.has(name)).count() <= 1;
-    is_alone.then_some(()).ok_or_else(|| {
-        Refusal::bad(format!(
+    if !is_alone {
+        return Err(Refusal::bad(format!(
             "Conflicting flags: give only one of {}",
             names.join(", ")
-        ))
-    })
+        )));
+    }
+    Ok(())
 }
 
 async fn write(request: &Request<'_>, key: &str, step: Step) -> Reply {

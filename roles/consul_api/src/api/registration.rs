@@ -216,9 +216,8 @@ fn http_probe(fields: &Fields, url: String) -> Result<UrlProbe, Refusal> {
 /// What only this API returns. See [`super::objects::service`].
 pub(super) fn extra(fields: &Fields) -> Result<Map<String, Value>, Refusal> {
     let mut extra = Map::new();
-    if let Some(weights) = fields
-        .get::<Option<Fields>>("Weights")?
-        .filter(|_| fields.is_set("Weights"))
+    if let Some(weights) = fields.get::<Option<Fields>>("Weights")?
+        && fields.is_set("Weights")
     {
         let passing = Some(weights.get::<u16>("Passing")?)
             .filter(|weight| *weight > 0)

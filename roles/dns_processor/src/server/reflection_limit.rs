@@ -52,7 +52,10 @@ impl ReflectionLimiter {
         per_second: u32,
         now: Instant,
     ) -> bool {
-        let Some(prefix) = prefix(to).filter(|_| extra_bytes > 0 && per_second > 0) else {
+        if extra_bytes == 0 || per_second == 0 {
+            return true;
+        }
+        let Some(prefix) = prefix(to) else {
             return true;
         };
         let at = now.saturating_duration_since(self.start).as_millis() as u32;

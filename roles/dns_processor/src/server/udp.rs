@@ -404,10 +404,9 @@ mod tests {
     /// queries the responses have, and how many responses were limited.
     fn reflected(sender: [u8; 4]) -> (usize, u64) {
         const LIMIT: u32 = 64 << 10;
-        let (watch, stop) = (watch::channel(Arc::new(zone())).0, watch::channel(false).0);
         let shared = Shared {
-            zone: watch,
-            stop,
+            zone: watch::channel(Arc::new(zone())).0,
+            stop: watch::channel(false).0,
             counters: Counters::default(),
             outside_names: OutsideNames::default(),
             reflection_limit: AtomicU32::new(LIMIT),

@@ -158,10 +158,9 @@ impl Contributions {
     /// Adds a contribution. It replaces an earlier one of the same contributor.
     pub(crate) fn put(&mut self, contribution: Contribution) {
         self.remove(contribution.contributor);
-        contribution
-            .types
-            .bits()
-            .for_each(|bit| self.count_by_type[bit] += 1);
+        for bit in contribution.types.bits() {
+            self.count_by_type[bit] += 1;
+        }
         self.instances
             .add(contribution.standing, contribution.instance_count());
         self.distant += u32::from(contribution.distance.rank() > 0);
@@ -194,10 +193,9 @@ impl Contributions {
             Storage::Map(map) => map.remove(&contributor),
         };
         if let Some(contribution) = removed {
-            contribution
-                .types
-                .bits()
-                .for_each(|bit| self.count_by_type[bit] -= 1);
+            for bit in contribution.types.bits() {
+                self.count_by_type[bit] -= 1;
+            }
             self.instances
                 .remove(contribution.standing, contribution.instance_count());
             self.distant -= u32::from(contribution.distance.rank() > 0);

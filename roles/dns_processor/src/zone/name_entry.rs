@@ -200,7 +200,10 @@ impl NameEntry {
 /// A CNAME that no other record may stand beside. The CNAME of a service instance only takes the
 /// place of its addresses.
 fn exclusive_cname(contribution: &Contribution) -> Option<&[u8]> {
-    contribution.cname().filter(|_| !contribution.is_instance())
+    if contribution.is_instance() {
+        return None;
+    }
+    contribution.cname()
 }
 
 /// Whether one of the instances has an IP address.

@@ -121,7 +121,8 @@ fn read_headers<'a>(field: &Field<'a>, errors: &mut ErrorList) -> Vec<(&'a str, 
     }
     let mut headers = Vec::new();
     for (name, value) in table {
-        let (name, value): (&str, _) = (name.get_ref(), value.get_ref().as_str());
+        let name: &str = name.get_ref();
+        let value = value.get_ref().as_str();
         let known = match value.filter(|value| is_value(name, value)) {
             _ if !is_name(name) => "a name of letters, digits, `-` and `_`",
             _ if is_framing(name) => "another header: the daemon sets this one",

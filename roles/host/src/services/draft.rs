@@ -388,7 +388,9 @@ impl Draft<'_> {
                 .find(|(_, entry)| entry.id.is_none())
                 .map(|(_, entry)| entry.into()),
         };
-        if let Some(name) = name.filter(|_| !matches!(selected, Err(Forbidden(_)))) {
+        if let Some(name) = name
+            && !matches!(selected, Err(Forbidden(_)))
+        {
             for key in self
                 .registered_file
                 .tables()?

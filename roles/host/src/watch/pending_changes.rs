@@ -102,9 +102,9 @@ impl PendingChanges {
     fn add_path(&mut self, path: PathBuf, folder: &Path, symlinks: &Symlinks) -> bool {
         let linked_files: Vec<PathBuf> = symlinks.files_through(&path).cloned().collect();
         let concerns_links = !linked_files.is_empty() || symlinks.folders().contains(&path);
-        linked_files
-            .into_iter()
-            .for_each(|file| self.add_file(file));
+        for file in linked_files {
+            self.add_file(file);
+        }
         if path == folder {
             self.is_folder_replaced = true;
             return true;

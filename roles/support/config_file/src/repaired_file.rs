@@ -59,7 +59,8 @@ impl RepairedFile {
         &mut self,
         content: impl Into<Vec<u8>>,
     ) -> Result<Installed, InstallError> {
-        let (content, (file, installed)) = (content.into(), &mut *self.state.lock().await);
+        let content = content.into();
+        let (file, installed) = &mut *self.state.lock().await;
         *installed = None;
         file.install(content.clone())
             .await

@@ -106,9 +106,9 @@ impl<O: Copy + Ord> PoolState<O> {
 
     fn largest_owner(&self) -> Option<(O, usize)> {
         let mut counts = BTreeMap::new();
-        self.slots
-            .values()
-            .for_each(|slot| *counts.entry(slot.owner).or_default() += 1);
+        for slot in self.slots.values() {
+            *counts.entry(slot.owner).or_default() += 1;
+        }
         counts.into_iter().max_by_key(|(_, count)| *count)
     }
 

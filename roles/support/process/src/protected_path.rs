@@ -77,9 +77,9 @@ pub fn check_protected(path: &Path) -> Result<(), Unprotected> {
         if target.is_absolute() {
             current = PathBuf::from("/");
         }
-        components(&target)
-            .rev()
-            .for_each(|name| remaining.push_front(name));
+        for name in components(&target).rev() {
+            remaining.push_front(name);
+        }
     }
     Ok(())
 }

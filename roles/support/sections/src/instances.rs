@@ -61,9 +61,9 @@ impl ServiceInstances {
     /// The instances on all hosts of a view.
     pub fn new(view: &View) -> Self {
         let mut instances = ServiceInstances::default();
-        CatalogHost::ids(view)
-            .chain(view.last_configs().keys().copied())
-            .for_each(|node| instances.update_host(view, node));
+        for node in CatalogHost::ids(view).chain(view.last_configs().keys().copied()) {
+            instances.update_host(view, node);
+        }
         instances
     }
 
@@ -74,9 +74,9 @@ impl ServiceInstances {
             return ServiceInstances::new(view);
         }
         let mut instances = self.clone();
-        changed
-            .nodes()
-            .for_each(|node| instances.update_host(view, node));
+        for node in changed.nodes() {
+            instances.update_host(view, node);
+        }
         instances
     }
 

@@ -121,7 +121,9 @@ impl Table {
                 .collect()
         })?;
         let mut neighbors = Neighbors::of(prefix);
-        keys.iter().for_each(|key| neighbors.add(key));
+        for key in &keys {
+            neighbors.add(key);
+        }
         neighbors.note(printer);
         note_left_out(left_out.as_ref(), printer);
         printer.note(&format!(
@@ -156,10 +158,9 @@ impl Table {
         if !asks {
             match self.names_with_prefix(prefix.unwrap_or_default()).await {
                 Ok(folder) => {
-                    folder
-                        .names
-                        .iter()
-                        .for_each(|name| neighbors.add(&unescape(name)));
+                    for name in &folder.names {
+                        neighbors.add(&unescape(name));
+                    }
                     neighbors.note(printer);
                     return Ok(());
                 }

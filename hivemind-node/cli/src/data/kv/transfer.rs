@@ -431,11 +431,12 @@ impl Table {
     /// A log would accept the keys as subjects, but not keep them.
     async fn refuse_log(&self) -> Result<(), CliError> {
         let stream: Stream = self.client.get(&routes::stream(&self.name)).await?;
-        stream.table.then_some(()).ok_or_else(|| {
-            CliError::Refused(format!(
+        if !stream.table {
+            return Err(CliError::Refused(format!(
                 "{} is a log, not a table; nothing was changed",
                 self.name
-            ))
-        })
+            )));
+        }
+        Ok(())
     }
 }

@@ -109,7 +109,7 @@ async fn watch_consumer(
     let signals = StopSignals::all()?;
     let work = async {
         match &args.exec {
-            Some(command) => worker::run(&reader, (args, command), signals, printer).await,
+            Some(command) => worker::run(&reader, args, command, signals, printer).await,
             None => printing::run(&reader, args, signals, printer).await,
         }
     };

@@ -35,7 +35,9 @@ pub(super) async fn run(
         () = printer.closed() => Ok(()),
         result = print(reader, args, &in_pipe, printer) => result.and(signals.try_next().map_or(Ok(()), Stop::result)),
     };
-    if let Some(revision) = in_pipe.get().filter(|_| !printer.has_unread()) {
+    if let Some(revision) = in_pipe.get()
+        && !printer.has_unread()
+    {
         reader.settle(revision, Some(Settlement::Done));
     }
     result
@@ -64,9 +66,9 @@ async fn print(
             in_pipe.set(args.ack.then_some(delivered.record.revision));
             while args.ack && printer.has_unread() {
                 if start.elapsed() > BATCH_TIME {
-                    records.by_ref().for_each(|later| {
+                    for later in records.by_ref() {
                         reader.settle(later.record.revision, Some(Settlement::Returned))
-                    });
+                    }
                 }
                 sleep((start.elapsed() / 10).clamp(PIPE_PAUSE.0, PIPE_PAUSE.1)).await;
             }

@@ -57,8 +57,6 @@ impl<'a> Reader<'a> {
         printer: &'a Printer,
     ) -> Result<Self, CliError> {
         let id = format!("{:032x}", random_id()?);
-        let held = RefCell::default();
-        let settled = RefCell::default();
         Ok(Reader {
             client,
             printer,
@@ -66,8 +64,8 @@ impl<'a> Reader<'a> {
             stream,
             consumer,
             ack_timeout,
-            held,
-            settled,
+            held: RefCell::default(),
+            settled: RefCell::default(),
             has_settled: Notify::new(),
             taking: RefCell::default(),
         })
@@ -244,10 +242,9 @@ impl<'a> Reader<'a> {
     /// Sends the last results, and returns the other records, so that they need not wait for their
     /// timeout.
     pub(super) async fn finish(self) -> Result<(), CliError> {
-        self.held
-            .take()
-            .into_iter()
-            .for_each(|revision| self.settle(revision, Some(Settlement::Returned)));
+        for revision in self.held.take() {
+            self.settle(revision, Some(Settlement::Returned));
+        }
         let late = || {
             CliError::ResultUnknown(format!(
                 "{} does not answer; the last records may be delivered again",

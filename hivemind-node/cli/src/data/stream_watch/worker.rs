@@ -46,23 +46,20 @@ struct Worker<'a> {
 /// run.
 pub(super) async fn run(
     reader: &Reader<'_>,
-    (args, command): (&StreamWatchArgs, &str),
+    args: &StreamWatchArgs,
+    command: &str,
     mut signals: StopSignals,
     printer: &Printer,
 ) -> Result<(), CliError> {
-    let waiting = VecDeque::new();
-    let running = JoinSet::new();
-    let busy = BTreeSet::new();
-    let left = args.count.unwrap_or(u64::MAX);
     let mut worker = Worker {
         reader,
         args,
         command,
         printer,
-        waiting,
-        running,
-        busy,
-        left,
+        waiting: VecDeque::new(),
+        running: JoinSet::new(),
+        busy: BTreeSet::new(),
+        left: args.count.unwrap_or(u64::MAX),
         has_succeeded: false,
         has_failed: false,
         end: None,

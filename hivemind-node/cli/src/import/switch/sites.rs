@@ -332,17 +332,17 @@ impl<'a> Sites<'a> {
                 obstacles.join("\n")
             )));
         }
-        obstacles
-            .iter()
-            .for_each(|obstacle| self.printer.note(&format!("ignored: {obstacle}")));
+        for obstacle in obstacles {
+            self.printer.note(&format!("ignored: {obstacle}"));
+        }
         Ok(())
     }
 
     /// Writes the decision with these sites, or without them.
     pub(super) async fn decide(&mut self, is_switched: bool) -> Result<(), CliError> {
-        self.names
-            .iter()
-            .for_each(|site| self.decision.set(site.as_deref(), is_switched));
+        for site in &self.names {
+            self.decision.set(site.as_deref(), is_switched);
+        }
         self.save().await
     }
 

@@ -442,7 +442,10 @@ fn known_names(
 /// The zones in the settings of this machine, the cluster's own first. `None` if another machine is
 /// asked, or if it has no settings.
 fn zones_in_settings(server: &ServerArgs) -> Option<Vec<String>> {
-    let settings = server.settings().ok().filter(|_| !server.is_remote())?;
+    if server.is_remote() {
+        return None;
+    }
+    let settings = server.settings().ok()?;
     let rules = file_rules(settings.roles.get(HOST_ROLE)?).ok()?;
     Some(
         rules

@@ -79,9 +79,12 @@ impl Followers {
 
     /// Forgets all other sources.
     pub(super) fn retain(&mut self, sources: &BTreeSet<Source>) {
-        self.running
+        for (_, task) in self
+            .running
             .extract_if(.., |source, _| !sources.contains(source))
-            .for_each(|(_, task)| task.abort());
+        {
+            task.abort();
+        }
         // The output needs no update for that.
         self.shared.lists.send_if_modified(|lists| {
             lists.retain(|source, _| sources.contains(source));

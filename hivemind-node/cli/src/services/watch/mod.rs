@@ -92,7 +92,9 @@ impl Watcher<'_> {
                 .apply(self.args.list.as_ref(), lists, &mut used, self.printer);
             let (applied, stop) =
                 finish(self.stuck.during(update, self.args.timeout), &mut signals).await;
-            used.iter().for_each(|source| self.followers.add(source));
+            for source in &used {
+                self.followers.add(source);
+            }
             let has_output = applied.is_ok();
             let is_failing = matches!(applied, Err(NoOutput::Failed(_)));
             let former = waiting.take();
