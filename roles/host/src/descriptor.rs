@@ -263,7 +263,11 @@ impl RoleTask {
     async fn run(&mut self, stop_signal: &watch::Receiver<()>) {
         let starting = self.starting.take();
         if self.watch.is_none() {
-            self.watch = self.start_watch().await.ok();
+            match self.start_watch().await {
+                Ok(watch) => self.watch = Some(watch),
+                // The supervisor reports a problem, and retries with a back-off.
+                Err(error) => tracing::debug!(%error, "cannot watch the host files again"),
+            }
         }
         let Some((watch, first)) = &mut self.watch else {
             return;

@@ -1,5 +1,6 @@
 //! Runs and controls the installed nginx.
 
+use std::error::Error;
 use std::io;
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
 use std::path::{Path, PathBuf};
@@ -196,7 +197,10 @@ fn signal(
     let not_running = || ProgramError::NotRunning {
         pid_file: pid_file.to_owned(),
     };
-    let text = std::fs::read_to_string(pid_file).map_err(|_| not_running())?;
+    let text = std::fs::read_to_string(pid_file).map_err(|error| {
+        tracing::debug!(file = %pid_file.display(), %error, "cannot read the pid file of nginx");
+        not_running()
+    })?;
     let number: i32 = text
         .trim()
         .parse()
@@ -219,36 +223,49 @@ pub(crate) async fn wait_for_generation(
     generation: &str,
     limit: Duration,
 ) -> Result<(), ProgramError> {
+    let mut last_error = None;
     let polling = async {
-        while !serves(listen, generation).await {
+        while let Err(error) = probe_generation(listen, generation).await {
+            last_error = Some(error);
             sleep(GENERATION_POLL).await;
         }
     };
-    timeout(limit, polling)
-        .await
-        .map_err(|_| ProgramError::NotReloaded(limit))
+    if timeout(limit, polling).await.is_ok() {
+        return Ok(());
+    }
+    if let Some(error) = last_error {
+        tracing::debug!(%listen, %error, "nginx has not confirmed the reload");
+    }
+    Err(ProgramError::NotReloaded(limit))
 }
 
 /// Whether the running nginx uses the configuration with this generation.
 pub(crate) async fn serves(listen: SocketAddr, generation: &str) -> bool {
+    probe_generation(listen, generation)
+        .await
+        .inspect_err(|error| tracing::debug!(%listen, %error, "nginx needs a reload"))
+        .is_ok()
+}
+
+/// Sends one request to nginx, and fails unless the response names this generation.
+async fn probe_generation(
+    listen: SocketAddr,
+    generation: &str,
+) -> Result<(), Box<dyn Error + Send + Sync>> {
     let ip = match listen.ip() {
         IpAddr::V4(ip) if ip.is_unspecified() => Ipv4Addr::LOCALHOST.into(),
         IpAddr::V6(ip) if ip.is_unspecified() => Ipv6Addr::LOCALHOST.into(),
         ip => ip,
     };
     let probe = async {
-        let stream = TcpStream::connect((ip, listen.port())).await.ok()?;
-        let request = request(Method::GET, GENERATION_NAME, "/")
-            .body(String::new())
-            .ok()?;
-        let mut connection = HttpSender::default().open(stream, None).await.ok()?;
-        connection
-            .send(request)
-            .await
-            .ok()?
-            .contains(generation.as_bytes())
-            .await
-            .ok()
+        let stream = TcpStream::connect((ip, listen.port())).await?;
+        let request = request(Method::GET, GENERATION_NAME, "/").body(String::new())?;
+        let mut connection = HttpSender::default().open(stream, None).await?;
+        let response = connection.send(request).await?;
+        if !response.contains(generation.as_bytes()).await? {
+            return Err("it serves another configuration".into());
+        }
+        Ok(())
     };
-    timeout(REQUEST_TIMEOUT, probe).await == Ok(Some(true))
+    timeout(REQUEST_TIMEOUT, probe).await?
 }

@@ -93,8 +93,9 @@ async fn require_voters(client: &ApiClient) -> Result<(), CliError> {
         .await
     {
         Ok(_) => Ok(()),
-        Err(_) => Err(CliError::NoAnswer(
-            "this host reaches no proxy, no DNS server and no quorum; check its network".to_owned(),
-        )),
+        Err(error) => Err(CliError::NoAnswer(format!(
+            "this host reaches no proxy, no DNS server and no quorum; check its network. Cause: {}",
+            error.message().unwrap_or_default()
+        ))),
     }
 }

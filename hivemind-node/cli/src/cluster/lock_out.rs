@@ -51,9 +51,11 @@ pub(crate) fn warn_if_known(
 ) {
     match hosts {
         Ok(hosts) => warn(effect, &hosts, printer),
-        Err(_) => printer.note(
-            "warning: cannot find out which hosts this locks out; see `hivemind members --all`",
-        ),
+        Err(error) => printer.note(&format!(
+            "warning: cannot find out which hosts this locks out; see `hivemind members --all`. \
+             Cause: {}",
+            error.message().unwrap_or_default()
+        )),
     }
 }
 

@@ -59,7 +59,10 @@ pub(super) async fn serve(listener: &TcpListener, shared: &Arc<Shared>) {
                     let task = connections.spawn(connection(stream, last_activity.clone(), shared.clone()));
                     open_connections.connections.insert(task.id(), Connection { client, last_activity, task });
                 }
-                Err(_) => tokio::time::sleep(ACCEPT_PAUSE).await,
+                Err(error) => {
+                    tracing::debug!(%error, "cannot accept a DNS connection");
+                    tokio::time::sleep(ACCEPT_PAUSE).await;
+                }
             },
         }
     }

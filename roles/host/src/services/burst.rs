@@ -155,7 +155,10 @@ impl OwnServices {
             reports: stored,
             without_id: tables.service,
         };
-        self.journal.append(&addition).await.ok()?;
+        if let Err(error) = self.journal.append(&addition).await {
+            tracing::debug!(%error, "cannot append to the journal; not deferring the registration");
+            return None;
+        }
         // The journal has only rounded times.
         self.reports.extend(reports);
         self.add(addition);

@@ -12,7 +12,7 @@ use hivemind_sections::catalog::CheckKey;
 use rustix::time::{ClockId, clock_gettime};
 use serde::{Deserialize, Serialize};
 
-use super::store::{StoredReport, unix_time, write};
+use super::store::{StoredReport, log_unreadable, unix_time, write};
 use crate::health_checks::{Reports, SavedChecks};
 
 const FILE: &str = "host-last-stop.json";
@@ -106,7 +106,11 @@ impl LastStopFile {
         };
         let bytes = match fs::read(path) {
             Err(error) if error.kind() == io::ErrorKind::NotFound => return LastStop::Unknown,
-            bytes => bytes.unwrap_or_default(),
+            Err(error) => {
+                log_unreadable(path, &error);
+                return LastStop::Crash;
+            }
+            Ok(bytes) => bytes,
         };
         let Ok(mut content) = serde_json::from_slice::<Content>(&bytes) else {
             return LastStop::Crash;

@@ -288,12 +288,17 @@ struct LastValidFile {
 
 /// The content of the host files when they were last valid. `None` if that is not known.
 pub(crate) fn read_last_valid(folder: &Path) -> Option<HostDefinition> {
+    let path = folder.join(LAST_VALID_FILE);
+    let stored = read(&path, |text| serde_json::from_str(text)).unwrap_or_else(|error| {
+        log_unreadable(&path, &*error);
+        None
+    });
     let LastValidFile {
         file,
         model,
         near_routes,
         route_options,
-    } = serde_json::from_slice(&fs::read(folder.join(LAST_VALID_FILE)).ok()?).ok()?;
+    } = stored?;
     Some(match model {
         Some(services) => HostDefinition::new(file, services, near_routes, route_options),
         None => file.into(),
@@ -324,6 +329,16 @@ fn read<T: Default, E: Error + 'static>(
         Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(T::default()),
         text => Ok(parse(&text?)?),
     }
+}
+
+/// Logs why the role starts without a file that it can do without.
+pub(super) fn log_unreadable(path: &Path, error: &(dyn Error + 'static)) {
+    // The error of a parser may quote the file, and the headers of a check may be secret.
+    let error = match error.downcast_ref::<io::Error>() {
+        Some(error) => error.to_string(),
+        None => "its content is invalid".to_owned(),
+    };
+    tracing::debug!(file = %path.display(), %error, "cannot read a file; starting without it");
 }
 
 fn read_instances(path: &Path) -> Result<Registrations, Box<dyn Error>> {
@@ -375,8 +390,11 @@ impl Store {
             .filter_map(|(text, report)| Some((check_key(&text)?, report.into_report())))
             .collect();
         // Without these reports, the checks fail until the next ones.
-        let mut of_registered: StateFile =
-            read(&folder.join(REPORTS_FILE), |text| toml::from_str(text)).unwrap_or_default();
+        let path = folder.join(REPORTS_FILE);
+        let mut of_registered = read(&path, |text| toml::from_str(text)).unwrap_or_else(|error| {
+            log_unreadable(&path, &*error);
+            StateFile::default()
+        });
         for (key, _) in &registrations.with_id.checks {
             reports.extend(
                 of_registered
