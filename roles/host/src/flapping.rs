@@ -1,8 +1,13 @@
-//! Finds the instances that flap. Each of their changes would reload all proxies.
+//! Flap damping: finds the instances that fail and recover again and again.
 //!
-//! An *outage* begins when a healthy instance fails or is removed, without a drain. After
-//! [`OUTAGES`] of them, the instance is *held*: it is published as flapping until it has not
-//! changed for a while. That time doubles whenever it turns out to be too short.
+//! Each such change would reload all proxies. An *outage* begins when a healthy instance fails or
+//! is removed, without a drain. After [`OUTAGES`] of them, the instance is *held*: it is published
+//! as flapping until it has not changed for a while. Each outage after the end of a hold doubles
+//! that time, up to the maximum of [`HOLDS`]. A drain, or [`CALM`] without a change or a hold,
+//! resets the count.
+//!
+//! A hold cannot take a service offline. It only lowers the rank of an instance: readers still
+//! serve the flapping instances if these outnumber the healthy ones.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;

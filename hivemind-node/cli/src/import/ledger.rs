@@ -1,9 +1,26 @@
-//! What earlier imports have written. With it, an import tells a change in Consul from a change
-//! here.
+//! Records what earlier imports have written, so that an import can be repeated.
 //!
-//! Each write has three steps: the ledger announces it, it happens, and the ledger confirms it. So
-//! after an interruption at any moment, both the old and the new content are known to be those of
-//! the import.
+//! # Problem
+//!
+//! Both systems stay writable during a migration. If a key differs between them, a second import
+//! must copy it if it has changed in Consul, but must keep it if it has changed in hivemind. The
+//! two values do not say which has happened. So the ledger stores a hash of what the import last
+//! wrote, which [`Ledger::decide`] uses as the base of a three-way merge.
+//!
+//! # States of a write
+//!
+//! The ledger and the data cannot be written atomically, so each write has three steps:
+//!
+//! 1. The ledger *announces* it: it saves the hashes of both the old and the new content.
+//! 2. The import writes the data.
+//! 3. The ledger *confirms* it, and keeps only the new hash.
+//!
+//! # Why it is safe
+//!
+//! After an interruption at any step, the content matches a saved hash, unless another client has
+//! changed it. One case is ambiguous: a missing key whose creation is announced may never have been
+//! written, or may have been deleted since. [`Ledger::settle_by_history`] decides that from the
+//! history of its table.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;

@@ -1,9 +1,26 @@
-//! Confirms registrations that follow each other closely at a cost that does not grow with the
-//! instances of the host.
+//! Batches registrations that arrive in quick succession, with a write-ahead journal.
 //!
-//! Storing and publishing take time for each instance. So in a *burst*, a request that only adds
-//! instances is checked alone, and is *deferred*: it gets its answer when it is in the journal. The
-//! host *settles* these together, before it does anything else.
+//! # Problem
+//!
+//! A registration normally rewrites the stored instances and publishes all of them. Its cost grows
+//! with their number, so a client that registers many, one by one, would take quadratic time.
+//!
+//! # States
+//!
+//! 1. Normally, each request is stored and published before the client gets its response.
+//! 2. After [`MIN_REGISTRATIONS`] in a row, a *burst* begins. A request that only adds instances is
+//!    now *deferred*: it is validated on its own, appended to the journal, and acknowledged.
+//! 3. The host *settles* the deferred requests after a pause, after [`MAX_DELAY`], or before it
+//!    does anything else. It starts their checks, writes the regular files, and deletes the
+//!    journal.
+//!
+//! # Why it is safe
+//!
+//! - A request is durable before it is acknowledged, and a start replays the journal.
+//! - The journal is deleted only after the regular files are written. No other change is made while
+//!   it exists, so a replay cannot undo one.
+//! - This path never refuses a request. One that replaces an instance, may exceed a limit, or is
+//!   invalid takes the normal path.
 
 use std::time::Duration;
 
