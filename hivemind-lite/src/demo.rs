@@ -15,10 +15,10 @@ use tokio::net::UnixDatagram;
 use tokio::time::{sleep, timeout};
 
 use crate::args::RunOptions;
+use crate::cli_folder::CliFolder;
 use crate::cluster::Cluster;
 use crate::example_server::ExampleServer;
 use crate::output::TerminalOutput;
-use crate::tool_folder::ToolFolder;
 
 /// Each host with its service, and the last byte of its address.
 const HOSTS: [(&str, &str, u8); 4] = [
@@ -43,7 +43,7 @@ const SHOP: &str = "\
 
 /// The running web servers, in the order of [`HOSTS`].
 pub(crate) struct Demo {
-    tool: Arc<ToolFolder>,
+    tool: Arc<CliFolder>,
     servers: Vec<ExampleServer>,
 }
 
@@ -55,7 +55,7 @@ impl Demo {
 
     /// Starts the web servers, and writes their host files.
     pub(crate) fn start(
-        tool: Arc<ToolFolder>,
+        tool: Arc<CliFolder>,
         output: &'static TerminalOutput,
     ) -> std::io::Result<Self> {
         let start = |&(host, service, number): &(&str, &str, u8)| {
@@ -87,7 +87,7 @@ impl Demo {
         self.tool.demo_files()
     }
 
-    /// Creates the keys, the stream and the region. The error is the last message of the tool.
+    /// Creates the keys, the stream and the region. The error is the last message of the CLI.
     pub(crate) async fn fill(&self) -> Result<(), String> {
         let mut message = String::new();
         // A cluster on a busy machine may have no leader yet.

@@ -1,6 +1,7 @@
 #![doc = include_str!("../README.md")]
 
 pub mod args;
+mod cli_folder;
 pub mod cluster;
 pub mod console;
 pub mod data_folder;
@@ -13,4 +14,3 @@ pub mod ready_message;
 pub mod roles;
 pub mod run;
 mod stop_signals;
-mod tool_folder;

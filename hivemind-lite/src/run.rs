@@ -11,6 +11,7 @@ use tokio::sync::watch;
 use tokio::time::{Instant, interval_at, sleep_until};
 
 use crate::args::{ExtraArgs, RunArgs, RunOptions};
+use crate::cli_folder::CliFolder;
 use crate::cluster::{Cluster, Extras, PrepareError, SITES, StartupError, StartupProgress};
 use crate::console::session::Session;
 use crate::data_folder::DataFolderError;
@@ -23,7 +24,6 @@ use crate::roles::{
     CONSUL_PORT, FolderChange, FolderUpdate, FolderWatch, HostFile, WatchError, check_host_files,
 };
 use crate::stop_signals::StopSignals;
-use crate::tool_folder::ToolFolder;
 
 /// The exit status after a failure.
 const FAILURE: u8 = 1;
@@ -83,7 +83,7 @@ pub fn check(args: &RunArgs, output: &TerminalOutput) -> ExitCode {
     ExitCode::from(FAILURE)
 }
 
-/// Runs a cluster until the user or a signal stops it. The tool `hivemind` reaches it only over
+/// Runs a cluster until the user or a signal stops it. The CLI `hivemind` reaches it only over
 /// HTTP.
 pub async fn run(options: RunOptions, output: &'static TerminalOutput) -> ExitCode {
     exit_code(
@@ -93,13 +93,13 @@ pub async fn run(options: RunOptions, output: &'static TerminalOutput) -> ExitCo
 }
 
 /// Like [`run`], with all features of the program `hivemind-lite`. Only that can call it, because
-/// it starts itself as the tool.
+/// it starts itself as the CLI.
 pub async fn run_program(
     args: &RunArgs,
     extra: &ExtraArgs,
     output: &'static TerminalOutput,
 ) -> ExitCode {
-    let tool = ToolFolder::create().map(Arc::new);
+    let tool = CliFolder::create().map(Arc::new);
     let start_demo = || Demo::start(tool.clone()?, output).map_err(|error| error.to_string());
     let demo = match extra.demo.then(start_demo).transpose() {
         Ok(demo) => demo,

@@ -32,10 +32,10 @@ pub use startup::PrepareError;
 pub use startup_progress::{StartupError, StartupProgress};
 
 use crate::args::{DNS_PREFIX, VOTER_PREFIX};
+use crate::cli_folder::CliFolder;
 use crate::display::{NodeOverview, NodeState, NodeType, Overview, RecentEvents};
 use crate::output::TerminalOutput;
 use crate::roles::{FolderChange, FolderUpdate, host_of_file};
-use crate::tool_folder::ToolFolder;
 pub(crate) use shared_resources::Extras;
 use shared_resources::SharedResources;
 pub(crate) use sites::SITES;
@@ -291,8 +291,8 @@ impl Cluster {
         self.shared.extras.consul
     }
 
-    /// The folder through which the tool reaches the cluster, if there is one.
-    pub(crate) fn tool(&self) -> Option<&ToolFolder> {
+    /// The folder through which the CLI reaches the cluster, if there is one.
+    pub(crate) fn tool(&self) -> Option<&CliFolder> {
         self.shared.extras.tool.as_deref()
     }
 

@@ -20,11 +20,11 @@ use super::sites;
 use super::start_limiter::StartLimiter;
 use super::supervisor_messages::{NodeDefinition, SupervisorError};
 use crate::args::RunOptions;
+use crate::cli_folder::CliFolder;
 use crate::data_folder::DataFolder;
 use crate::display::NodeType;
 use crate::output::TerminalOutput;
 use crate::roles::{AddedRoles, HostFileRules, ZoneSettings};
-use crate::tool_folder::ToolFolder;
 
 /// Maximum number of simultaneous handshakes. It keeps all cores busy, but each handshake still
 /// takes only milliseconds.
@@ -36,7 +36,7 @@ pub(super) type FileErrors = BTreeMap<PathBuf, Vec<String>>;
 /// What only the program `hivemind-lite` adds to a cluster.
 #[derive(Default)]
 pub(crate) struct Extras {
-    pub(crate) tool: Option<Arc<ToolFolder>>,
+    pub(crate) tool: Option<Arc<CliFolder>>,
     /// The regions in which the voters take part.
     pub(crate) regions: BTreeSet<RegionName>,
     /// Where the first voter has the role `consul_api`.

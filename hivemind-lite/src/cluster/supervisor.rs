@@ -29,12 +29,12 @@ use super::supervisor_messages::{
     Membership, NodeDefinition, SupervisorError, SupervisorRequest, SupervisorState,
 };
 use crate::args::voter_name;
+use crate::cli_folder::CliFolder;
 use crate::display::{INVALID_HOST_FILE, NodeState, NodeType};
 use crate::roles::{
     DnsProcessor, DnsServer, HostDefinition, HostRole, Observer, consul_api_at,
     role_for_one_machine,
 };
-use crate::tool_folder::ToolFolder;
 
 /// How often a host tries to start again after a failure that may pass, such as a full disk.
 const RETRY_INTERVAL: Duration = Duration::from_secs(3);
@@ -250,7 +250,7 @@ impl Supervisor {
                 self.shared.http_address.open(
                     handle.clone(),
                     web_hooks.deliveries(),
-                    tool.map(ToolFolder::socket).as_deref(),
+                    tool.map(CliFolder::socket).as_deref(),
                     &self.shared.data_folder.node(name),
                 )?;
                 self.syslog = tool.map(|tool| {
@@ -525,7 +525,7 @@ enum StopMode {
     Graceful,
 }
 
-fn syslog_settings(tool: &ToolFolder) -> SyslogTable {
+fn syslog_settings(tool: &CliFolder) -> SyslogTable {
     let source = SyslogSource {
         domain: "lite".to_owned(),
         address: SourceAddress::Unix(tool.syslog_socket()),

@@ -39,7 +39,7 @@ pub(crate) enum SupervisorError {
     /// The HTTP address cannot be bound.
     #[error(transparent)]
     Http(#[from] HttpBindError),
-    /// The socket for the tool cannot be created.
+    /// The socket for the CLI cannot be created.
     #[error(transparent)]
     Socket(#[from] UnixSocketError),
     /// The node library could not start the node.

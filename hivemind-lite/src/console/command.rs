@@ -77,7 +77,7 @@ pub fn parse(line: &str) -> Result<Option<Command>, String> {
 
 /// The line for a shell, if it is a command of the tool. Where the console has a command with the
 /// same name, that needs an option, or the word `hivemind` before it.
-pub(super) fn for_the_tool(line: &str) -> Option<String> {
+pub(super) fn as_cli_command(line: &str) -> Option<String> {
     let mut words = line.split_whitespace();
     let first = words.next()?;
     if first == "hivemind" {
@@ -100,11 +100,11 @@ pub(super) fn for_the_tool(line: &str) -> Option<String> {
 /// The names of the commands of the console and of the tool.
 pub(super) fn all_names() -> Vec<String> {
     let own = names();
-    let of_tool = hivemind_cli::command_names()
+    let of_cli = hivemind_cli::command_names()
         .chain(["hivemind"])
         .map(str::to_owned)
         .filter(|name| !own.contains(name));
-    own.iter().cloned().chain(of_tool).collect()
+    own.iter().cloned().chain(of_cli).collect()
 }
 
 /// The names of the console's own commands.
@@ -210,10 +210,10 @@ mod tests {
             "service list | head",
             "help --all",
         ] {
-            assert_eq!(for_the_tool(line), Some(format!("hivemind {line}")));
+            assert_eq!(as_cli_command(line), Some(format!("hivemind {line}")));
         }
         assert_eq!(
-            for_the_tool("hivemind leave").as_deref(),
+            as_cli_command("hivemind leave").as_deref(),
             Some("hivemind leave")
         );
         for line in [
@@ -225,7 +225,7 @@ mod tests {
             "kill -9 1",
             "rm x",
         ] {
-            assert_eq!(for_the_tool(line), None, "{line}");
+            assert_eq!(as_cli_command(line), None, "{line}");
         }
     }
 

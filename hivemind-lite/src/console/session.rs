@@ -1,4 +1,4 @@
-//! Executes the lines of the console: its own commands, and those of the tool `hivemind`.
+//! Executes the lines of the console: its own commands, and those of the CLI `hivemind`.
 
 use std::io;
 use std::process::Stdio;
@@ -17,7 +17,7 @@ use crate::stop_signals::Interrupts;
 
 /// If a command of the console takes longer, the next one can start.
 const COMMAND_TIMEOUT: Duration = Duration::from_secs(1);
-/// How long a command of the tool waits for the start of the cluster.
+/// How long a command of the CLI waits for the start of the cluster.
 const START_TIMEOUT: Duration = Duration::from_secs(30);
 
 pub(crate) struct Session<'a> {
@@ -34,8 +34,8 @@ impl Session<'_> {
         let output = self.cluster.output();
         let mut lines = self.start_reading(slow_start).await?;
         while let Some(line) = lines.next().await {
-            if let Some(script) = line.as_deref().ok().and_then(command::for_the_tool) {
-                self.run_tool(&script, lines.has_editor()).await;
+            if let Some(script) = line.as_deref().ok().and_then(command::as_cli_command) {
+                self.run_cli(&script, lines.has_editor()).await;
                 continue;
             }
             match line
@@ -82,7 +82,7 @@ impl Session<'_> {
     }
 
     /// Runs a line in a shell. At a terminal, it gets the keys that the user types, also Ctrl-C.
-    async fn run_tool(&mut self, script: &str, has_terminal: bool) {
+    async fn run_cli(&mut self, script: &str, has_terminal: bool) {
         self.wait_until_ready(START_TIMEOUT).await;
         let output = self.cluster.output();
         let Some(tool) = self.cluster.tool() else {
@@ -91,7 +91,7 @@ impl Session<'_> {
                 self.cluster.http_address()
             ));
         };
-        // The tool writes directly, so earlier text must be written first.
+        // The CLI writes directly, so earlier text must be written first.
         drop(tokio::task::spawn_blocking(|| output.flush(Some(COMMAND_TIMEOUT))).await);
         let mut shell = tool.shell(script);
         let ended = if has_terminal {

@@ -26,7 +26,7 @@ pub(crate) enum CliError {
     NoAnswer(String),
     /// The response was lost. The change may have been made.
     ResultUnknown(String),
-    /// The command of `hivemind lock` failed with this exit status, or a signal has ended the tool.
+    /// The command of `hivemind lock` failed with this exit status, or a signal has ended the CLI.
     Command { status: u8 },
     /// The daemon, which ran in the foreground, failed.
     Daemon { status: ExitStatus, message: String },

@@ -19,7 +19,7 @@ const READ: &str = "`hivemind stream watch STREAM` prints the records. With --co
 /// What a user types, and the tip. The first row that matches counts.
 ///
 /// A pattern has the first words of the command line, with `|` between alternatives. An option
-/// matches at any place.
+/// matches at any position.
 const GUESSES: &[(&str, &str)] = &[
     // Commands with similar names.
     (
@@ -194,15 +194,18 @@ pub fn tip_for(words: &[&str]) -> Option<&'static str> {
 }
 
 fn is_match(pattern: &str, words: &[&str]) -> bool {
-    pattern.split(' ').enumerate().all(|(place, alternatives)| {
-        alternatives.split('|').any(|word| {
-            if word.starts_with('-') {
-                words.contains(&word)
-            } else {
-                words.get(place) == Some(&word)
-            }
+    pattern
+        .split(' ')
+        .enumerate()
+        .all(|(position, alternatives)| {
+            alternatives.split('|').any(|word| {
+                if word.starts_with('-') {
+                    words.contains(&word)
+                } else {
+                    words.get(position) == Some(&word)
+                }
+            })
         })
-    })
 }
 
 /// Like [`tip_for`], with all arguments of the program.

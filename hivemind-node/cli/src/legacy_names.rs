@@ -10,7 +10,7 @@ pub(crate) static IS_OLD_COMMAND: AtomicBool = AtomicBool::new(false);
 /// Whether the node serves the former names, or the command was called by its former name.
 pub(crate) static HAS_FORMER_NAMES: AtomicBool = AtomicBool::new(false);
 
-/// The tool reads today's names.
+/// The CLI reads today's names.
 pub(crate) fn decline_former_names(request: &mut HeaderMap) {
     request.insert(NAMES, HeaderValue::from_static("current"));
 }

@@ -1,4 +1,4 @@
-//! Options that take a time. A time without an offset is in UTC, like all times that the tool
+//! Options that take a time. A time without an offset is in UTC, like all times that the CLI
 //! prints.
 
 use hivemind_core::duration_text;

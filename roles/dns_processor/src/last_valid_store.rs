@@ -81,14 +81,17 @@ impl LastValidStore {
 
 /// Encodes the content of the file. `None` without sections.
 fn encode(last_valid_sections: &[LastValidSections]) -> Option<Vec<u8>> {
-    let mut room = MAX_FILE_SIZE / 2;
+    let mut remaining_bytes = MAX_FILE_SIZE / 2;
     let fits = |host: &&LastValidSections| {
         let size = host
             .sections
             .iter()
             .map(|section| section.body.len() + SECTION_OVERHEAD)
             .sum();
-        room.checked_sub(size).map(|left| room = left).is_some()
+        remaining_bytes
+            .checked_sub(size)
+            .map(|left| remaining_bytes = left)
+            .is_some()
     };
     let entries: Vec<(&NodeName, &[Section])> = last_valid_sections
         .iter()

@@ -172,8 +172,8 @@ async fn many_queries_on_one_connection_are_answered_in_order() {
     let (mut reader, mut writer) = stream.split();
     let write = async {
         // In chunks that split messages.
-        for piece in bytes.chunks(77) {
-            writer.write_all(piece).await.expect("the server reads");
+        for chunk in bytes.chunks(77) {
+            writer.write_all(chunk).await.expect("the server reads");
         }
     };
     let read = async {

@@ -148,7 +148,7 @@ impl Cluster {
     /// Tries the planned ports, long after any restart. Those of these hosts are closed.
     fn try_ports(&mut self, closed: &[u8]) {
         let plan = self.planner.plan(&Arc::new(self.view.clone()));
-        let mut trials = PortTrials {
+        let mut probes = PortTrials {
             routed_services: plan.routed_services,
             ..PortTrials::default()
         };
@@ -166,16 +166,16 @@ impl Cluster {
                     },
                 );
             }
-            trials.hosts.insert(name, results);
+            probes.hosts.insert(name, results);
         }
-        self.set_trials(trials);
+        self.set_probes(probes);
     }
 
-    fn set_trials(&mut self, trials: PortTrials) {
+    fn set_probes(&mut self, probes: PortTrials) {
         self.changed
             .reachability
-            .extend(trials.changed_hosts(PortTrials::of(&self.view), &self.view));
-        PortTrials::set(&mut self.view, Some(Arc::new(trials)));
+            .extend(probes.changed_hosts(PortTrials::of(&self.view), &self.view));
+        PortTrials::set(&mut self.view, Some(Arc::new(probes)));
     }
 
     /// The last byte of each address at a name.
@@ -307,7 +307,7 @@ fn the_route_of_any_host_keeps_an_instance_of_the_registry() {
 #[test]
 fn a_node_that_starts_serves_an_untried_port_only_without_another_instance() {
     let mut cluster = Cluster::new(None, |_| ());
-    cluster.set_trials(PortTrials {
+    cluster.set_probes(PortTrials {
         is_starting: true,
         ..PortTrials::default()
     });

@@ -3,8 +3,8 @@
 //! Each such change would reload all proxies. An *outage* begins when a healthy instance fails or
 //! is removed, without a drain. After [`OUTAGES`] of them, the instance is *held*: it is published
 //! as flapping until it has not changed for a while. Each outage after the end of a hold doubles
-//! that time, up to the maximum of [`HOLDS`]. A drain, or [`CALM`] without a change or a hold,
-//! resets the count.
+//! that time, up to the maximum of [`HOLDS`]. A drain, or [`RESET_AFTER`] without a change or a
+//! hold, resets the count.
 //!
 //! A hold cannot take a service offline. It only lowers the rank of an instance: readers still
 //! serve the flapping instances if these outnumber the healthy ones.
@@ -25,7 +25,7 @@ use tokio::time::Instant;
 const OUTAGES: u32 = 3;
 const HOLDS: Backoff = Backoff::new(Duration::from_mins(1), Duration::from_mins(8));
 /// Outages are forgotten after this time without a change or a hold.
-const CALM: Duration = Duration::from_mins(3);
+const RESET_AFTER: Duration = Duration::from_mins(3);
 /// Both identities of all instances, and as many of removed ones.
 const MAX_HISTORIES: usize = 4 * MAX_INSTANCES;
 
@@ -95,7 +95,7 @@ impl FlapDetector {
     pub(crate) fn mark(&mut self, services: &mut HostServices) {
         let now = Instant::now();
         self.histories
-            .retain(|_, history| now < history.held_until() + CALM);
+            .retain(|_, history| now < history.held_until() + RESET_AFTER);
         let mut lost = std::mem::take(&mut self.healthy);
         for entry in &services.entries {
             let is_failing = services
@@ -270,7 +270,7 @@ mod tests {
         for expected in [0, 0, 60, 120, 240, 480, 480] {
             assert_eq!(hold_after_outage(&mut detector).await, expected);
         }
-        advance(CALM).await;
+        advance(RESET_AFTER).await;
         assert_eq!(hold_after_outage(&mut detector).await, 0);
     }
 

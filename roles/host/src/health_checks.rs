@@ -74,7 +74,7 @@ pub(crate) struct HealthChecks {
     awaited: BTreeMap<CheckKey, Instant>,
     is_host_drained: bool,
     flaps: FlapDetector,
-    /// When each valid report expires, and its lifetime.
+    /// When each valid report expires, and its TTL.
     expiries: BTreeMap<CheckKey, (Instant, Duration)>,
     latest: watch::Sender<Results>,
     changes: watch::Receiver<Results>,
@@ -97,8 +97,8 @@ fn failing(output: String) -> Health {
     }
 }
 
-fn expired(lifetime: Duration) -> Health {
-    failing(format!("no report within {} s", lifetime.as_secs_f64()))
+fn expired(ttl: Duration) -> Health {
+    failing(format!("no report within {} s", ttl.as_secs_f64()))
 }
 
 fn is_failing(health: &Health) -> bool {
@@ -242,13 +242,13 @@ impl HealthChecks {
         is_selected: impl Fn(&CheckKey) -> bool,
     ) {
         reports.retain(|key, report| {
-            let Some((expiry, lifetime)) = self.expiries.get_mut(key) else {
+            let Some((expiry, ttl)) = self.expiries.get_mut(key) else {
                 return true;
             };
             if !is_selected(key) || is_failing(&report.health) {
                 return true;
             }
-            *expiry = Instant::now() + *lifetime;
+            *expiry = Instant::now() + *ttl;
             self.await_result(key);
             false
         });
@@ -422,12 +422,12 @@ impl HealthChecks {
     pub(crate) async fn changed(&mut self) {
         loop {
             let now = Instant::now();
-            for (key, (_, lifetime)) in self
+            for (key, (_, ttl)) in self
                 .expiries
                 .extract_if(.., |_, (expiry, _)| *expiry <= now)
             {
                 self.latest
-                    .send_modify(|results| drop(results.insert(key, expired(lifetime))));
+                    .send_modify(|results| drop(results.insert(key, expired(ttl))));
             }
             self.changes.mark_unchanged();
             if self.accept()

@@ -27,7 +27,7 @@ pub struct MergedHost {
     reported: ReportedErrors,
     /// The last successful `merge_with`, until any file changes. A registration tries its file out,
     /// stores it, and then sets it.
-    trial: Option<Box<Trial>>,
+    dry_run: Option<Box<DryRun>>,
 }
 
 /// A content of one file, and the host with it.
@@ -36,7 +36,7 @@ pub struct MergedHost {
     not(feature = "io"),
     allow(dead_code, reason = "only the role tries files out")
 )]
-struct Trial {
+struct DryRun {
     path: PathBuf,
     content: FileContent,
     parsed: ParsedFile,
@@ -62,7 +62,7 @@ impl MergedHost {
             files: BTreeMap::new(),
             active: ActiveVersion::Unknown,
             reported: ReportedErrors::default(),
-            trial: None,
+            dry_run: None,
         }
     }
 
@@ -94,7 +94,7 @@ impl MergedHost {
         read: BTreeMap<PathBuf, FileContent>,
         removed: &BTreeSet<PathBuf>,
     ) -> FolderUpdate {
-        self.trial = None;
+        self.dry_run = None;
         self.files.retain(|path, _| !removed.contains(path));
         for (path, content) in read {
             let parsed = content
@@ -170,7 +170,7 @@ impl MergedHost {
     /// Adds a file from outside the folder. The next update merges it with the others.
     #[cfg(feature = "io")]
     pub(crate) fn add_file(&mut self, path: &Path, content: &FileContent) {
-        self.trial = None;
+        self.dry_run = None;
         let parsed = content
             .bytes(path)
             .and_then(|bytes| ParsedFile::parse(path, bytes, &self.name, &self.rules));
@@ -180,12 +180,12 @@ impl MergedHost {
     /// Replaces a file outside the folder, or removes it.
     #[cfg(feature = "io")]
     pub(crate) fn set_file(&mut self, path: &Path, content: Option<&FileContent>) -> FolderUpdate {
-        if let Some(trial) = self.trial.take()
-            && trial.path == path
-            && Some(&trial.content) == content
+        if let Some(dry_run) = self.dry_run.take()
+            && dry_run.path == path
+            && Some(&dry_run.content) == content
         {
-            self.files.insert(trial.path, Ok(trial.parsed));
-            return self.activate(Ok(trial.merged));
+            self.files.insert(dry_run.path, Ok(dry_run.parsed));
+            return self.activate(Ok(dry_run.merged));
         }
         match content {
             Some(content) => self.add_file(path, content),
@@ -217,7 +217,7 @@ impl MergedHost {
             None => self.files.remove(path),
         };
         if let (Some(content), Some(Ok(parsed)), Ok(merged)) = (content, tried, &merged) {
-            self.trial = Some(Box::new(Trial {
+            self.dry_run = Some(Box::new(DryRun {
                 path: path.to_owned(),
                 content: content.clone(),
                 parsed,

@@ -15,8 +15,8 @@ use tokio::time::timeout;
 const SHARE: u64 = 4;
 /// The pipes and handles of a program that runs.
 const FILES_OF_PROGRAM: u32 = 6;
-/// A longer wait for a turn is a problem.
-const PATIENCE: Duration = Duration::from_secs(10);
+/// A longer wait for a permit is a problem.
+const LATE_AFTER: Duration = Duration::from_secs(10);
 
 /// The open files that all probes of a host share. Probes get them in the order of their arrival.
 pub(crate) struct ProbeSlots {
@@ -45,23 +45,23 @@ impl ProbeSlots {
 
     /// Waits until a probe may run. Its check keeps its result meanwhile, because the delay says
     /// nothing about the service.
-    pub(crate) async fn turn_for(&self, probe: &Probe) -> SemaphorePermit<'_> {
+    pub(crate) async fn acquire(&self, probe: &Probe) -> SemaphorePermit<'_> {
         let files = if matches!(probe, Probe::Program(_)) {
             FILES_OF_PROGRAM
         } else {
             1
         };
-        let mut turn = std::pin::pin!(async {
+        let mut permit = std::pin::pin!(async {
             self.files
                 .acquire_many(files)
                 .await
                 .expect("the semaphore is never closed")
         });
-        if let Ok(turn) = timeout(PATIENCE, &mut turn).await {
-            return turn;
+        if let Ok(permit) = timeout(LATE_AFTER, &mut permit).await {
+            return permit;
         }
         let _late = LateProbe::new(self);
-        turn.await
+        permit.await
     }
 }
 
@@ -98,10 +98,10 @@ mod tests {
             ProblemReporter::new(move |problems| drop(sender.send_replace(problems))),
         );
         let program = Probe::Program(Vec::new());
-        let hanging = slots.turn_for(&program).await;
+        let hanging = slots.acquire(&program).await;
         let end_when_reported = async {
             timeout(
-                2 * PATIENCE,
+                2 * LATE_AFTER,
                 problems.wait_for(|problems| problems.len() == 1),
             )
             .await
@@ -109,7 +109,7 @@ mod tests {
             .unwrap();
             drop(hanging);
         };
-        let (_turn, ()) = tokio::join!(slots.turn_for(&program), end_when_reported);
+        let (_turn, ()) = tokio::join!(slots.acquire(&program), end_when_reported);
         assert!(problems.borrow().is_empty());
     }
 }

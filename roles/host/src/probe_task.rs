@@ -153,7 +153,7 @@ impl ProbeTask {
                     check.timeout.as_secs_f64()
                 ))
             };
-            let turn = slots.turn_for(&check.probe).await;
+            let turn = slots.acquire(&check.probe).await;
             let result = match &check.probe {
                 Probe::Url(probe) => timeout(check.timeout, http.run(probe))
                     .await

@@ -1,4 +1,4 @@
-//! Follows the way of a client to a name: the resolver of this machine, the DNS servers, the
+//! Probes the path of a client to a name: the resolver of this machine, the DNS servers, the
 //! proxies, and the ports of the instances.
 //!
 //! It connects only to that resolver, and to addresses that it has from the cluster. It never
@@ -15,7 +15,7 @@ pub(crate) use self::name_steps::{Question, check_resolver};
 pub(crate) use self::port_steps::Route;
 pub(crate) use self::resolver::Resolver;
 pub(crate) use self::servers::Servers;
-pub(crate) use self::step::{Outcome, Stage, Way};
+pub(crate) use self::step::{Outcome, PathReport, Stage};
 use hivemind_api::model::ListedInstance;
 
 /// Tries all steps at once, also those behind one that fails: they show whether it is the cause.
@@ -25,7 +25,7 @@ pub(crate) async fn follow(
     instances: &[&ListedInstance],
     resolver: Resolver,
     servers: &Servers,
-) -> Way {
+) -> PathReport {
     let (of_name, of_proxies, mut of_instances) = tokio::join!(
         name_steps::ask(question, resolver, servers),
         port_steps::ask_proxies(&question.name, routes, servers),
@@ -42,5 +42,5 @@ pub(crate) async fn follow(
             (Outcome::NotTried, reason),
         ));
     }
-    Way::new([of_name, of_proxies, of_instances].concat())
+    PathReport::new([of_name, of_proxies, of_instances].concat())
 }

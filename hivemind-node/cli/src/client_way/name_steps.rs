@@ -12,7 +12,7 @@ use super::dns_query::{self, Records};
 use super::port_steps::PROXY_ROLE;
 use super::resolver::{Resolver, VARIABLE};
 use super::servers::Servers;
-use super::step::{Observation, Outcome, Stage, Step, Trials};
+use super::step::{Observation, Outcome, Probes, Stage, Step};
 
 /// What a client asks, and what it should get.
 #[derive(Clone)]
@@ -164,21 +164,21 @@ async fn ask_resolver(question: &Question, resolver: Resolver, servers: &Servers
 }
 
 async fn ask_dns_servers(question: &Question, servers: &Servers) -> Vec<Step> {
-    let mut trials = Trials::new(Stage::Dns);
+    let mut probes = Probes::new(Stage::Dns);
     let has_zone = servers
         .listeners
         .iter()
         .flat_map(|host| &host.zones)
         .any(|zone| question.is_in(zone));
     if question.is_only_routed && !has_zone {
-        trials.note(
+        probes.note(
             "-",
             Outcome::NotTried,
             "no DNS server of the cluster has the zone of this name, so others must answer",
         );
-        return trials.finish().await;
+        return probes.finish().await;
     }
-    for server in servers.to_try(DNS_ROLE, "DNS server", &mut trials) {
+    for server in servers.to_try(DNS_ROLE, "DNS server", &mut probes) {
         if !server.zones.is_empty() && !server.zones.iter().any(|zone| question.is_in(zone)) {
             // A resolver may forward this zone only to the servers that have it.
             let outcome = if has_zone {
@@ -186,7 +186,7 @@ async fn ask_dns_servers(question: &Question, servers: &Servers) -> Vec<Step> {
             } else {
                 Outcome::Fail
             };
-            trials.note(
+            probes.note(
                 &server.host,
                 outcome,
                 "the name is in none of its zones; see roles.dns_processor.zones",
@@ -198,7 +198,7 @@ async fn ask_dns_servers(question: &Question, servers: &Servers) -> Vec<Step> {
                 .nearest_dns_server()
                 .is_some_and(|nearest| nearest.datacenter != server.datacenter)
         {
-            trials.note(
+            probes.note(
                 &server.host,
                 Outcome::NotTried,
                 "it serves the clients of another datacenter",
@@ -208,15 +208,15 @@ async fn ask_dns_servers(question: &Question, servers: &Servers) -> Vec<Step> {
         match servers.address_of(&server.host, &server.dns) {
             Ok(address) => {
                 let question = question.clone();
-                let trial = async move {
+                let probe = async move {
                     question.judge(&dns_query::ask(address, &question.name, question.rtype).await)
                 };
-                trials.start(format!("{}, {address}", server.host), trial);
+                probes.start(format!("{}, {address}", server.host), probe);
             }
-            Err((outcome, reason)) => trials.note(&server.host, outcome, reason),
+            Err((outcome, reason)) => probes.note(&server.host, outcome, reason),
         }
     }
-    trials.finish().await
+    probes.finish().await
 }
 
 #[cfg(test)]

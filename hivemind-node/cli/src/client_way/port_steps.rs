@@ -12,7 +12,7 @@ use tokio::net::{TcpStream, UdpSocket};
 use tokio::time::timeout;
 
 use super::servers::Servers;
-use super::step::{Observation, Outcome, Stage, Step, TIMEOUT, Trials, no_answer};
+use super::step::{Observation, Outcome, Probes, Stage, Step, TIMEOUT, no_answer};
 
 pub(super) const PROXY_ROLE: &str = "nginx";
 /// The number of paths that each proxy is asked for.
@@ -34,20 +34,20 @@ pub(super) async fn ask_proxies(name: &str, routes: &[Route], servers: &Servers)
     if routes.is_empty() {
         return Vec::new();
     }
-    let mut trials = Trials::new(Stage::Proxy);
+    let mut probes = Probes::new(Stage::Proxy);
     let paths: BTreeSet<&String> = routes.iter().map(|route| &route.path).collect();
     if paths.len() > MAX_PATHS {
-        trials.note(
+        probes.note(
             "-",
             Outcome::NotTried,
             format!("{} more paths", paths.len() - MAX_PATHS),
         );
     }
-    for proxy in servers.to_try(PROXY_ROLE, "proxy", &mut trials) {
+    for proxy in servers.to_try(PROXY_ROLE, "proxy", &mut probes) {
         let http = match servers.address_of(&proxy.host, &proxy.http) {
             Ok(address) => address,
             Err((outcome, reason)) => {
-                trials.note(&proxy.host, outcome, reason);
+                probes.note(&proxy.host, outcome, reason);
                 continue;
             }
         };
@@ -63,10 +63,10 @@ pub(super) async fn ask_proxies(name: &str, routes: &[Route], servers: &Servers)
                 http,
                 https,
             };
-            trials.start(format!("{}, {http}", proxy.host), request.judge());
+            probes.start(format!("{}, {http}", proxy.host), request.judge());
         }
     }
-    trials.finish().await
+    probes.finish().await
 }
 
 /// A request with the method HEAD, which changes nothing.
@@ -148,9 +148,9 @@ pub(super) async fn try_instances(
     routes: &[Route],
     servers: &Servers,
 ) -> Vec<Step> {
-    let mut trials = Trials::new(Stage::Instance);
+    let mut probes = Probes::new(Stage::Instance);
     if instances.len() > MAX_INSTANCES {
-        trials.note(
+        probes.note(
             "-",
             Outcome::NotTried,
             format!("{} more instances", instances.len() - MAX_INSTANCES),
@@ -160,7 +160,7 @@ pub(super) async fn try_instances(
         let instance = &listed.detail.instance;
         let host = &instance.host;
         if instance.port == 0 || instance.addresses.is_empty() {
-            trials.note(
+            probes.note(
                 host,
                 Outcome::NotTried,
                 "the cluster publishes no IP address with a port for it",
@@ -171,17 +171,17 @@ pub(super) async fn try_instances(
             let address = SocketAddr::new(*ip, instance.port);
             let target = format!("{host}, {address}");
             if ip.is_loopback() && !servers.is_here(host) {
-                trials.note(
+                probes.note(
                     &target,
                     Outcome::NotTried,
                     format!("only its own machine reaches this address; run this on {host}"),
                 );
             } else {
-                trials.start(target, try_port(address, !routes.is_empty()));
+                probes.start(target, try_port(address, !routes.is_empty()));
             }
         }
     }
-    trials.finish().await
+    probes.finish().await
 }
 
 async fn try_port(address: SocketAddr, needs_tcp: bool) -> Observation {

@@ -7,7 +7,7 @@ use hivemind_api::model::{HostListeners, Listeners, Member, MemberState};
 use hivemind_daemon::roles::DNS_ROLE;
 use hivemind_net::{is_local_address, source_address};
 
-use super::step::{Observation, Outcome, Trials};
+use super::step::{Observation, Outcome, Probes};
 use crate::connection::client::ApiClient;
 use crate::connection::pagination::{fetch_failed, fetch_members};
 use crate::error::CliError;
@@ -93,7 +93,7 @@ impl Servers {
         &self,
         role: &str,
         what: &str,
-        trials: &mut Trials,
+        probes: &mut Probes,
     ) -> Vec<&HostListeners> {
         let mut answering = Vec::new();
         let mut down = Vec::new();
@@ -119,7 +119,7 @@ impl Servers {
             let reason = format!(
                 "the address of this {what} is unknown: it is far away, does not answer, or a node has an older version"
             );
-            trials.note(&named(&others), Outcome::NotTried, reason);
+            probes.note(&named(&others), Outcome::NotTried, reason);
         }
         let has_none = answering.is_empty() && others.is_empty();
         let outcome = if has_none && self.knows_all_members {
@@ -134,7 +134,7 @@ impl Servers {
             } else {
                 Outcome::NotTried
             };
-            trials.note(
+            probes.note(
                 &named(&down),
                 outcome,
                 format!(
@@ -142,7 +142,7 @@ impl Servers {
                 ),
             );
         } else if has_none {
-            trials.note(
+            probes.note(
                 "-",
                 outcome,
                 format!("no {what} is known; add the role {role} to a host"),

@@ -73,14 +73,14 @@ impl Step {
 }
 
 /// The steps of one stage, which run at the same time.
-pub(super) struct Trials {
+pub(super) struct Probes {
     stage: Stage,
     running: JoinSet<Step>,
 }
 
-impl Trials {
+impl Probes {
     pub(super) fn new(stage: Stage) -> Self {
-        Trials {
+        Probes {
             stage,
             running: JoinSet::new(),
         }
@@ -89,12 +89,12 @@ impl Trials {
     pub(super) fn start(
         &mut self,
         target: String,
-        trial: impl Future<Output = Observation> + Send + 'static,
+        probe: impl Future<Output = Observation> + Send + 'static,
     ) {
         let stage = self.stage;
         // Not supervised: `finish` waits for it.
         self.running
-            .spawn(async move { Step::new(stage, target, trial.await) });
+            .spawn(async move { Step::new(stage, target, probe.await) });
     }
 
     /// Adds a step whose result needs no connection.
@@ -120,24 +120,24 @@ impl Trials {
 
 /// All steps, in their order.
 #[derive(Debug, Default, Serialize)]
-pub(crate) struct Way {
+pub(crate) struct PathReport {
     steps: Vec<Step>,
     first_failure: Option<Stage>,
 }
 
-impl Way {
+impl PathReport {
     pub(super) fn new(steps: Vec<Step>) -> Self {
         let first_failure = steps
             .iter()
             .find(|step| step.status == Outcome::Fail)
             .map(|step| step.step);
-        Way {
+        PathReport {
             steps,
             first_failure,
         }
     }
 
-    /// The best outcome of a stage. `None` if the way does not have it.
+    /// The best outcome of a stage. `None` if the path does not have it.
     pub(crate) fn outcome_of(&self, stage: Stage) -> Option<Outcome> {
         self.steps
             .iter()

@@ -27,7 +27,7 @@ const POLL_INTERVAL: Duration = Duration::from_millis(250);
 const REPEAT_DELAY: Duration = Duration::from_secs(2);
 /// The tool gives up if no comparison runs for this time. The leader itself ends one that makes no
 /// progress.
-const PATIENCE: Duration = Duration::from_secs(30);
+const IDLE_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// Arguments of `hivemind region verify`.
 #[derive(Clone, Debug, Args)]
@@ -242,7 +242,7 @@ async fn wait_for_report(
     });
     let mut pending_at = Instant::now();
     let mut running_at = Instant::now();
-    while running_at.elapsed() < PATIENCE {
+    while running_at.elapsed() < IDLE_TIMEOUT {
         sleep(POLL_INTERVAL).await;
         let comparison = Comparisons::fetch(client, body).await?.of(body);
         if let Some(report) = comparison.last

@@ -17,8 +17,8 @@ use crate::terminal::printer::{Printer, counted};
 use crate::terminal::progress::ProgressLine;
 
 const POLL_INTERVAL: Duration = Duration::from_millis(500);
-/// The tool stops waiting for new voters if none gets any further for this time.
-const PATIENCE: Duration = Duration::from_secs(10);
+/// The CLI stops waiting for new voters if none gets any further for this time.
+const STALL_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// One line for each copy.
 pub(crate) fn describe_progress(
@@ -95,7 +95,7 @@ pub(crate) async fn follow_new_voters(client: &ApiClient, name: &RegionName, pri
             copies = found.progress;
             last_change = Instant::now();
         }
-        if !io::stderr().is_terminal() || last_change.elapsed() > PATIENCE {
+        if !io::stderr().is_terminal() || last_change.elapsed() > STALL_TIMEOUT {
             break;
         }
         text.send_replace(

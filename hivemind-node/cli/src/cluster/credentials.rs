@@ -48,8 +48,8 @@ pub enum CredentialSubcommand {
         #[command(flatten)]
         grants: GrantChanges,
         /// New lifetime from now, such as 90d, or `never`. An expired credential works again
-        #[arg(long, value_name = "TIME", value_parser = parse_lifetime, conflicts_with_all = ["right", "added", "removed"])]
-        ttl: Option<Lifetime>,
+        #[arg(long, value_name = "TIME", value_parser = parse_ttl, conflicts_with_all = ["right", "added", "removed"])]
+        ttl: Option<Ttl>,
     },
     /// Print a new secret for a credential. It keeps its id and rights, and its lifetime begins
     /// again
@@ -106,8 +106,8 @@ pub struct CreateArgs {
     #[arg(long, conflicts_with_all = ["right", "grants", "no_grants"])]
     monitoring: bool,
     /// Lifetime, such as 90d. Default: it does not expire
-    #[arg(long, value_name = "TIME", value_parser = parse_lifetime)]
-    ttl: Option<Lifetime>,
+    #[arg(long, value_name = "TIME", value_parser = parse_ttl)]
+    ttl: Option<Ttl>,
     /// Use the secret in this file, which programs have already, instead of a new one
     #[arg(long, value_name = "FILE")]
     secret_file: Option<PathBuf>,
@@ -126,7 +126,7 @@ pub struct CreateArgs {
 
 /// The lifetime of a credential in seconds. `None`: it does not expire.
 #[derive(Clone, Copy, Debug)]
-pub struct Lifetime(Option<u64>);
+pub struct Ttl(Option<u64>);
 
 /// Changes of the grants of a credential or host.
 #[derive(Clone, Debug, Args)]
@@ -371,7 +371,7 @@ fn plan_changes(
     plan: &mut Plan,
     found: &CredentialDetail,
     body: &CredentialOptions,
-    ttl: Option<Lifetime>,
+    ttl: Option<Ttl>,
 ) -> Result<(), CliError> {
     let Credential {
         id,
@@ -532,7 +532,7 @@ async fn set(
     id_prefix: &str,
     right: Option<Right>,
     changes: &GrantChanges,
-    ttl: Option<Lifetime>,
+    ttl: Option<Ttl>,
     printer: &Printer,
 ) -> Result<(), CliError> {
     if right.is_none() && changes.is_empty() && ttl.is_none() {
@@ -636,13 +636,13 @@ impl GrantChanges {
     }
 }
 
-fn parse_lifetime(text: &str) -> Result<Lifetime, String> {
+fn parse_ttl(text: &str) -> Result<Ttl, String> {
     if text == "never" {
-        return Ok(Lifetime(None));
+        return Ok(Ttl(None));
     }
     match parse_seconds(text)? {
         0 => Err("choose a time from 1s to 3660d, or `never`".to_owned()),
-        seconds => Ok(Lifetime(Some(seconds))),
+        seconds => Ok(Ttl(Some(seconds))),
     }
 }
 

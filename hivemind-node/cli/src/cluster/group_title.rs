@@ -1,4 +1,4 @@
-//! What the output of the tool calls a Raft group.
+//! What the output of the CLI calls a Raft group.
 
 use hivemind_api::model::StateMachineReport;
 

@@ -1,5 +1,5 @@
 //! `hivemind ui`: a proxy on loopback through which a browser uses the console with the rights of
-//! the tool.
+//! the CLI.
 //!
 //! The printed link has a secret that works once. The console exchanges it for a pass, which it
 //! sends with each request. So other users of the machine get nothing, and the browser never sees

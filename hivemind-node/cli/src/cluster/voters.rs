@@ -20,7 +20,7 @@ use crate::error::CliError;
 use crate::terminal::printer::Printer;
 
 /// How long to wait until the region `global` has followed a change of the voters, and the time
-/// between two questions about that.
+/// between two requests about that.
 const CHANGE_TIMEOUT: Duration = Duration::from_secs(5);
 const CHANGE_INTERVAL: Duration = Duration::from_millis(100);
 

@@ -1,4 +1,4 @@
-//! Turns the output of a command, which arrives in pieces, into lines for a terminal.
+//! Turns the output of a command, which arrives in chunks, into lines for a terminal.
 
 use crate::terminal::printer::printable_bytes;
 
@@ -15,11 +15,11 @@ impl OutputLines {
         self.0.len()
     }
 
-    /// Adds a piece, and returns the lines that it completes, each after `prefix`. At most `room`
-    /// bytes wait for the end of their line.
-    pub(super) fn add(&mut self, piece: &[u8], room: usize, prefix: &str) -> String {
-        let (complete, rest) = piece.split_at(
-            piece
+    /// Adds a chunk, and returns the lines that it completes, each after `prefix`. At most
+    /// `capacity` bytes wait for the end of their line.
+    pub(super) fn add(&mut self, chunk: &[u8], capacity: usize, prefix: &str) -> String {
+        let (complete, rest) = chunk.split_at(
+            chunk
                 .iter()
                 .rposition(|byte| *byte == b'\n')
                 .map_or(0, |last| last + 1),
@@ -31,7 +31,7 @@ impl OutputLines {
             self.take(prefix)
         };
         self.0.extend(rest);
-        if self.0.len() > room {
+        if self.0.len() > capacity {
             lines += &format!(
                 "{prefix}{}{CONTINUED}\n",
                 printable_bytes(&std::mem::take(&mut self.0))

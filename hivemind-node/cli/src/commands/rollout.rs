@@ -1,4 +1,4 @@
-//! `hivemind run --rollout`: its options, and what the tool can tell before a host is touched. Each
+//! `hivemind run --rollout`: its options, and what the CLI can tell before a host is touched. Each
 //! host decides again in its turn.
 
 use std::collections::BTreeSet;

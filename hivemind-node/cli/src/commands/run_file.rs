@@ -40,15 +40,15 @@ pub(super) async fn send(
     let id = upload.id();
     let start = Instant::now();
     let last_interval = &AtomicU64::new(0);
-    let put = |piece: Piece| async move {
+    let put = |chunk: Piece| async move {
         let interval = start.elapsed().as_secs() / PROGRESS_INTERVAL.as_secs();
         if last_interval.swap(interval, Ordering::Relaxed) < interval {
             printer.note(&format!(
                 "the voters have {}",
-                progress_text(piece.offset, piece.size)
+                progress_text(chunk.offset, chunk.size)
             ));
         }
-        let body = UploadPiece::new(piece.size, piece.offset, STANDARD.encode(&piece.bytes));
+        let body = UploadPiece::new(chunk.size, chunk.offset, STANDARD.encode(&chunk.bytes));
         client
             .post::<UploadProgress>(&format!("/api/v1/uploads/{id:032x}"), &body)
             .await
@@ -58,7 +58,7 @@ pub(super) async fn send(
     let error = tokio::select! {
         sent = upload.send(put) => match sent {
             Ok(file) => return Ok(file),
-            // Only a piece is in doubt, and no run.
+            // Only a chunk is in doubt, and no run.
             Err(CliError::ResultUnknown(_)) => CliError::ResultUnknown("the voters do not confirm the file, so nothing was run; see `hivemind status`".to_owned()),
             Err(error) => error,
         },

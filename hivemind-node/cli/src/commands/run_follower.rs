@@ -151,7 +151,7 @@ impl RunState {
         self.described.keeps_output && has_ended(target)
     }
 
-    /// Whether hosts that are not reachable have all places of `--at-once`.
+    /// Whether hosts that are not reachable have all slots of `--at-once`.
     fn is_stalled(&self) -> bool {
         let is_active = |host: &&String| {
             self.targets.get(*host).is_some_and(|target| {
@@ -401,7 +401,7 @@ impl Follower<'_> {
         for (read, host) in reads {
             let prefix = self.prefix(&host);
             let others = self.open.iter().filter(|(other, _)| **other != host);
-            let room = MAX_WAITING_BYTES
+            let capacity = MAX_WAITING_BYTES
                 .saturating_sub(others.map(|(_, output)| output.lines.len()).sum());
             let (is_final, Some(output)) = (
                 has_ended(&self.state.targets[&host]),
@@ -421,7 +421,7 @@ impl Follower<'_> {
                         output.next_read = None;
                         has_more = true;
                     }
-                    let lines = output.lines.add(&part.bytes, room, &prefix);
+                    let lines = output.lines.add(&part.bytes, capacity, &prefix);
                     self.print(&lines)?;
                 }
                 Err(CliError::NoAnswer(_)) if output.failures < MAX_FAILURES => {

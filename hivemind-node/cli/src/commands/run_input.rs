@@ -1,5 +1,5 @@
 //! The standard input of `hivemind run`. Only `--stdin` reads it, because it may belong to a script
-//! that runs the tool in a loop.
+//! that runs the CLI in a loop.
 
 use std::fs::{self, File};
 use std::io::{self, BufRead as _, BufReader, IsTerminal as _, Read as _};
@@ -87,7 +87,7 @@ fn is_meant_for_this_tool() -> bool {
 }
 
 /// The process that has started this tool. Programs such as `sudo`, whose arguments end with those
-/// of the tool, are skipped.
+/// of the CLI, are skipped.
 fn caller() -> Option<u32> {
     let own = fs::read("/proc/self/cmdline").ok()?;
     let arguments = &own[own.iter().position(|byte| *byte == 0)?..];

@@ -1,4 +1,4 @@
-//! The credential of the tool. A command that runs for long finds a new secret in its file.
+//! The credential of the CLI. A command that runs for long finds a new secret in its file.
 
 use std::path::{Path, PathBuf};
 use std::sync::{Mutex, PoisonError};

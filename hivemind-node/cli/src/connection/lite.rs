@@ -9,12 +9,12 @@ use std::sync::OnceLock;
 use hivemind_storage::LOCK_FILE;
 use rustix::process::geteuid;
 
-/// The environment variable with the folder of the lite that the tool must use.
+/// The environment variable with the folder of the lite that the CLI must use.
 pub const VARIABLE: &str = "HIVEMIND_LITE";
 /// The file in that folder with the key that its hosts obey.
 pub const SIGNING_KEY_FILE: &str = "signing-key";
 
-/// The folder of the lite to which the tool has connected.
+/// The folder of the lite to which the CLI has connected.
 static IN_USE: OnceLock<PathBuf> = OnceLock::new();
 
 /// The folder that contains the folders of this user's lites. It may not exist.
@@ -59,7 +59,7 @@ pub(crate) fn running() -> Option<(&'static Path, String)> {
     Some((IN_USE.get_or_init(|| folder), process.trim().to_owned()))
 }
 
-/// The folder of the lite to which the tool talks, if it does.
+/// The folder of the lite to which the CLI talks, if it does.
 pub(crate) fn in_use() -> Option<&'static Path> {
     IN_USE.get().map(PathBuf::as_path)
 }

@@ -247,7 +247,7 @@ fn locked_command(deadlines: Option<&DeadlinePipe>, command: &[OsString]) -> io:
     let mut own = Command::new(std::env::current_exe()?);
     let deadlines =
         deadlines.map(|deadlines| format!("--deadlines={}", deadlines.receiver.as_raw_fd()));
-    // The name selects the tool in a program that is also the daemon or lite.
+    // The name selects the CLI in a program that is also the daemon or lite.
     own.arg0("hivemind")
         .arg("run-locked")
         .args(deadlines)

@@ -32,7 +32,7 @@ use crate::value_parsers::parse_copy_id;
 const READY_TIMEOUT: Duration = Duration::from_secs(5);
 /// How long a script waits for a region that has enough hosts.
 const START_TIMEOUT: Duration = Duration::from_mins(1);
-/// The time between two questions about a new region.
+/// The time between two requests about a new region.
 const READY_INTERVAL: Duration = Duration::from_millis(200);
 
 /// Subcommands of `hivemind region`.

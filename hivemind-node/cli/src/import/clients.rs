@@ -1,8 +1,8 @@
 //! Compares what both systems allow each client: with each token and without one, at each address
 //! and name of the agent.
 //!
-//! A trial of a write would change Consul, and a role on standby has no port. So the policies
-//! answer for Consul. For hivemind, the tool presents each secret to the node, which says what that
+//! A test write would change Consul, and a role on standby has no port. So the policies
+//! answer for Consul. For hivemind, the CLI presents each secret to the node, which says what that
 //! client may do.
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -220,13 +220,13 @@ impl Comparison<'_> {
                     _ => {}
                 }
             }
-            let place = format!("at {}", endpoints.join(", "));
+            let location = format!("at {}", endpoints.join(", "));
             if lost.is_empty() && gained.is_empty() {
-                plan.add(Kind::Client, subject, Verdict::Same, place);
+                plan.add(Kind::Client, subject, Verdict::Same, location);
                 continue;
             }
             let sentences = [
-                Some(place),
+                Some(location),
                 only("Consul", &lost),
                 only("hivemind", &gained),
             ];

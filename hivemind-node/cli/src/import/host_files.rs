@@ -165,11 +165,11 @@ impl HostFiles {
         &self,
         texts: &mut BTreeMap<String, String>,
     ) -> Result<BTreeMap<String, String>, CliError> {
-        let trial = tempfile::tempdir()
+        let scratch_dir = tempfile::tempdir()
             .map_err(|error| failure("create a folder in", &std::env::temp_dir(), &error))?;
         let mut drafts = Vec::new();
         for (id, text) in texts.iter() {
-            let path = trial.path().join(self.name_of(id));
+            let path = scratch_dir.path().join(self.name_of(id));
             std::fs::write(&path, text).map_err(|error| failure("write", &path, &error))?;
             drafts.push((id.clone(), path));
         }

@@ -240,7 +240,7 @@ impl<'a> Keys<'a> {
             if source.keys.is_empty() {
                 decision.step = Step::Ignore;
             }
-            // In a folder of Consul, a new key is from a trial. A program such as Vault must not
+            // In a folder of Consul, a new key is from a test. A program such as Vault must not
             // find it among its older keys.
             let is_of_consul = decision.step != Step::Ignore
                 || (stored.contains('/') && folders.contains(&first_folder(&stored)));

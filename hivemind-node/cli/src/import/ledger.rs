@@ -170,12 +170,13 @@ impl Ledger {
 
     /// The ledger of one host.
     pub(super) fn in_file(file: PathBuf, datacenter: &str) -> Result<Self, CliError> {
-        let place = file.display().to_string();
-        let content = hivemind_atomic_file::read(&file).map_err(|error| damaged(&place, error))?;
+        let location = file.display().to_string();
+        let content =
+            hivemind_atomic_file::read(&file).map_err(|error| damaged(&location, error))?;
         let notes = content
             .map(|json| serde_json::from_slice(&json))
             .transpose()
-            .map_err(|error| damaged(&place, error))?;
+            .map_err(|error| damaged(&location, error))?;
         Ok(Ledger {
             datacenter: datacenter.to_owned(),
             store: Store::File(file),
@@ -429,9 +430,9 @@ pub(super) fn json(notes: &impl Serialize) -> String {
     serde_json::to_string(notes).expect("notes have only texts and numbers")
 }
 
-pub(super) fn damaged(place: &str, error: impl std::fmt::Display) -> CliError {
+pub(super) fn damaged(location: &str, error: impl std::fmt::Display) -> CliError {
     CliError::Refused(format!(
-        "cannot read {place}, which tells what earlier imports have written: {error}; nothing was changed"
+        "cannot read {location}, which tells what earlier imports have written: {error}; nothing was changed"
     ))
 }
 

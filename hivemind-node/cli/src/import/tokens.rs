@@ -425,12 +425,12 @@ fn version(right: Option<Right>, grants: &[String]) -> Version {
 
 /// A label cannot change, so the accessor at its end finds the credential again.
 pub(super) fn label(token: &Token) -> String {
-    let room = Label::MAX_LEN.saturating_sub(token.accessor.len() + 1);
+    let max_length = Label::MAX_LEN.saturating_sub(token.accessor.len() + 1);
     let description: String = token
         .description
         .replace(char::is_control, " ")
         .chars()
-        .take(room)
+        .take(max_length)
         .collect();
     format!("{} {}", description.trim(), token.accessor)
         .trim()
@@ -469,7 +469,7 @@ impl Tokens {
         let listed: CredentialDetails = client
             .get(&format!("{PATH}?consistency=linearizable"))
             .await?;
-        let mut room = MAX_CREDENTIALS.saturating_sub(
+        let mut free_slots = MAX_CREDENTIALS.saturating_sub(
             listed
                 .credentials
                 .iter()
@@ -487,11 +487,11 @@ impl Tokens {
             ledger,
             plan,
         ) {
-            room = room.saturating_sub(1);
+            free_slots = free_slots.saturating_sub(1);
         }
         for token in &site.acl.tokens {
             let present = here.remove(token.accessor.as_str());
-            let adoption = if present.is_none() && room == 0 {
+            let adoption = if present.is_none() && free_slots == 0 {
                 Err(format!(
                     "a cluster has at most {MAX_CREDENTIALS} credentials; delete the tokens that you do not need"
                 ))
@@ -500,7 +500,7 @@ impl Tokens {
             };
             match adoption {
                 Ok((secret, rights)) => {
-                    room -= usize::from(
+                    free_slots -= usize::from(
                         tokens.plan_token(token, secret, &rights, present, ledger, plan),
                     )
                 }

@@ -330,18 +330,18 @@ async fn print(server: &ServerArgs, args: &CreateArgs, printer: &Printer) -> Res
     Ok(())
 }
 
-fn lacks_regions(source: &Source, missing: &[String], place: &str) -> CliError {
+fn lacks_regions(source: &Source, missing: &[String], location: &str) -> CliError {
     if matches!(source, Source::Folders(_)) {
         return CliError::Refused(format!(
             "no readable copy of the regions {} was found; add the data folder of one of their voters with --data-dir. Everything else is \
-             in {place}, which you can restore",
+             in {location}, which you can restore",
             missing.join(", ")
         ));
     }
     CliError::Refused(format!(
         "the regions {} have no majority, or their voters do not answer or are repairing their copies; see \
          `hivemind region show NAME`, and run this command again. If `hivemind problems` names an entry that panics, stop these voters, \
-         and read their data folders with --data-dir. Everything else is in {place}",
+         and read their data folders with --data-dir. Everything else is in {location}",
         missing.join(", ")
     ))
 }

@@ -225,8 +225,8 @@ fn undecryptable(path: &Path, error: &DecryptError) -> CliError {
     CliError::Refused(format!("cannot use {}: {reason}", path.display()))
 }
 
-/// Parses each line that is neither empty nor a comment. `parse` also gets the place of the line,
-/// for its error.
+/// Parses each line that is neither empty nor a comment. `parse` also gets the location of the
+/// line, for its error.
 fn parse_keys<T>(
     text: &str,
     path: &Path,
@@ -253,21 +253,21 @@ fn parse_keys<T>(
     Ok(keys)
 }
 
-fn parse_recipient(key: &str, place: &str) -> Result<Box<dyn Recipient>, CliError> {
+fn parse_recipient(key: &str, location: &str) -> Result<Box<dyn Recipient>, CliError> {
     let expected = "a public key of age, which begins with age1; `age-keygen -y FILE` prints it";
-    let recipient: x25519::Recipient = key.parse().map_err(|_| invalid_key(place, expected))?;
+    let recipient: x25519::Recipient = key.parse().map_err(|_| invalid_key(location, expected))?;
     Ok(Box::new(recipient))
 }
 
-fn parse_identity(key: &str, place: &str) -> Result<Box<dyn Identity>, CliError> {
+fn parse_identity(key: &str, location: &str) -> Result<Box<dyn Identity>, CliError> {
     let expected = "a secret key of age, which begins with AGE-SECRET-KEY-1";
-    let identity: x25519::Identity = key.parse().map_err(|_| invalid_key(place, expected))?;
+    let identity: x25519::Identity = key.parse().map_err(|_| invalid_key(location, expected))?;
     Ok(Box::new(identity))
 }
 
 /// Does not repeat the key, because it may be a secret one.
-fn invalid_key(place: &str, expected: &str) -> CliError {
+fn invalid_key(location: &str, expected: &str) -> CliError {
     CliError::Usage(format!(
-        "{place} is not {expected}. SSH keys, post-quantum keys and plugins need the program `age`"
+        "{location} is not {expected}. SSH keys, post-quantum keys and plugins need the program `age`"
     ))
 }

@@ -107,7 +107,7 @@ impl Files for OfflineFiles {
         job();
     }
 
-    /// Only a failed write shows that the room has ended.
+    /// Only a failed write shows that the disk is full.
     fn room(&self) -> i64 {
         i64::MAX / 2
     }

@@ -1,7 +1,7 @@
 //! A backup while it is downloaded: the file `NAME.partial`. If the download is interrupted, the
 //! next one continues it.
 //!
-//! An encrypted backup is encrypted before it is written. The tool has no key to read it again, so
+//! An encrypted backup is encrypted before it is written. The CLI has no key to read it again, so
 //! it cannot be continued.
 
 use std::fs::{File, OpenOptions, TryLockError};
@@ -269,7 +269,7 @@ impl Drop for PartialBackup {
 /// Moves the head to the start, lets the parts follow, and cuts off the rest. The parts are in
 /// their order.
 ///
-/// It works in place, because the disk may have no room for a second backup. After a crash, the
+/// It works in place, because the disk may have no space for a second backup. After a crash, the
 /// next attempt keeps what is still intact.
 fn keep_only(file: &File, head: Range<u64>, parts: &[Range<u64>]) -> io::Result<()> {
     let mut end = head.end - head.start;

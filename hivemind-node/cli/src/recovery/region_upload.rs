@@ -19,7 +19,7 @@ use crate::error::CliError;
 use crate::terminal::printer::Printer;
 
 /// In Base64, this still fits in a request.
-const PIECE_BYTES: usize = 700 << 10;
+const CHUNK_BYTES: usize = 700 << 10;
 
 /// One region of a checked backup.
 pub(super) struct RegionUpload<'a> {
@@ -74,22 +74,22 @@ impl<'a> RegionUpload<'a> {
             if !needed.contains(&id) {
                 continue;
             }
-            for offset in (0..id.bytes).step_by(PIECE_BYTES) {
-                let mut piece = vec![0; PIECE_BYTES.min((id.bytes - offset) as usize)];
+            for offset in (0..id.bytes).step_by(CHUNK_BYTES) {
+                let mut chunk = vec![0; CHUNK_BYTES.min((id.bytes - offset) as usize)];
                 self.records
-                    .read_at(&mut piece, start + offset)
+                    .read_at(&mut chunk, start + offset)
                     .map_err(|error| unusable(self.path, error))?;
-                send(client, &route, id.bytes, offset, &piece).await?;
+                send(client, &route, id.bytes, offset, &chunk).await?;
             }
         }
         let head = head_for_upload(&self.head);
-        for (number, piece) in head.chunks(PIECE_BYTES).enumerate() {
+        for (number, chunk) in head.chunks(CHUNK_BYTES).enumerate() {
             send(
                 client,
                 &route,
                 head.len() as u64,
-                (number * PIECE_BYTES) as u64,
-                piece,
+                (number * CHUNK_BYTES) as u64,
+                chunk,
             )
             .await?;
         }
@@ -102,13 +102,13 @@ impl<'a> RegionUpload<'a> {
     }
 }
 
-/// A piece changes nothing in the cluster, so its failure leaves no doubt.
+/// A chunk changes nothing in the cluster, so its failure leaves no doubt.
 async fn send(
     client: &ApiClient,
     route: &str,
     size: u64,
     offset: u64,
-    piece: &[u8],
+    chunk: &[u8],
 ) -> Result<IgnoredAny, CliError> {
-    client.query(route, &json!({ "size": size, "offset": offset, "base64": data_encoding::BASE64.encode(piece) })).await
+    client.query(route, &json!({ "size": size, "offset": offset, "base64": data_encoding::BASE64.encode(chunk) })).await
 }

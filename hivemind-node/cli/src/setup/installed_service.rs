@@ -58,7 +58,7 @@ impl InstalledService {
                 .iter()
                 .any(|folder| Path::new(folder).join(UNIT).exists());
         if has_unit && daemon_user_and_group().is_none() {
-            // An archive has no script that could create the user. If this fails, the tool says how
+            // An archive has no script that could create the user. If this fails, the CLI says how
             // to start the daemon.
             let _ = Command::new("systemd-sysusers")
                 .arg("hivemind.conf")

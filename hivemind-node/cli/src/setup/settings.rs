@@ -12,7 +12,7 @@ use crate::terminal::printer::Printer;
 
 const PATH: &str = "/api/v1/host/settings";
 
-/// Asks the daemon, because it may have other environment variables than the tool. Without a
+/// Asks the daemon, because it may have other environment variables than the CLI. Without a
 /// daemon, reads the files.
 pub(crate) async fn show(
     server: &ServerArgs,
@@ -37,8 +37,8 @@ pub(crate) async fn show(
             .unwrap_or_else(|_| {
                 printer.note("the daemon does not answer, so this is from the files, and from the environment of this command");
                 if let Some(missing) = &own.missing {
-            printer.note(&missing.to_string());
-        }
+                    printer.note(&missing.to_string());
+                }
                 DaemonSettings {
                     settings: own.values,
                 }

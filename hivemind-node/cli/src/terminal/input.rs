@@ -22,7 +22,7 @@ pub(crate) fn confirm(is_confirmed: bool, printer: &Printer) -> Result<(), CliEr
 }
 
 /// Says what will happen, and asks for confirmation, but only at a terminal: scripts have always
-/// run the command without a question.
+/// run the command without a prompt.
 pub(crate) fn confirm_at_terminal(
     is_confirmed: bool,
     effect: &str,
@@ -81,8 +81,8 @@ pub(crate) fn read_passphrase(
             .unwrap_or_default()
             .to_owned());
     }
-    let enter = |question| {
-        let passphrase = ask(question, true, printer)?;
+    let enter = |prompt| {
+        let passphrase = ask(prompt, true, printer)?;
         passphrase.ok_or_else(|| {
             CliError::Usage("pass the passphrase of the CA key with --passphrase-file".to_owned())
         })
@@ -125,14 +125,14 @@ impl Drop for HiddenInput {
 
 /// Asks the user for a line. `None` if nobody can answer.
 pub(crate) fn ask(
-    question: &str,
+    prompt: &str,
     is_secret: bool,
     printer: &Printer,
 ) -> Result<Option<String>, CliError> {
     if !io::stdin().is_terminal() {
         return Ok(None);
     }
-    printer.note(question);
+    printer.note(prompt);
     let _hidden = is_secret.then(HiddenInput::begin);
     let mut line = String::new();
     io::stdin()

@@ -10,7 +10,7 @@ use rustix::io::{Errno, ioctl_fionread, write};
 use crate::stop_signals;
 
 /// A pipe that is ready takes this many bytes without blocking.
-const PIECE_BYTES: usize = 4096;
+const CHUNK_BYTES: usize = 4096;
 /// The time between two looks for a signal while the output is full.
 const FULL_PAUSE: Timespec = Timespec {
     tv_sec: 0,
@@ -46,7 +46,7 @@ pub(super) fn write_all(out: BorrowedFd<'_>, mut bytes: &[u8]) -> io::Result<boo
         let written = match poll(&mut [PollFd::new(&out, PollFlags::OUT)], Some(&FULL_PAUSE)) {
             Ok(0) if stop_signals::has_arrived() => return Ok(false),
             Ok(0) | Err(Errno::INTR) => continue,
-            _ => write(out, &bytes[..bytes.len().min(PIECE_BYTES)]),
+            _ => write(out, &bytes[..bytes.len().min(CHUNK_BYTES)]),
         };
         match written {
             Ok(length) => bytes = &bytes[length..],

@@ -21,7 +21,7 @@ use tokio::time::{sleep_until, timeout};
 
 use super::catalog::Query;
 use super::reply::{Refusal, Reply, encoded_json};
-use super::request::{PATIENCE, Request};
+use super::request::{READY_TIMEOUT, Request};
 use crate::directory::{Host, Hosts};
 
 /// After new answers of this size, those are dropped that no client waits for.
@@ -112,10 +112,10 @@ impl Answer {
             let old = old.filter(|host| query.includes(host, datacenters));
             let new = new.filter(|host| query.includes(host, datacenters));
             is_signal |= query.is_signal(old.unwrap_or(&absent), new.unwrap_or(&absent));
-            let place = |host: &Host| (query.rank(key.1, host), key.clone());
-            let old_part = old.and_then(|host| parts.remove_entry(&place(host)));
+            let sort_key = |host: &Host| (query.rank(key.1, host), key.clone());
+            let old_part = old.and_then(|host| parts.remove_entry(&sort_key(host)));
             let new_part = new
-                .map(|host| (place(host), query.part(host, request.datacenter)))
+                .map(|host| (sort_key(host), query.part(host, request.datacenter)))
                 .filter(|(_, part)| !part.is_empty());
             has_changed |= old_part != new_part;
             parts.extend(new_part);
@@ -148,7 +148,7 @@ async fn check_age(request: &Request<'_>) -> Result<(), Refusal> {
             true
         }
         _ if request.local_voter(&view).is_some() => true,
-        _ => timeout(PATIENCE, request.node.until_current()).await == Ok(true),
+        _ => timeout(READY_TIMEOUT, request.node.until_current()).await == Ok(true),
     };
     if !is_recent {
         return Err(Refusal::no_leader());

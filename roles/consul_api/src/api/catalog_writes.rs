@@ -21,7 +21,7 @@ use tokio::time::timeout;
 use super::fields::{Fields, decode};
 use super::registration::{extra, status};
 use super::reply::{Refusal, Reply, json};
-use super::request::{PATIENCE, Request};
+use super::request::{READY_TIMEOUT, Request};
 use super::scope;
 use crate::directory::Directory;
 
@@ -447,7 +447,7 @@ async fn change(
             // The change is stored, even if it is not visible in time.
             drop(
                 timeout(
-                    PATIENCE,
+                    READY_TIMEOUT,
                     directory
                         .wait_for(|directory| !directory.is_complete || shown(directory) != former),
                 )

@@ -19,7 +19,7 @@ use tokio::time::timeout;
 use super::fields::{Fields, decode};
 use super::objects::status_name;
 use super::reply::{Refusal, Reply};
-use super::request::{PATIENCE, Request};
+use super::request::{READY_TIMEOUT, Request};
 use crate::directory::{DRAIN_CHECK, Host, SERVICE_DRAIN_CHECK};
 
 /// Makes the changes, and waits until the catalog of this node has them. `if_missing` is the reply
@@ -59,7 +59,7 @@ async fn change(request: &Request<'_>, changes: Vec<Change>, if_missing: Reply) 
         response => response?.seq,
     };
     // The change is stored, even if it is not visible in time.
-    let _ = timeout(PATIENCE, request.wait_for_own_config(seq)).await;
+    let _ = timeout(READY_TIMEOUT, request.wait_for_own_config(seq)).await;
     Ok(Response::default())
 }
 
@@ -465,7 +465,7 @@ async fn set_host_drain(request: &Request<'_>, reason: Option<String>) -> Reply 
         |host: &std::sync::Arc<Host>| host.checks.contains_key(DRAIN_CHECK) == is_drained;
     drop(
         timeout(
-            PATIENCE,
+            READY_TIMEOUT,
             directory.wait_for(|directory| directory.hosts.get(&key).is_none_or(shows_it)),
         )
         .await,

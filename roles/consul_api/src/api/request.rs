@@ -31,7 +31,7 @@ use crate::directory::Directory;
 const WAIT: (Duration, Duration) = (Duration::from_mins(5), Duration::from_mins(10));
 
 /// A request waits this long for a node that starts, or for a new leader.
-pub(super) const PATIENCE: Duration = Duration::from_secs(5);
+pub(super) const READY_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// In Consul, this token is the same as none.
 const ANONYMOUS_TOKEN: &str = "anonymous";
@@ -377,11 +377,11 @@ impl<'a> Request<'a> {
         &self,
     ) -> Result<watch::Receiver<Arc<Directory>>, Refusal> {
         // If the disk of this host hangs, it must still list the services of the others.
-        let _ = timeout(PATIENCE, self.wait_for_own_services()).await;
+        let _ = timeout(READY_TIMEOUT, self.wait_for_own_services()).await;
         let mut directory = self.directory.clone();
         let is_complete = matches!(
             timeout(
-                PATIENCE,
+                READY_TIMEOUT,
                 directory.wait_for(|directory| directory.is_complete)
             )
             .await,

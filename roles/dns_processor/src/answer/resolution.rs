@@ -195,7 +195,7 @@ impl<'a> Resolution<'a, '_, '_> {
     /// cannot ask again over TCP.
     fn push_service_addresses(&mut self, owner: OwnerName<'_>, set: &RrSet) {
         let gets_all =
-            self.response.has_room_for(set) || self.query.client_kind() == ClientKind::Iterative;
+            self.response.has_space_for(set) || self.query.client_kind() == ClientKind::Iterative;
         // A proxy keeps its socket, and needs the same part each time. A forwarder changes its port
         // (RFC 5452), and would give one cached part to all its clients.
         if !gets_all && !self.context.keeps_socket() {

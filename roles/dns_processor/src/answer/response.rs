@@ -148,7 +148,7 @@ impl<'q, 'o> Response<'q, 'o> {
     }
 
     /// Whether all records of a set fit, if their name is a compression pointer.
-    pub(super) fn has_room_for(&self, set: &RrSet) -> bool {
+    pub(super) fn has_space_for(&self, set: &RrSet) -> bool {
         self.out.len() - self.start + set.message_size() <= self.limit
     }
 

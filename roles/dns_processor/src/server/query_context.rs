@@ -12,9 +12,9 @@ use crate::answer::AnswerContext;
 use crate::dns_name::DnsName;
 
 /// A proxy asks again within this time.
-const SOCKET_LIFETIME: Duration = Duration::from_secs(60);
+const SOCKET_TTL: Duration = Duration::from_secs(60);
 /// A resolver repeats a failed query within this time.
-const DENIAL_LIFETIME: Duration = Duration::from_millis(500);
+const DENIAL_TTL: Duration = Duration::from_millis(500);
 /// A [`RecentKeys`] keeps at least this many keys, and at most twice as many.
 const GENERATION_SIZE: usize = 2048;
 
@@ -73,7 +73,7 @@ impl AnswerContext for QueryContext<'_> {
         if self.wait_until.is_some() {
             return false;
         }
-        let is_known = client.recent.sockets.take(&client.address, SOCKET_LIFETIME);
+        let is_known = client.recent.sockets.take(&client.address, SOCKET_TTL);
         client.recent.sockets.insert(client.address);
         is_known
     }
@@ -84,7 +84,7 @@ impl AnswerContext for QueryContext<'_> {
         };
         let denial = (client.address.ip(), DnsName::of_wire(service));
         // A query that has waited was sent before any denial.
-        let insists = client.recent.denials.take(&denial, DENIAL_LIFETIME) && !client.has_waited;
+        let insists = client.recent.denials.take(&denial, DENIAL_TTL) && !client.has_waited;
         if !insists {
             client.recent.denials.insert(denial);
         }
@@ -95,7 +95,7 @@ impl AnswerContext for QueryContext<'_> {
         if let Some(client) = &mut self.client {
             client.recent.denials.take(
                 &(client.address.ip(), DnsName::of_wire(service)),
-                DENIAL_LIFETIME,
+                DENIAL_TTL,
             );
         }
     }
@@ -124,10 +124,10 @@ impl<K: Hash + Eq> RecentKeys<K> {
         self.current.insert(key, Instant::now());
     }
 
-    /// Removes a key. Returns whether it was inserted within `lifetime`.
-    fn take(&mut self, key: &K, lifetime: Duration) -> bool {
+    /// Removes a key. Returns whether it was inserted within `ttl`.
+    fn take(&mut self, key: &K, ttl: Duration) -> bool {
         let inserted = self.current.remove(key).max(self.previous.remove(key));
-        inserted.is_some_and(|inserted| inserted.elapsed() < lifetime)
+        inserted.is_some_and(|inserted| inserted.elapsed() < ttl)
     }
 }
 
@@ -141,9 +141,9 @@ mod tests {
         for key in 0..=2 * GENERATION_SIZE {
             recent.insert(key);
         }
-        assert!(!recent.take(&0, SOCKET_LIFETIME));
-        assert!(recent.take(&GENERATION_SIZE, SOCKET_LIFETIME));
-        tokio::time::advance(SOCKET_LIFETIME).await;
-        assert!(!recent.take(&(2 * GENERATION_SIZE), SOCKET_LIFETIME));
+        assert!(!recent.take(&0, SOCKET_TTL));
+        assert!(recent.take(&GENERATION_SIZE, SOCKET_TTL));
+        tokio::time::advance(SOCKET_TTL).await;
+        assert!(!recent.take(&(2 * GENERATION_SIZE), SOCKET_TTL));
     }
 }

@@ -51,7 +51,7 @@ pub(super) async fn serve(listener: &TcpListener, shared: &Arc<Shared>) {
             accepted = listener.accept() => match accepted {
                 Ok((stream, address)) => {
                     let client = source_network(address.ip());
-                    if open_connections.make_room_for(client) {
+                    if open_connections.evict_for(client) {
                         shared.counters.count_connection_displaced();
                     }
                     let last_activity = LastActivity::new(&open_connections.activity_counter);
@@ -114,7 +114,7 @@ impl OpenConnections {
     ///
     /// If the new client already has [`MAX_PER_CLIENT`] connections, one of its own is closed.
     /// Otherwise it is one of a client that exceeds this number, if there is one.
-    fn make_room_for(&mut self, new_client: IpAddr) -> bool {
+    fn evict_for(&mut self, new_client: IpAddr) -> bool {
         if self.connections.len() < MAX_CONNECTIONS {
             return false;
         }

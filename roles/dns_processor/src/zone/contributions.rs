@@ -69,7 +69,7 @@ impl TypeSet {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Contribution {
     pub(crate) contributor: Contributor,
-    pub(crate) standing: Standing,
+    pub(crate) health_rank: Standing,
     pub(crate) distance: Distance,
     pub(crate) types: TypeSet,
     pub(crate) records: Arc<[Record]>,
@@ -78,7 +78,7 @@ pub(crate) struct Contribution {
 impl Contribution {
     pub(crate) fn new(
         contributor: Contributor,
-        standing: Standing,
+        health_rank: Standing,
         records: Arc<[Record]>,
     ) -> Self {
         let types = records.iter().fold(TypeSet::default(), |types, record| {
@@ -86,7 +86,7 @@ impl Contribution {
         });
         Contribution {
             contributor,
-            standing,
+            health_rank,
             distance: Distance::default(),
             types,
             records,
@@ -162,7 +162,7 @@ impl Contributions {
             self.count_by_type[bit] += 1;
         }
         self.instances
-            .add(contribution.standing, contribution.instance_count());
+            .add(contribution.health_rank, contribution.instance_count());
         self.distant += u32::from(contribution.distance.rank() > 0);
         match &mut self.storage {
             Storage::Sorted(sorted) => {
@@ -197,7 +197,7 @@ impl Contributions {
                 self.count_by_type[bit] -= 1;
             }
             self.instances
-                .remove(contribution.standing, contribution.instance_count());
+                .remove(contribution.health_rank, contribution.instance_count());
             self.distant -= u32::from(contribution.distance.rank() > 0);
         }
         if let Storage::Map(map) = &self.storage
@@ -225,9 +225,9 @@ impl Contributions {
         self.distant > 0
     }
 
-    /// Whether answers have the service instances with this standing.
-    pub(crate) fn serves(&self, standing: Standing) -> bool {
-        self.instances.serves(standing)
+    /// Whether answers have the service instances with this health rank.
+    pub(crate) fn serves(&self, health_rank: Standing) -> bool {
+        self.instances.serves(health_rank)
     }
 
     /// The record types of all contributions.
@@ -260,14 +260,14 @@ mod tests {
 
     use super::*;
 
-    fn contribution(number: u64, kind: u8, standing: u8) -> Contribution {
-        let standing =
-            [Standing::Healthy, Standing::Doubtful, Standing::Down][usize::from(standing)];
+    fn contribution(number: u64, kind: u8, health_rank: u8) -> Contribution {
+        let health_rank =
+            [Standing::Healthy, Standing::Doubtful, Standing::Down][usize::from(health_rank)];
         let contributor = Contributor {
             source: [
                 RecordSource::Host,
-                RecordSource::Service(standing),
-                RecordSource::KeptService(standing),
+                RecordSource::Service(health_rank),
+                RecordSource::KeptService(health_rank),
                 RecordSource::Dns,
             ][usize::from(kind / 4 % 4)],
             joined: 100 - number,
@@ -276,7 +276,7 @@ mod tests {
         let rtype = [Rtype::A, Rtype::SRV, Rtype::CNAME, Rtype::TXT][usize::from(kind % 4)];
         Contribution::new(
             contributor,
-            standing,
+            health_rank,
             Arc::from([Record::new(rtype, 5, [kind])]),
         )
     }
@@ -286,8 +286,8 @@ mod tests {
         fn the_order_of_changes_does_not_matter(changes in vec((0..60u64, any::<u8>(), 0..3u8, 0..3u8), 0..200)) {
             let mut contributions = Contributions::default();
             let mut model = BTreeMap::new();
-            for (number, kind, standing, change) in changes {
-                let contribution = contribution(number, kind, standing);
+            for (number, kind, health_rank, change) in changes {
+                let contribution = contribution(number, kind, health_rank);
                 if change == 0 {
                     contributions.remove(contribution.contributor);
                     model.remove(&contribution.contributor);
@@ -303,7 +303,7 @@ mod tests {
             assert_eq!(contributions.first(), model.values().next());
             assert_eq!(contributions.has_cname(), model.values().any(|contribution| contribution.cname().is_some()));
             let instances = model.values().filter(|contribution| contribution.is_instance());
-            assert_eq!(contributions.instances, instances.map(|contribution| contribution.standing).collect());
+            assert_eq!(contributions.instances, instances.map(|contribution| contribution.health_rank).collect());
         }
     }
 }

@@ -271,7 +271,7 @@ impl ZoneEdit {
                 let entry = self.zone.names.entry(new.key.clone()).or_default();
                 let contribution = Contribution::new(
                     after.contributor(node, new.source),
-                    after.standing(new.source),
+                    after.health_rank(new.source),
                     new.records.clone(),
                 );
                 Arc::make_mut(entry).put(Contribution {
@@ -321,12 +321,12 @@ impl<'a> MemberRecords<'a> {
         }
     }
 
-    /// The standing of records from this source. The names of the host itself do not depend on its
-    /// state.
-    fn standing(&self, source: RecordSource) -> Standing {
+    /// The health rank of records from this source. The names of the host itself do not depend on
+    /// its state.
+    fn health_rank(&self, source: RecordSource) -> Standing {
         match source {
-            RecordSource::Service(standing) => standing.on_host(self.readiness),
-            RecordSource::KeptService(standing) => standing,
+            RecordSource::Service(health_rank) => health_rank.on_host(self.readiness),
+            RecordSource::KeptService(health_rank) => health_rank,
             RecordSource::Dns | RecordSource::SilentHost => {
                 Standing::Healthy.on_host(self.readiness)
             }
@@ -334,11 +334,11 @@ impl<'a> MemberRecords<'a> {
         }
     }
 
-    /// Whether these records include the `records` of `other`, with the same priority, standing and
-    /// distance.
+    /// Whether these records include the `records` of `other`, with the same priority, health rank
+    /// and distance.
     fn contains(&self, other: &MemberRecords<'_>, records: &NameRecords) -> bool {
         let same_rank = self.joined == other.joined
-            && self.standing(records.source) == other.standing(records.source);
+            && self.health_rank(records.source) == other.health_rank(records.source);
         let index = self
             .names
             .binary_search_by(|own| (&own.key, own.source).cmp(&(&records.key, records.source)));

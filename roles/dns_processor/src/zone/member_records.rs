@@ -25,7 +25,7 @@ pub(crate) enum RecordSource {
     NameServer,
     /// The addresses of the member.
     Host,
-    /// A service instance, with the standing that it has while its host is up.
+    /// A service instance, with the health rank that it has while its host is up.
     Service(Standing),
     /// An instance that is kept on a silent host.
     KeptService(Standing),

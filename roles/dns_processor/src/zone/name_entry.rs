@@ -53,7 +53,7 @@ impl NameEntry {
     pub(crate) fn serves_kept(&self, source: RecordSource) -> bool {
         let has_instances = TypeSet::of_type(Rtype::SRV).is_subset_of(self.contributions.types());
         has_instances
-            && matches!(source, RecordSource::KeptService(standing) if self.contributions.serves(standing))
+            && matches!(source, RecordSource::KeptService(health_rank) if self.contributions.serves(health_rank))
     }
 
     /// Whether there are no contributions.
@@ -97,7 +97,8 @@ impl NameEntry {
         };
         let is_active = |contribution: &&Contribution| {
             !has_conflict(contribution)
-                && (self.contributions.serves(contribution.standing) || !contribution.is_instance())
+                && (self.contributions.serves(contribution.health_rank)
+                    || !contribution.is_instance())
         };
         let active = || self.contributions.iter().filter(is_active);
         // The addresses of several hosts at one name are alternatives, like the instances of a
@@ -106,7 +107,7 @@ impl NameEntry {
             let with_type = active()
                 .take_while(|other| !other.is_instance())
                 .filter(|other| TypeSet::of_type(rtype).is_subset_of(other.types));
-            (rtype, with_type.map(|other| other.standing).min())
+            (rtype, with_type.map(|other| other.health_rank).min())
         });
         let uses_host_names = self.contributions.has_cname() && !has_address(active());
         let is_used = |contribution: &Contribution, record: &Record| {
@@ -115,7 +116,7 @@ impl NameEntry {
             }
             !owners.is_empty()
                 || best_addresses.iter().all(|(of, best)| {
-                    *of != record.rtype || best.is_none_or(|best| contribution.standing == best)
+                    *of != record.rtype || best.is_none_or(|best| contribution.health_rank == best)
                 })
         };
         let builders = collect_records(active(), self.contributions.types(), is_used);

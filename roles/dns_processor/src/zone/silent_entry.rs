@@ -43,7 +43,7 @@ impl SilentEntry {
         let name = node_name(settings, &host.name);
         let instances = kept
             .into_iter()
-            .map(|(standing, instance)| (RecordSource::KeptService(standing), instance));
+            .map(|(health_rank, instance)| (RecordSource::KeptService(health_rank), instance));
         let mut own_names = aliases_of_services(settings, &silent).unwrap_or_default();
         let addresses: Vec<_> = host
             .usable_addresses()

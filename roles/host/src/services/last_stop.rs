@@ -17,8 +17,8 @@ use crate::health_checks::{Reports, SavedChecks};
 
 const FILE: &str = "host-last-stop.json";
 const BOOT_ID: &str = "/proc/sys/kernel/random/boot_id";
-/// After a longer stop, the results of probes are too old. A report has a lifetime of its own.
-const RESULT_LIFETIME: Duration = Duration::from_mins(1);
+/// After a longer stop, the results of probes are too old. A report has a TTL of its own.
+const RESULT_TTL: Duration = Duration::from_mins(1);
 /// How far the wall clock may drift from the uptime during a restart. A reboot moves the boot time
 /// much further.
 const BOOT_TIME_TOLERANCE: Duration = Duration::from_secs(2);
@@ -118,7 +118,7 @@ impl LastStopFile {
         if !content.is_from_boot(boot_id().as_deref(), boot_time()) {
             return LastStop::Crash;
         }
-        if unix_time().abs_diff(content.stopped_at) > RESULT_LIFETIME {
+        if unix_time().abs_diff(content.stopped_at) > RESULT_TTL {
             content.checks.results.clear();
         }
         let reports = content

@@ -395,7 +395,7 @@ impl OwnServices {
             .changes
             .iter()
             .try_for_each(|change| draft.apply(change.clone()));
-        // The place of a definition helps more than another error.
+        // The location of a definition helps more than another error.
         for key in &draft.effects.not_in_files {
             if let Some(location) = self
                 .registered_file
@@ -669,8 +669,8 @@ impl OwnServices {
             .checks
             .iter()
             .filter_map(|(key, check)| {
-                let patience = check.remove_after?;
-                let due = self.checks.failing_since(key)? + patience;
+                let grace_period = check.remove_after?;
+                let due = self.checks.failing_since(key)? + grace_period;
                 Some((key.service.as_ref()?.to_string(), due))
             })
     }

@@ -153,7 +153,7 @@ impl RegisteredFile {
         }
     }
 
-    /// The place of a service in another host file: `file:line`.
+    /// The location of a service in another host file: `file:line`.
     pub(super) async fn other_location(
         &self,
         service: ServiceKey,

@@ -15,6 +15,7 @@ pub fn lacks_descriptor(error: &io::Error) -> bool {
 }
 
 /// Repeats `open` while no descriptor is free, for at most 10 s.
+#[doc(alias = "retry")]
 pub fn open_patiently<T>(mut open: impl FnMut() -> io::Result<T>) -> io::Result<T> {
     for _ in 1..ATTEMPTS {
         match open() {

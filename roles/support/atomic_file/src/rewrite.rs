@@ -83,7 +83,7 @@ impl<'a> Rewrite<'a> {
                 replaced => return replaced.map(drop),
             }
         } else {
-            // This frees the room for the content.
+            // This frees the disk space for the content.
             drop(self.new);
         }
         let mut file = OpenOptions::new().write(true).open(self.path)?;
@@ -95,7 +95,8 @@ impl<'a> Rewrite<'a> {
         }
         let length = self.content.len() as u64;
         let mode = file.metadata()?.permissions();
-        // A full disk must not leave half of each content. Not every file system can reserve room.
+        // A full disk must not leave half of each content. Not every file system can reserve disk
+        // space.
         if let Err(error @ (Errno::NOSPC | Errno::DQUOT)) =
             fallocate(&file, FallocateFlags::KEEP_SIZE, 0, length)
         {

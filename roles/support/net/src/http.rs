@@ -171,7 +171,7 @@ impl Connection {
             status: head.status,
             headers: head.headers,
             body,
-            room: MAX_BODY,
+            remaining_bytes: MAX_BODY,
         })
     }
 
@@ -197,7 +197,7 @@ pub struct Answer {
     pub headers: HeaderMap,
     body: Incoming,
     /// How many more bytes of the body may be read.
-    room: usize,
+    remaining_bytes: usize,
 }
 
 impl Answer {
@@ -225,7 +225,7 @@ impl Answer {
 
     /// The first `limit` bytes of the body.
     pub(crate) async fn read_body(mut self, limit: usize) -> hyper::Result<Vec<u8>> {
-        self.room = limit;
+        self.remaining_bytes = limit;
         let mut body = Vec::new();
         while let Some(data) = self.next_data().await? {
             body.extend_from_slice(&data);
@@ -234,15 +234,15 @@ impl Answer {
     }
 
     async fn next_data(&mut self) -> hyper::Result<Option<Bytes>> {
-        let frame = if self.room == 0 {
+        let frame = if self.remaining_bytes == 0 {
             None
         } else {
             self.body.frame().await.transpose()?
         };
         Ok(frame.map(|frame| {
             let mut data = frame.into_data().unwrap_or_default();
-            data.truncate(self.room);
-            self.room -= data.len();
+            data.truncate(self.remaining_bytes);
+            self.remaining_bytes -= data.len();
             data
         }))
     }

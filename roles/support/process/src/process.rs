@@ -53,8 +53,8 @@ const STOP_TIMEOUT: Duration = Duration::from_secs(5);
 /// How long the processes that a program leaves behind have to end, or to leave its group. `setsid`
 /// may not have run yet.
 const LEFTOVER_TIMEOUT: Duration = Duration::from_secs(1);
-/// The maximum size of one piece of streamed output, in bytes.
-const PIECE_BYTES: usize = 64 << 10;
+/// The maximum size of one chunk of streamed output, in bytes.
+const CHUNK_BYTES: usize = 64 << 10;
 
 /// How long to wait for the end of killed processes. Only a disk that does not answer delays it.
 const REAP_TIMEOUT: Duration = Duration::from_secs(60);
@@ -258,7 +258,7 @@ impl Process {
         let mut printed = PipedOutput {
             reader,
             output,
-            room: self.limits.output,
+            remaining_bytes: self.limits.output,
             is_open: true,
         };
         let mut stop = pin!(stop);
@@ -368,25 +368,25 @@ struct PipedOutput<'a> {
     reader: pipe::Receiver,
     output: &'a mpsc::Sender<Vec<u8>>,
     /// The number of bytes until the limit.
-    room: usize,
+    remaining_bytes: usize,
     is_open: bool,
 }
 
 impl PipedOutput<'_> {
-    /// Passes on the next piece. Cancel safe.
+    /// Passes on the next chunk. Cancel safe.
     async fn pass_on(&mut self) -> Result<(), LimitExceeded> {
         let permit = self.output.reserve().await;
-        let mut piece = Vec::with_capacity(PIECE_BYTES);
+        let mut chunk = Vec::with_capacity(CHUNK_BYTES);
         // The stream of a killed process may end with an error, which is the same as its end.
-        let length = self.reader.read_buf(&mut piece).await.unwrap_or(0);
+        let length = self.reader.read_buf(&mut chunk).await.unwrap_or(0);
         self.is_open = length > 0;
-        piece.truncate(self.room);
-        let is_complete = piece.len() == length;
-        self.room -= piece.len();
+        chunk.truncate(self.remaining_bytes);
+        let is_complete = chunk.len() == length;
+        self.remaining_bytes -= chunk.len();
         if let Ok(permit) = permit
-            && !piece.is_empty()
+            && !chunk.is_empty()
         {
-            permit.send(piece);
+            permit.send(chunk);
         }
         if is_complete {
             Ok(())
@@ -400,9 +400,9 @@ impl PipedOutput<'_> {
     async fn pass_on_rest(&mut self) -> Result<(), LimitExceeded> {
         let mut left = rustix::io::ioctl_fionread(&self.reader).unwrap_or(0) as usize;
         while self.is_open && left > 0 {
-            let before = self.room;
+            let before = self.remaining_bytes;
             self.pass_on().await?;
-            left = left.saturating_sub(before - self.room);
+            left = left.saturating_sub(before - self.remaining_bytes);
         }
         Ok(())
     }
@@ -410,8 +410,8 @@ impl PipedOutput<'_> {
 
 /// Reads what processes print that have left the group. A closed pipe would end them with SIGPIPE.
 async fn discard(mut reader: pipe::Receiver) {
-    let mut piece = vec![0; PIECE_BYTES];
-    while reader.read(&mut piece).await.is_ok_and(|length| length > 0) {
+    let mut chunk = vec![0; CHUNK_BYTES];
+    while reader.read(&mut chunk).await.is_ok_and(|length| length > 0) {
         // A program that prints without end must not keep this process busy.
         sleep(REAP_POLL).await;
     }

@@ -44,7 +44,7 @@ pub struct ServiceInstance {
     pub other_addresses: Vec<IpAddr>,
 }
 
-/// The instances on one host, with their standings.
+/// The instances on one host, with their health ranks.
 type HostInstances = Arc<[(Standing, ServiceInstance)]>;
 
 /// The service instances of the whole cluster. Cheap to clone; an update only reads the hosts that
@@ -156,10 +156,10 @@ impl ServiceInstances {
         let usable: Vec<_> = on_hosts
             .filter(|(_, instance)| instance.service == service && is_usable(instance))
             .collect();
-        let tally: Tally = usable.iter().map(|(standing, _)| *standing).collect();
+        let tally: Tally = usable.iter().map(|(health_rank, _)| *health_rank).collect();
         let mut served: Vec<_> = usable
             .into_iter()
-            .filter(|(standing, _)| tally.serves(*standing))
+            .filter(|(health_rank, _)| tally.serves(*health_rank))
             .map(|(_, instance)| instance)
             .collect();
         served.sort();
@@ -172,8 +172,8 @@ fn host_instances(view: &View, node: NodeId) -> HostInstances {
     let mut instances = Vec::new();
     if let Some(silent) = SilentHost::of(view.into(), node) {
         let kept = silent.kept(view).into_iter();
-        instances.extend(kept.filter_map(|(standing, instance)| {
-            Some((standing, with_address(&silent.last_heard, instance)?))
+        instances.extend(kept.filter_map(|(health_rank, instance)| {
+            Some((health_rank, with_address(&silent.last_heard, instance)?))
         }));
     }
     if let Some(host) = CatalogHost::of(view, node) {

@@ -471,17 +471,12 @@ impl Table {
             .await
     }
 
-    /// Gives the key with this revision a lifetime. It keeps the revision.
-    async fn renew(
-        &self,
-        stored: &str,
-        revision: u64,
-        lifetime: Duration,
-    ) -> Result<Written, CliError> {
+    /// Gives the key with this revision a TTL. It keeps the revision.
+    async fn renew(&self, stored: &str, revision: u64, ttl: Duration) -> Result<Written, CliError> {
         self.client
             .write(
                 routes::renew_key(&self.name, stored)
-                    .with_ttl(lifetime)
+                    .with_ttl(ttl)
                     .post()
                     .if_revision(Some(revision)),
             )

@@ -21,7 +21,7 @@ pub(super) struct ImportedKey {
 }
 
 impl ImportedKey {
-    /// Whether the table has this value already. A lifetime may have another length.
+    /// Whether the table has this value already. A TTL may have another length.
     fn has_value_of(&self, KeyEntry { record, .. }: &KeyEntry) -> bool {
         let content = BASE64.decode(self.record.base64.as_deref().unwrap_or_default().as_bytes());
         self.record.ttl_s.is_some() == record.expires_ms.is_some()
@@ -29,7 +29,7 @@ impl ImportedKey {
     }
 }
 
-/// A key that needs only a new lifetime.
+/// A key that needs only a new TTL.
 pub(super) struct Renewal {
     key: ImportedKey,
     revision: u64,
@@ -140,8 +140,8 @@ impl Table {
         &self,
         Renewal { key, revision }: Renewal,
     ) -> Result<(), CliError> {
-        let lifetime = Duration::from_secs(key.record.ttl_s.unwrap_or_default());
-        match self.renew(&key.record.subject, revision, lifetime).await {
+        let ttl = Duration::from_secs(key.record.ttl_s.unwrap_or_default());
+        match self.renew(&key.record.subject, revision, ttl).await {
             Err(CliError::Refused(_) | CliError::Denied(_)) => self.write_batch(vec![key]).await,
             renewed => renewed.map(drop),
         }

@@ -23,7 +23,7 @@ struct Version {
     content: Vec<u8>,
     /// `None` if the key keeps its flags.
     new_flags: Option<u64>,
-    lifetime: Option<Duration>,
+    ttl: Option<Duration>,
 }
 
 impl Table {
@@ -121,7 +121,7 @@ impl Table {
             .or(Some(previous)))
     }
 
-    /// Writes a former value again with its flags and its lifetime, unless the key changes
+    /// Writes a former value again with its flags and its TTL, unless the key changes
     /// meanwhile.
     pub(super) async fn rollback(
         &self,
@@ -158,12 +158,12 @@ impl Table {
         let version = Version {
             content: content_of(former)?,
             new_flags: flags.filter(|_| flags != present_flags),
-            lifetime: former
+            ttl: former
                 .expires_ms
                 .map(|end| Duration::from_millis(end.saturating_sub(former.time_ms).max(1))),
         };
-        let lifetime = version
-            .lifetime
+        let ttl = version
+            .ttl
             .map(|time| format!(" for {}", format_duration(time)))
             .unwrap_or_default();
         let written = self
@@ -175,13 +175,13 @@ impl Table {
             .await?;
         printer.result(&written, |written| {
             format!(
-                "set {key} to its value of revision {}{lifetime}, revision {}\n",
+                "set {key} to its value of revision {}{ttl}, revision {}\n",
                 former.revision, written.revision
             )
         })
     }
 
-    /// Only a transaction sets flags, and it sets no lifetime.
+    /// Only a transaction sets flags, and it sets no TTL.
     async fn write_version(
         &self,
         stored: &str,
@@ -191,12 +191,12 @@ impl Table {
         let Version {
             content,
             new_flags,
-            lifetime,
+            ttl,
         } = version;
         if new_flags.is_none() {
             return self
                 .write(
-                    self.path(stored).with_ttl(lifetime).put(),
+                    self.path(stored).with_ttl(ttl).put(),
                     content,
                     Some(expected),
                 )
@@ -213,9 +213,9 @@ impl Table {
             session: None,
         };
         let revision = self.transact(vec![step]).await?.revision;
-        match lifetime {
-            Some(lifetime) => self
-                .renew(stored, revision, lifetime)
+        match ttl {
+            Some(ttl) => self
+                .renew(stored, revision, ttl)
                 .await
                 .map_err(|error| error.after("the key has its value, but no lifetime")),
             None => Ok(Written { revision, count: 1 }),

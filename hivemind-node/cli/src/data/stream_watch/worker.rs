@@ -33,9 +33,9 @@ struct Worker<'a> {
     waiting: VecDeque<DeliveredRecord>,
     running: JoinSet<(DeliveredRecord, io::Result<ExitStatus>)>,
     /// The subjects of `running`.
-    busy: BTreeSet<String>,
+    busy_subjects: BTreeSet<String>,
     /// The number of commands that may still start.
-    left: u64,
+    remaining: u64,
     has_succeeded: bool,
     has_failed: bool,
     /// Set when no further command starts.
@@ -58,8 +58,8 @@ pub(super) async fn run(
         printer,
         waiting: VecDeque::new(),
         running: JoinSet::new(),
-        busy: BTreeSet::new(),
-        left: args.count.unwrap_or(u64::MAX),
+        busy_subjects: BTreeSet::new(),
+        remaining: args.count.unwrap_or(u64::MAX),
         has_succeeded: false,
         has_failed: false,
         end: None,
@@ -72,14 +72,14 @@ pub(super) async fn run(
         if !worker.waiting.is_empty() && !std::mem::replace(&mut has_explained, true) {
             printer.note("records with the same subject run one after the other; --parallel needs different subjects");
         }
-        if worker.running.is_empty() && (worker.end.is_some() || worker.left == 0) {
+        if worker.running.is_empty() && (worker.end.is_some() || worker.remaining == 0) {
             return worker.end.unwrap_or(if worker.has_failed {
                 Err(CliError::AlreadyReported)
             } else {
                 Ok(())
             });
         }
-        match worker.free_places() {
+        match worker.free_slots() {
             _ if worker.end.is_some() => fetch = None,
             free @ 1.. if fetch.is_none() => fetch = Some(Box::pin(reader.fetch(free))),
             _ => {}
@@ -106,19 +106,19 @@ pub(super) async fn run(
 }
 
 impl Worker<'_> {
-    fn free_places(&self) -> u16 {
-        let places = usize::from(self.args.parallel)
+    fn free_slots(&self) -> u16 {
+        let slots = usize::from(self.args.parallel)
             .saturating_sub(self.running.len())
-            .min(self.left.try_into().unwrap_or(usize::MAX));
-        u16::try_from(places.saturating_sub(self.waiting.len())).unwrap_or(u16::MAX)
+            .min(self.remaining.try_into().unwrap_or(usize::MAX));
+        u16::try_from(slots.saturating_sub(self.waiting.len())).unwrap_or(u16::MAX)
     }
 
     fn start_waiting(&mut self) {
         for delivered in std::mem::take(&mut self.waiting) {
-            if self.end.is_some() || self.left == 0 {
+            if self.end.is_some() || self.remaining == 0 {
                 self.reader
                     .settle(delivered.record.revision, Some(Settlement::Returned));
-            } else if self.busy.contains(&delivered.record.subject) {
+            } else if self.busy_subjects.contains(&delivered.record.subject) {
                 self.waiting.push_back(delivered);
             } else if let Err(error) = self.start(delivered) {
                 self.end = Some(Err(error));
@@ -141,8 +141,8 @@ impl Worker<'_> {
             .spawn()
             .map_err(|error| CliError::Refused(format!("cannot start the command: {error}")))?;
         let mut input = child.stdin.take().expect("the input is a pipe");
-        self.busy.insert(record.subject.clone());
-        self.left -= 1;
+        self.busy_subjects.insert(record.subject.clone());
+        self.remaining -= 1;
         // Not supervised: it ends with the command, which need not read its input.
         self.running.spawn(async move {
             let write = async move { input.write_all(&content).await };
@@ -159,7 +159,7 @@ impl Worker<'_> {
         DeliveredRecord { record, attempt }: &DeliveredRecord,
         status: io::Result<ExitStatus>,
     ) {
-        self.busy.remove(&record.subject);
+        self.busy_subjects.remove(&record.subject);
         if status.as_ref().is_ok_and(ExitStatus::success) {
             self.has_succeeded = true;
             return self.reader.settle(record.revision, Some(Settlement::Done));

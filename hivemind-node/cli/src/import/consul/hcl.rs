@@ -39,7 +39,7 @@ pub(super) fn parse(text: &str) -> Result<Map<String, Value>, String> {
 
 /// What can come next.
 #[derive(Clone, Copy, PartialEq, Eq)]
-enum Place {
+enum ParserState {
     /// A key, or the end of an object.
     Key,
     /// A further label of a block, `=` or `{`.
@@ -55,7 +55,7 @@ struct Rewriter {
     /// For each token: its offset in `text`, and its line in the source.
     lines: Vec<(usize, usize)>,
     /// One entry for each open object and list.
-    places: Vec<Place>,
+    states: Vec<ParserState>,
 }
 
 impl Rewriter {
@@ -63,12 +63,12 @@ impl Rewriter {
         let mut rewriter = Rewriter {
             text: OBJECT_START.to_owned(),
             lines: Vec::new(),
-            places: vec![Place::Key],
+            states: vec![ParserState::Key],
         };
         let mut rest = source.trim_end();
         if rest.trim_start().starts_with('{') {
             rewriter.text.clear();
-            rewriter.places = vec![Place::Value];
+            rewriter.states = vec![ParserState::Value];
         }
         let is_json = rewriter.text.is_empty();
         let mut line = 1;
@@ -82,7 +82,7 @@ impl Rewriter {
             line += token.matches('\n').count();
             rest = after;
         }
-        if rewriter.places != [Place::Key] {
+        if rewriter.states != [ParserState::Key] {
             return Err(format!(
                 "line {line}: the text ends before a value, `}}` or `]`"
             ));
@@ -96,39 +96,41 @@ impl Rewriter {
     }
 
     fn push(&mut self, token: &str) -> Result<(), &'static str> {
-        let is_nested = self.places.len() > 1;
-        let place = self.places.last_mut().expect("the outermost place stays");
+        let is_nested = self.states.len() > 1;
+        let state = self.states.last_mut().expect("the outermost place stays");
         let is_scalar = !matches!(token, "{" | "}" | "[" | "]" | "=" | ":" | ",");
-        match (*place, token) {
-            (Place::Key | Place::Item, ",") => {}
-            (Place::Key, "}") | (Place::Item, "]") if is_nested => {
-                self.places.pop();
+        match (*state, token) {
+            (ParserState::Key | ParserState::Item, ",") => {}
+            (ParserState::Key, "}") | (ParserState::Item, "]") if is_nested => {
+                self.states.pop();
                 self.text += "],";
             }
-            (Place::Key, _) if is_scalar => {
-                *place = Place::AfterKey { labels: 0 };
+            (ParserState::Key, _) if is_scalar => {
+                *state = ParserState::AfterKey { labels: 0 };
                 self.text += &format!("[{}", quoted(token));
             }
-            (Place::AfterKey { labels }, _) if is_scalar && labels < MAX_LABELS => {
-                *place = Place::AfterKey { labels: labels + 1 };
+            (ParserState::AfterKey { labels }, _) if is_scalar && labels < MAX_LABELS => {
+                *state = ParserState::AfterKey { labels: labels + 1 };
                 self.text += &format!(",{}", quoted(token));
             }
-            (Place::AfterKey { .. }, "=" | ":" | "{") => {
-                *place = Place::Value;
+            (ParserState::AfterKey { .. }, "=" | ":" | "{") => {
+                *state = ParserState::Value;
                 self.text += "],";
                 if token == "{" {
                     return self.push(token);
                 }
             }
-            (Place::Value | Place::Item, _) if is_scalar || matches!(token, "{" | "[") => {
-                if *place == Place::Value {
-                    *place = Place::Key;
+            (ParserState::Value | ParserState::Item, _)
+                if is_scalar || matches!(token, "{" | "[") =>
+            {
+                if *state == ParserState::Value {
+                    *state = ParserState::Key;
                 }
                 self.push_value(token)?;
             }
-            (Place::Key, _) => return Err("expected the name of a setting"),
-            (Place::AfterKey { .. }, _) => return Err("expected `=` or `{` after a name"),
-            (Place::Value | Place::Item, _) => return Err("expected a value"),
+            (ParserState::Key, _) => return Err("expected the name of a setting"),
+            (ParserState::AfterKey { .. }, _) => return Err("expected `=` or `{` after a name"),
+            (ParserState::Value | ParserState::Item, _) => return Err("expected a value"),
         }
         Ok(())
     }
@@ -136,10 +138,10 @@ impl Rewriter {
     fn push_value(&mut self, token: &str) -> Result<(), &'static str> {
         let value = match token {
             "{" | "[" => {
-                self.places.push(if token == "{" {
-                    Place::Key
+                self.states.push(if token == "{" {
+                    ParserState::Key
                 } else {
-                    Place::Item
+                    ParserState::Item
                 });
                 self.text += if token == "{" { OBJECT_START } else { token };
                 return Ok(());

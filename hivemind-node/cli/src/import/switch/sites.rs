@@ -22,12 +22,12 @@ use crate::import::consul::connection::{ConnectionArgs, Consul};
 use crate::terminal::printer::Printer;
 use hivemind_core::duration_text::parse as parse_duration;
 
-/// The time between two questions to a host. It accepts only one new connection per second from
+/// The time between two requests to a host. It accepts only one new connection per second from
 /// another one.
 pub(super) const ROUND: Duration = Duration::from_millis(1_500);
 const HOSTS: &str = "/api/v1/consul-hosts";
 /// The number of hosts that are asked at once.
-const PARALLEL_QUESTIONS: usize = 32;
+const PARALLEL_REQUESTS: usize = 32;
 /// The number of names that a message lists.
 const MAX_NAMES: usize = 8;
 
@@ -76,7 +76,7 @@ pub(super) async fn list(
 
 /// Each host first reads the decision, and follows it.
 pub(super) async fn ask(client: &ApiClient, listed: Vec<ConsulHost>) -> ConsulHosts {
-    let question = |host: &ConsulHost| {
+    let request = |host: &ConsulHost| {
         let client = client.clone();
         let host = host.clone();
         async move {
@@ -88,10 +88,10 @@ pub(super) async fn ask(client: &ApiClient, listed: Vec<ConsulHost>) -> ConsulHo
         }
     };
     let mut hosts: Vec<ConsulHost> = Vec::new();
-    for some in listed.chunks(PARALLEL_QUESTIONS) {
+    for some in listed.chunks(PARALLEL_REQUESTS) {
         hosts.extend(
             some.iter()
-                .map(question)
+                .map(request)
                 .collect::<JoinSet<_>>()
                 .join_all()
                 .await,
@@ -405,7 +405,7 @@ impl<'a> Sites<'a> {
         }))
     }
 
-    /// The hosts of other sites use the keys of these sites by `?dc=`. A question makes them follow
+    /// The hosts of other sites use the keys of these sites by `?dc=`. A request makes them follow
     /// the decision at once.
     pub(super) async fn tell_other_sites(&self) {
         let serving = self

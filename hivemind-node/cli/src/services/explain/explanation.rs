@@ -5,7 +5,7 @@ use hivemind_api::text_table::table;
 use serde::Serialize;
 
 use super::published::Published;
-use crate::client_way::{Outcome, Stage, Way};
+use crate::client_way::{Outcome, PathReport, Stage};
 use crate::system_clock::format_time;
 
 /// All that the command has found out about a name.
@@ -20,9 +20,9 @@ pub(super) struct Explanation {
     pub(super) problems: Vec<MemberProblem>,
     /// Whether the asked node stores the configs of all hosts.
     pub(super) complete: bool,
-    /// What the way of a client has shown.
+    /// The results of the probes along the path of a client.
     #[serde(flatten)]
-    pub(super) way: Way,
+    pub(super) path_report: PathReport,
     /// A published name that the user may have meant.
     pub(super) similar: Option<String>,
 }
@@ -67,7 +67,7 @@ impl Explanation {
         };
         table(&["HOST", "SOURCE", "DATA", "ANSWER"], rows)
             + &self.problems.iter().map(problem).collect::<String>()
-            + &self.way.to_text()
+            + &self.path_report.to_text()
     }
 
     /// What clients get of something that a host publishes.
@@ -86,9 +86,9 @@ impl Explanation {
         } else {
             Stage::Dns
         };
-        let is_resolved =
-            stage == Stage::Dns && self.way.outcome_of(Stage::Resolver) == Some(Outcome::Ok);
-        match (self.way.outcome_of(stage), published.doubt) {
+        let is_resolved = stage == Stage::Dns
+            && self.path_report.outcome_of(Stage::Resolver) == Some(Outcome::Ok);
+        match (self.path_report.outcome_of(stage), published.doubt) {
             (Some(Outcome::Fail), _) => format!("published, but the step {} fails", stage.name()),
             (Some(Outcome::NotTried), _) if !is_resolved => {
                 format!("published, but the step {} was not tried", stage.name())

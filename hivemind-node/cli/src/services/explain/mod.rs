@@ -24,7 +24,7 @@ use self::published::{
     prefer_own_records, prefer_running_hosts,
 };
 use super::similar_name::similar_name;
-use crate::client_way::{self, Outcome, Question, Resolver, Route, Servers, Stage, Way};
+use crate::client_way::{self, Outcome, PathReport, Question, Resolver, Route, Servers, Stage};
 use crate::connection::client::ApiClient;
 use crate::connection::pagination::{ServiceDetails, fetch_all, fetch_failed, fetch_members};
 use crate::connection::server_address::ServerArgs;
@@ -80,7 +80,7 @@ pub(crate) async fn explain(
     let shown_name = name.trim_end_matches('.');
     let problems = related_problems(client, shown_name, &published).await?;
 
-    let mut way = Way::default();
+    let mut path_report = PathReport::default();
     let mut zone = zones_in_settings(server).and_then(|zones| zones.into_iter().next());
     if !is_offline {
         let _progress = printer.progress("following the way of a client".to_owned());
@@ -89,7 +89,8 @@ pub(crate) async fn explain(
         if let Some(nearest) = servers.nearest_dns_server() {
             prefer_datacenter(&mut published, &instances, &name, nearest);
         }
-        way = follow_client(&name, &published, &instances, &services.services, &servers).await?;
+        path_report =
+            follow_client(&name, &published, &instances, &services.services, &servers).await?;
     }
 
     // A wildcard, a name below `near` and one in a zone of Consul are right, although they are not
@@ -97,7 +98,7 @@ pub(crate) async fn explain(
     let has_other_form = near_name.is_some()
         || is_in_zone(&name, "consul")
         || published.iter().any(|one| one.route.is_some());
-    let is_answered = way.outcome_of(Stage::Dns) == Some(Outcome::Ok);
+    let is_answered = path_report.outcome_of(Stage::Dns) == Some(Outcome::Ok);
     let exists = is_answered || !former.is_empty() || (has_other_form && !published.is_empty());
     let known = known_names(
         from_configs.names,
@@ -116,7 +117,7 @@ pub(crate) async fn explain(
         former,
         problems,
         complete: configs.complete,
-        way,
+        path_report,
         similar,
     };
     printer.data(&explanation, |explanation| explanation.to_text(&failed))?;
@@ -277,10 +278,10 @@ fn note_refused(shown_name: &str, zones: &[String], printer: &Printer) {
 /// Says why the explanation may be empty or incomplete.
 fn print_hints(explanation: &Explanation, name: &str, server: &ServerArgs, printer: &Printer) {
     let shown_name = &explanation.name;
-    let is_answered = explanation.way.outcome_of(Stage::Dns) == Some(Outcome::Ok);
+    let is_answered = explanation.path_report.outcome_of(Stage::Dns) == Some(Outcome::Ok);
     if is_in_zone(name, "consul")
         && matches!(
-            explanation.way.outcome_of(Stage::Dns),
+            explanation.path_report.outcome_of(Stage::Dns),
             None | Some(Outcome::NotTried)
         )
     {
@@ -322,7 +323,7 @@ async fn follow_client(
     named: &[&ListedInstance],
     all: &[ListedInstance],
     servers: &Servers,
-) -> Result<Way, CliError> {
+) -> Result<PathReport, CliError> {
     let route_of = |one: &Published| {
         one.route.clone().map(|(path, service)| Route {
             path,

@@ -14,7 +14,7 @@ use crate::error::CliError;
 use crate::terminal::printer::Printer;
 
 /// A shorter failure is not reported: a deployment may set its keys one after the other.
-const PATIENCE: Duration = Duration::from_secs(10);
+const GRACE_PERIOD: Duration = Duration::from_secs(10);
 /// The time between two reports, and the limit for one. The node forgets a report after 20 s.
 const INTERVAL: Duration = Duration::from_secs(5);
 
@@ -83,7 +83,7 @@ impl StuckReport {
     }
 
     async fn report_failure(&self, printer: &Printer) -> Infallible {
-        sleep(PATIENCE).await;
+        sleep(GRACE_PERIOD).await;
         let mut has_warned = false;
         loop {
             if let Some(reason) = self.send().await

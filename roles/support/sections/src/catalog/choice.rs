@@ -26,9 +26,9 @@ pub enum Standing {
 }
 
 impl Standing {
-    /// The standing of an instance on a host that is up.
+    /// The health rank of an instance on a host that is up.
     pub(super) fn of_entry(services: &HostServices, entry: &ServiceEntry) -> Option<Self> {
-        let standing = if services.awaits_check(entry) {
+        let health_rank = if services.awaits_check(entry) {
             Standing::Unconfirmed
         } else if services
             .checks_of(entry)
@@ -41,15 +41,15 @@ impl Standing {
             Standing::Healthy
         };
         if entry.drain.is_some()
-            || (!standing.passes() && entry.when_all_fail == WhenAllFail::Empty)
+            || (!health_rank.passes() && entry.when_all_fail == WhenAllFail::Empty)
         {
             return None;
         }
         // This also covers the time after the reboot, until the new config arrives.
         Some(if services.is_shutting_down {
-            standing.max(Standing::Doubtful)
+            health_rank.max(Standing::Doubtful)
         } else {
-            standing
+            health_rank
         })
     }
 
@@ -58,7 +58,7 @@ impl Standing {
         self <= Standing::Silent
     }
 
-    /// The standing of the same instance on a host with this readiness.
+    /// The health rank of the same instance on a host with this readiness.
     #[must_use]
     pub fn on_host(self, host: Readiness) -> Self {
         match host {
@@ -105,30 +105,30 @@ impl Readiness {
 
     /// The readiness of a service on a host with this readiness. `None` if clients never get it.
     pub fn of_service(self, service: &Service) -> Option<Self> {
-        let standing = Standing::of_entry(&HostServices::default(), &service.clone().into())?;
-        Some(standing.on_host(self).readiness())
+        let health_rank = Standing::of_entry(&HostServices::default(), &service.clone().into())?;
+        Some(health_rank.on_host(self).readiness())
     }
 }
 
-/// The number of instances with each standing, at one name.
+/// The number of instances with each health rank, at one name.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Tally([u32; 6]);
 
 impl Tally {
     /// Counts more instances.
-    pub fn add(&mut self, standing: Standing, count: u32) {
-        self.0[standing as usize] += count;
+    pub fn add(&mut self, health_rank: Standing, count: u32) {
+        self.0[health_rank as usize] += count;
     }
 
     /// Undoes an [`add`](Self::add).
-    pub fn remove(&mut self, standing: Standing, count: u32) {
-        self.0[standing as usize] -= count;
+    pub fn remove(&mut self, health_rank: Standing, count: u32) {
+        self.0[health_rank as usize] -= count;
     }
 
-    /// Whether clients get the instances with this standing.
-    pub fn serves(&self, standing: Standing) -> bool {
+    /// Whether clients get the instances with this health rank.
+    pub fn serves(&self, health_rank: Standing) -> bool {
         let [healthy, flapping, silent, ..] = self.0;
-        match standing {
+        match health_rank {
             Standing::Healthy => true,
             // The others take over their load only if that at most doubles their own.
             Standing::Flapping => flapping > healthy,
@@ -138,7 +138,7 @@ impl Tally {
             // A service must not disappear because its check is wrong, or because its last host is
             // not reachable from here.
             Standing::Unconfirmed | Standing::Doubtful | Standing::Down => self.0
-                [..standing as usize]
+                [..health_rank as usize]
                 .iter()
                 .all(|better| *better == 0),
         }
@@ -146,10 +146,10 @@ impl Tally {
 }
 
 impl FromIterator<Standing> for Tally {
-    fn from_iter<I: IntoIterator<Item = Standing>>(standings: I) -> Self {
+    fn from_iter<I: IntoIterator<Item = Standing>>(health_ranks: I) -> Self {
         let mut tally = Tally::default();
-        for standing in standings {
-            tally.add(standing, 1);
+        for health_rank in health_ranks {
+            tally.add(health_rank, 1);
         }
         tally
     }
@@ -163,7 +163,7 @@ mod tests {
     fn served<const N: usize>(all: [Standing; N]) -> Vec<Standing> {
         let tally = Tally::from_iter(all);
         all.into_iter()
-            .filter(|standing| tally.serves(*standing))
+            .filter(|health_rank| tally.serves(*health_rank))
             .collect()
     }
 

@@ -13,7 +13,7 @@ use super::registry_host::RegistryHost;
 /// The name of the role that serves Consul's API.
 pub const CONSUL_ROLE: &str = "consul_api";
 
-/// Stands for the datacenter of a new site. No question includes it.
+/// Stands for the datacenter of a new site. No query includes it.
 const UNKNOWN: &str = "?";
 
 /// The datacenter of a site.
@@ -158,7 +158,7 @@ impl Datacenters {
         RegistryHost::of(view, node)?.datacenter
     }
 
-    /// Whether a question about the datacenter `asked`, or else about the reader's, includes a host
+    /// Whether a query about the datacenter `asked`, or else about the reader's, includes a host
     /// of the datacenter `of_host`.
     pub fn includes(&self, asked: Option<&str>, of_host: Option<&str>) -> bool {
         of_host != Some(UNKNOWN)

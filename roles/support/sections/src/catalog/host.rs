@@ -58,7 +58,7 @@ pub struct CatalogInstance<'a> {
     pub health: Option<Health>,
     /// `None` if clients never get it.
     pub readiness: Option<Readiness>,
-    standing: Option<Standing>,
+    health_rank: Option<Standing>,
 }
 
 impl CatalogHost {
@@ -290,15 +290,15 @@ impl CatalogHost {
                 host_name,
                 health,
                 readiness: None,
-                standing: None,
+                health_rank: None,
             };
             if let Some(host) = self.readiness
                 && !instance.is_withheld()
                 && !self.placement.is_out_of_reach
             {
-                instance.standing = Standing::of_entry(&self.services, entry)
-                    .map(|standing| standing.on_host(host));
-                instance.readiness = instance.standing.map(Standing::readiness);
+                instance.health_rank = Standing::of_entry(&self.services, entry)
+                    .map(|health_rank| health_rank.on_host(host));
+                instance.readiness = instance.health_rank.map(Standing::readiness);
             }
             instance
         })
@@ -315,7 +315,7 @@ impl CatalogInstance<'_> {
 impl Standing {
     /// `None` if clients never get the instance.
     pub fn of(instance: &CatalogInstance<'_>) -> Option<Self> {
-        instance.standing
+        instance.health_rank
     }
 }
 

@@ -61,23 +61,23 @@ impl SilentHost {
         })
     }
 
-    /// The instances that are kept, each with the standing that its port gives it.
+    /// The instances that are kept, each with the health rank that its port gives it.
     pub fn kept(&self, view: &View) -> Vec<(Standing, CatalogInstance<'_>)> {
-        let Some(trials) = PortTrials::of(view) else {
+        let Some(probes) = PortTrials::of(view) else {
             return Vec::new();
         };
-        let results = trials.hosts.get(&self.last_heard.name);
+        let results = probes.hosts.get(&self.last_heard.name);
         let has_just_stopped =
             results.map_or(self.is_restarting, |results| results.has_just_stopped);
         // The instance worked a moment ago. Waiting for the first result would take it out of the
         // answers meanwhile.
-        let untried = if trials.is_starting && !has_just_stopped {
+        let untried = if probes.is_starting && !has_just_stopped {
             PortState::Unknown
         } else {
             PortState::Open
         };
         let judge = |(port, instance)| {
-            let standing = match results
+            let health_rank = match results
                 .and_then(|results| results.ports.get(&port).copied())
                 .unwrap_or(untried)
             {
@@ -88,9 +88,9 @@ impl SilentHost {
                 PortState::Unknown if self.is_restarting => Standing::Doubtful,
                 PortState::Unknown => Standing::Down,
             };
-            Some((standing, instance))
+            Some((health_rank, instance))
         };
-        self.candidates(&trials.routed_services)
+        self.candidates(&probes.routed_services)
             .filter_map(judge)
             .collect()
     }

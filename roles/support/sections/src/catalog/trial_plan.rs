@@ -1,5 +1,5 @@
-//! Finds the ports that a node must try. That depends on all hosts: any of them can have the route
-//! of a service, or have got an address.
+//! Finds the ports that a node must probe. That depends on all hosts: any of them can have the
+//! route of a service, or have got an address.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::{IpAddr, SocketAddr};
@@ -33,9 +33,9 @@ pub struct PlannedHost {
     pub restart: Option<Timestamp>,
     /// Whether the way to it leads over the link of a ship, on which each byte may cost.
     pub is_beyond_uplink: bool,
-    /// The ports to try.
+    /// The ports to probe.
     pub ports: BTreeSet<SocketAddr>,
-    /// The ports that count as closed without a trial, because another machine may answer there.
+    /// The ports that count as closed without a probe, because another machine may answer there.
     pub lost_ports: BTreeSet<SocketAddr>,
 }
 

@@ -1,4 +1,4 @@
-//! The folder through which the tool `hivemind` reaches this process. Only this user can open it,
+//! The folder through which the CLI `hivemind` reaches this process. Only this user can open it,
 //! and it is removed at the end.
 //!
 //! ```text
@@ -23,13 +23,13 @@ use tokio::process::Command;
 
 use crate::data_folder::{DataFolder, create_private_folder};
 
-pub(crate) struct ToolFolder {
+pub(crate) struct CliFolder {
     pub(crate) folder: DataFolder,
     /// What the nodes may run.
     commands: Commands,
 }
 
-impl ToolFolder {
+impl CliFolder {
     /// The error says what is wrong, and what to do.
     pub(crate) fn create() -> Result<Self, String> {
         let create =
@@ -38,7 +38,7 @@ impl ToolFolder {
                 if !is_private(&parent) {
                     return Err(io::Error::other("other users can open it"));
                 }
-                ToolFolder::fill(DataFolder::temporary_in(&parent).map_err(|error| {
+                CliFolder::fill(DataFolder::temporary_in(&parent).map_err(|error| {
                     io::Error::other(error.to_string().replace("--data-dir: ", ""))
                 })?)
             };
@@ -58,7 +58,7 @@ impl ToolFolder {
                 .parse()
                 .map_err(io::Error::other)?,
         );
-        let tool = ToolFolder { folder, commands };
+        let tool = CliFolder { folder, commands };
         SocketAddr::from_pathname(tool.socket())?;
         let mut file = OpenOptions::new()
             .write(true)
@@ -101,7 +101,7 @@ impl ToolFolder {
         self.commands.clone()
     }
 
-    /// A shell in which `hivemind` is the tool, and talks to this process.
+    /// A shell in which `hivemind` is the CLI, and talks to this process.
     pub(crate) fn shell(&self, script: &str) -> Command {
         let mut search_path = self.path("bin").into_os_string();
         search_path.push(":");
