@@ -26,7 +26,10 @@ const RESTRICTIONS: [Restriction; 4] = [
             .any(|name| line.contains(name))
         },
         // These connect to Consul, and to the socket of the root service.
-        allowed_in: &["import/consul/connection.rs", "commands/serve_commands.rs"],
+        allowed_in: &[
+            "import/consul/connection.rs",
+            "remote_exec/serve_commands.rs",
+        ],
         advice: "only `NodeClient` connects to a node",
     },
     Restriction {

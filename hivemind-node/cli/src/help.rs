@@ -7,7 +7,7 @@ use clap::error::{ContextKind, ContextValue, ErrorKind};
 use clap::{Command, CommandFactory as _, Error};
 
 use crate::args::Cli;
-use crate::guesses;
+use crate::command_tips;
 
 /// The commands of daily work. Their help fits on a screen of 24 lines and 80 columns, together
 /// with the next prompt.
@@ -97,7 +97,7 @@ pub(crate) fn explain(mut error: Error, arguments: &[OsString]) -> Error {
             .try_get_matches_from(["hivemind", "--help"])
             .expect_err("the parser returns a help as an error");
     }
-    let guessed = || guesses::tip_for_arguments(&Cli::command(), arguments).map(str::to_owned);
+    let guessed = || command_tips::tip_for_arguments(&Cli::command(), arguments).map(str::to_owned);
     if let Some(tip) = lookalike_tip(&error, arguments).or_else(guessed) {
         // A similar spelling would mislead: `hooks` for `hosts`.
         error.remove(ContextKind::SuggestedSubcommand);
@@ -243,7 +243,7 @@ mod tests {
         {
             for verb in ["list", "show", "create", "set", "delete"] {
                 let answer = answer_to(&format!("hivemind {noun} {verb} --help"));
-                let has_tip = guesses::tip_for(&[noun, verb])
+                let has_tip = command_tips::tip_for(&[noun, verb])
                     .is_some_and(|tip| answer.to_string().contains(tip));
                 assert!(
                     answer.kind() == ErrorKind::DisplayHelp || has_tip,

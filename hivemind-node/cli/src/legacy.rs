@@ -13,8 +13,8 @@ use hivemind_daemon::roles::DNS_ROLE;
 use hivemind_daemon::settings_file::Assignment;
 
 use crate::args::{Cli, CliSubcommand};
-use crate::cluster::credentials::{CreateArgs, CredentialSubcommand};
-use crate::cluster::id_prefix::short_id;
+use crate::cluster::access::credentials::{CreateArgs, CredentialSubcommand};
+use crate::cluster::access::id_prefix::short_id;
 use crate::connection::client::ApiClient;
 use crate::connection::pagination::fetch_all;
 use crate::connection::server_address::ServerArgs;

@@ -4,20 +4,20 @@
 //! nodes.
 
 mod args;
-mod client_way;
+mod client_path;
 mod cluster;
-mod commands;
+mod command_tips;
 mod connection;
 mod data;
 mod ensure;
 mod error;
-mod guesses;
 mod help;
 mod import;
 mod legacy;
 mod legacy_names;
 mod man_pages;
 mod recovery;
+mod remote_exec;
 mod services;
 mod setup;
 mod stop_signals;
@@ -32,18 +32,18 @@ use clap::CommandFactory as _;
 
 pub use self::args::Cli;
 use self::args::CliSubcommand;
+use self::cluster::access::{credentials, grants, tokens};
 use self::cluster::ca::CaSubcommand;
-use self::cluster::voters::VotersSubcommand;
-use self::cluster::{
-    ca, credentials, events, features, grants, history, leaders, members, problems, sites, status,
-    timing, tokens, voters,
-};
-use self::commands::{run, runs, serve_commands, signing_key};
+use self::cluster::monitoring::{events, history, problems, status};
+use self::cluster::raft_groups::voters::VotersSubcommand;
+use self::cluster::raft_groups::{leaders, voters};
+use self::cluster::{ca, features, members, sites, timing};
 use self::connection::client::ApiClient;
 use self::data::{consumers, hooks, kv, lock, logs, regions, registry, streams};
 use self::error::CliError;
 pub use self::help::{command_names, is_command};
 use self::recovery::{backup, recover, restore};
+use self::remote_exec::{run, runs, serve_commands, signing_key};
 use self::services::{configs, explain, own_services, watch};
 use self::setup::{check, doctor, init, install_nginx, join, settings};
 use self::terminal::printer::{self, Printer};
@@ -59,7 +59,7 @@ pub mod internal {
     //! What only other crates of the workspace need. It is not offered to programs, and can change
     //! in any release.
 
-    pub use crate::guesses::tip_for;
+    pub use crate::command_tips::tip_for;
 }
 
 /// The exit status after Ctrl-C.
@@ -89,7 +89,7 @@ pub fn main() -> ExitCode {
                 printer::write_stderr(&format!("hivemind: {message}"));
             }
             if matches!(error, CliError::Refused(_))
-                && let Some(tip) = guesses::tip_for_arguments(
+                && let Some(tip) = command_tips::tip_for_arguments(
                     &Cli::command(),
                     &Vec::from_iter(std::env::args_os()),
                 )
@@ -134,9 +134,9 @@ async fn run(cli: Cli, printer: &Printer) -> Result<(), CliError> {
         }
         CliSubcommand::Resume { name } => members::resume(&client()?, name.as_ref(), printer).await,
         CliSubcommand::Timeline(args) => {
-            cluster::timeline::timeline(&client()?, args, printer).await
+            cluster::monitoring::timeline::timeline(&client()?, args, printer).await
         }
-        CliSubcommand::Ui(args) => cluster::ui::ui(client()?, args, printer).await,
+        CliSubcommand::Ui(args) => cluster::monitoring::ui::ui(client()?, args, printer).await,
         CliSubcommand::Status => status::status(&client()?, printer).await,
         CliSubcommand::Events { follow } => events::events(&client()?, *follow, printer).await,
         CliSubcommand::Configs { host: None } => configs::list_configs(&client()?, printer).await,

@@ -6,31 +6,19 @@ pub mod check;
 mod descriptor;
 pub mod file;
 pub mod file_content;
-#[cfg(feature = "io")]
-mod flapping;
 pub mod folder_change;
 #[cfg(feature = "io")]
 mod health_checks;
 #[cfg(feature = "io")]
 mod host_checker;
 pub mod host_set;
-#[cfg(feature = "io")]
-mod http_probe;
 pub mod merged_files;
 #[cfg(feature = "io")]
 mod own_addresses;
 #[cfg(feature = "io")]
-mod probe_slots;
-#[cfg(feature = "io")]
-mod probe_task;
-#[cfg(feature = "io")]
-mod program_probe;
-#[cfg(feature = "io")]
 mod published_ports;
 #[cfg(feature = "io")]
 mod publisher;
-#[cfg(feature = "io")]
-mod redirect;
 pub mod role;
 #[cfg(feature = "io")]
 mod services;

@@ -11,11 +11,11 @@ use std::ops::Range;
 use hivemind_template::{LazyList, Template};
 
 use crate::config::ProxyConfig;
+use crate::config::servers::Server;
+use crate::config::upstreams::Service;
 use crate::render::{
     ConfigText, DEFAULT_TEMPLATE, RenderError, load_template, render, with_generation,
 };
-use crate::servers::Server;
-use crate::upstreams::Service;
 
 /// Separates the parts of a rendered text. No valid route contains it.
 const SEPARATOR: char = '\0';

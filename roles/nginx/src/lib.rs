@@ -11,9 +11,6 @@
 //! Only the last step has effects. It needs the feature `io`. `docs/reference/nginx.md` is the
 //! manual.
 
-mod backends;
-#[cfg(feature = "io")]
-mod certificates;
 mod claim;
 mod config;
 mod data;
@@ -22,34 +19,20 @@ mod descriptor;
 #[cfg(feature = "io")]
 mod handle;
 mod hash;
-#[cfg(feature = "io")]
-mod ignored_options;
 mod incremental_render;
 #[cfg(feature = "io")]
 mod install;
-#[cfg(feature = "io")]
-mod main_file;
-#[cfg(feature = "io")]
-mod old_workers;
 mod options;
-mod ownership;
 #[cfg(feature = "io")]
 mod private_nginx;
-#[cfg(feature = "io")]
-mod program;
 #[cfg(feature = "io")]
 mod proxy;
 mod render;
 mod role;
 mod route_faults;
-mod second_try;
-mod servers;
 #[cfg(feature = "io")]
 mod service;
 mod settings;
-#[cfg(feature = "io")]
-mod taken_port;
-mod upstreams;
 
 pub use config::ProxyConfig;
 pub use data::{HostRoutes, Instance, LocalInstance, NearRoutes, ProxyData};
@@ -57,12 +40,12 @@ pub use data::{HostRoutes, Instance, LocalInstance, NearRoutes, ProxyData};
 pub use descriptor::{DEFAULT_CERTIFICATES, ROLE};
 pub use incremental_render::IncrementalRenderer;
 #[cfg(feature = "io")]
+pub use install::program::ProgramError;
+#[cfg(feature = "io")]
 pub use install::{InstallError, InstallFiles, Installed, Installer};
 pub use options::{ClientSettings, Network};
 #[cfg(feature = "io")]
 pub use private_nginx::PrivateNginx;
-#[cfg(feature = "io")]
-pub use program::ProgramError;
 #[cfg(feature = "io")]
 pub use proxy::{Delays, InstalledBy, Proxy};
 pub use render::{ConfigText, DEFAULT_TEMPLATE, RenderError, load_template, render};

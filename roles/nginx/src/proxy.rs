@@ -19,9 +19,9 @@ use tokio::time::{Instant, sleep, sleep_until};
 
 use crate::data::{Instance, NearRoutes, ProxyData};
 use crate::handle::{Handle, InstalledRoutes};
+use crate::install::program::ProgramError;
 use crate::install::{InstallError, Installed, Installer};
 use crate::options::ClientSettings;
-use crate::program::ProgramError;
 use crate::render::RenderError;
 use crate::role::ProxyState;
 use crate::route_faults::{RouteFaults, of_all_proxies};

@@ -17,14 +17,14 @@ use hivemind_core::wire::site::SiteName;
 use hivemind_daemon::UnknownSite;
 use serde::Serialize;
 
-use super::credentials::{GrantChanges, describe, note_unconfirmed};
+use super::access::credentials::{GrantChanges, describe, note_unconfirmed};
+use super::access::id_prefix::short_id;
+use super::access::tokens::{ephemeral_cell, new_site_warning, unknown_role_warnings};
 use super::drain_wait::wait_for_clients;
 use super::host_versions::HostVersions;
-use super::id_prefix::short_id;
 use super::role_list::{
     EPHEMERAL, REGIONS, SITE, describe_roles, region_of, regions_in, roles_in, table_with_regions,
 };
-use super::tokens::{ephemeral_cell, new_site_warning, unknown_role_warnings};
 use crate::connection::client::ApiClient;
 use crate::connection::pagination::{fetch_all, fetch_failed};
 use crate::ensure::{EnsureArgs, Plan};

@@ -12,11 +12,11 @@ use hivemind_client::routes;
 use hivemind_core::wire::region::{RegionName, is_valid_size};
 use tokio::time::{Instant, sleep};
 
-use crate::cluster::comparison::{self, VerifyArgs, describe_comparison};
-use crate::cluster::copy_progress::describe_progress;
-use crate::cluster::group_title::title_of;
 use crate::cluster::members::member_name;
-use crate::cluster::voters::describe_groups;
+use crate::cluster::raft_groups::comparison::{self, VerifyArgs, describe_comparison};
+use crate::cluster::raft_groups::copy_progress::describe_progress;
+use crate::cluster::raft_groups::group_title::title_of;
+use crate::cluster::raft_groups::voters::describe_groups;
 use crate::connection::client::ApiClient;
 use crate::connection::features::require_feature;
 use crate::ensure::{EnsureArgs, Plan};

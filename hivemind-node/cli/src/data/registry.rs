@@ -18,9 +18,9 @@ use hivemind_core::text_file;
 use serde_json::{Map, Value};
 
 use super::kv::read_content;
+use crate::command_tips;
 use crate::connection::client::ApiClient;
 use crate::error::CliError;
-use crate::guesses;
 use crate::system_clock::wall_time;
 use crate::terminal::printer::{Printer, shortened};
 
@@ -650,7 +650,7 @@ async fn list_hosts(
 
 /// An empty list is a success, but the user may look for the services of host files.
 fn point_to_services(name: &str, printer: &Printer) {
-    if let Some(tip) = guesses::tip_for(&["srv", "list"]) {
+    if let Some(tip) = command_tips::tip_for(&["srv", "list"]) {
         printer.tip(&tip.replace("NAME", name));
     }
 }

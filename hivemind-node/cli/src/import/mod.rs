@@ -213,7 +213,8 @@ pub(crate) async fn run(
 
 /// Makes the planned writes, unless a signal interrupts them.
 async fn apply_plan(
-    import: Import<'_>, datacenters: &Datacenters,
+    import: Import<'_>,
+    datacenters: &Datacenters,
     plan: &Plan,
     printer: &Printer,
 ) -> Result<(), CliError> {

@@ -14,7 +14,7 @@ use hivemind_runtime::{JoinTokenRequest, NodeHandle};
 use serde::Serialize;
 use tokio::task::JoinSet;
 
-use crate::cluster::tokens::join_command;
+use crate::cluster::access::tokens::join_command;
 use crate::error::CliError;
 use crate::setup::init::wait_until_leader;
 use crate::terminal::printer::Printer;

@@ -12,10 +12,10 @@ use hivemind_client::ApiRequest;
 use hivemind_core::wire::region::RegionName;
 use http::Method;
 
-use super::backup_encryption::DecryptionArgs;
+use super::backup::encryption::DecryptionArgs;
 use super::region_upload::RegionUpload;
-use crate::cluster::copy_progress::follow_new_voters;
 use crate::cluster::members::member_name;
+use crate::cluster::raft_groups::copy_progress::follow_new_voters;
 use crate::connection::client::ApiClient;
 use crate::error::CliError;
 use crate::terminal::input::confirm;

@@ -11,9 +11,9 @@ use hivemind_runtime::internal::head_for_upload;
 use serde::de::IgnoredAny;
 use serde_json::json;
 
-use super::backup_encryption::DecryptionArgs;
-use super::backup_reader::{CheckedBackup, Records, read_backup, unusable};
-use super::backup_summary::report_unconfirmed;
+use super::backup::encryption::DecryptionArgs;
+use super::backup::reader::{CheckedBackup, Records, read_backup, unusable};
+use super::backup::summary::report_unconfirmed;
 use crate::connection::client::ApiClient;
 use crate::error::CliError;
 use crate::terminal::printer::Printer;

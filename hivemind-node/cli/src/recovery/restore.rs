@@ -29,8 +29,8 @@ use hivemind_storage::DataFolderSetup;
 use rustls::pki_types::CertificateDer;
 use serde::Serialize;
 
-use super::backup_encryption::DecryptionArgs;
-use super::backup_reader::{CheckedBackup, Records, read_backup, unusable};
+use super::backup::encryption::DecryptionArgs;
+use super::backup::reader::{CheckedBackup, Records, read_backup, unusable};
 use super::lost_hosts::{Rejoin, replace_hosts};
 use super::recover::SHIPS_WITHOUT_KEY;
 use super::region_copies::describe_plans;

@@ -15,9 +15,9 @@ use hivemind_records::{RegionState, StreamName};
 use serde::Serialize;
 use tokio::time::{Instant, sleep};
 
-use super::backup_encryption::DecryptionArgs;
-use super::backup_reader::{CheckedBackup, read_backup, unusable};
-use super::backup_summary::Origin;
+use super::backup::encryption::DecryptionArgs;
+use super::backup::reader::{CheckedBackup, read_backup, unusable};
+use super::backup::summary::Origin;
 use crate::connection::client::ApiClient;
 use crate::error::CliError;
 use crate::terminal::input::confirm;

@@ -5,10 +5,10 @@ pub use hivemind_types::internal::{HostTrials, PortState, PortTrials};
 
 pub use crate::catalog::choice::{Standing, Tally};
 pub use crate::catalog::datacenters::{CONSUL_ROLE, Datacenter, Datacenters};
+pub use crate::catalog::probe_plan::{PlannedHost, TrialPlan, TrialPlanner};
 pub use crate::catalog::registry_host::{keep_own_node, own_node};
 pub use crate::catalog::remote_services::{RemoteServices, used_part};
 pub use crate::catalog::silent_host::{ON_EPHEMERAL_HOST, SilentHost, is_on_loopback};
-pub use crate::catalog::trial_plan::{PlannedHost, TrialPlan, TrialPlanner};
 use crate::catalog::{HostServices, ServiceEntry};
 pub use crate::dns_handle::DnsHandle;
 pub use crate::encoding::{check_services, size_of_services};

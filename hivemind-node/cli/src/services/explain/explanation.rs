@@ -5,7 +5,7 @@ use hivemind_api::text_table::table;
 use serde::Serialize;
 
 use super::published::Published;
-use crate::client_way::{Outcome, PathReport, Stage};
+use crate::client_path::{Outcome, PathReport, Stage};
 use crate::system_clock::format_time;
 
 /// All that the command has found out about a name.

@@ -24,7 +24,7 @@ use self::published::{
     prefer_own_records, prefer_running_hosts,
 };
 use super::similar_name::similar_name;
-use crate::client_way::{self, Outcome, PathReport, Question, Resolver, Route, Servers, Stage};
+use crate::client_path::{self, Outcome, PathReport, Question, Resolver, Route, Servers, Stage};
 use crate::connection::client::ApiClient;
 use crate::connection::pagination::{ServiceDetails, fetch_all, fetch_failed, fetch_members};
 use crate::connection::server_address::ServerArgs;
@@ -367,7 +367,7 @@ async fn follow_client(
     if named.iter().any(|listed| listed.only_in_dns) {
         question.served.clear();
     }
-    Ok(client_way::follow(
+    Ok(client_path::follow(
         &question,
         &routes,
         &instances,

@@ -12,8 +12,9 @@ use tokio::task::spawn_blocking;
 use tokio::time::timeout;
 
 use super::{CheckResult, fail, ok, warn};
-use crate::client_way::{self, Resolver, Servers};
-use crate::cluster::{grants, problems};
+use crate::client_path::{self, Resolver, Servers};
+use crate::cluster::access::grants;
+use crate::cluster::monitoring::problems;
 use crate::connection::client::ApiClient;
 use crate::error::CliError;
 use crate::setup::installed_service::UNIT;
@@ -187,7 +188,7 @@ async fn check_resolver(settings: &NodeSettings) -> Result<Option<CheckResult>, 
         return Ok(None);
     }
     let servers = Servers::fetch(&ApiClient::for_socket(&settings.http.socket), None).await?;
-    let result = client_way::check_resolver(resolver, &servers).await;
+    let result = client_path::check_resolver(resolver, &servers).await;
     Ok(result.map(|(works, message)| {
         if works {
             ok("resolver", message)

@@ -15,11 +15,11 @@ mod host;
 mod host_services;
 pub mod names;
 mod placement;
+pub(crate) mod probe_plan;
 pub(crate) mod registry_host;
 pub(crate) mod remote_services;
 mod selector;
 pub(crate) mod silent_host;
-pub(crate) mod trial_plan;
 
 pub use change::{
     Change, ChangeRequest, ChangeResponse, Requester, RolloutStage, ServiceRequestError, Target,

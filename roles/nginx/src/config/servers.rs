@@ -6,11 +6,11 @@ use hivemind_sections::internal::is_server_name_of;
 use hivemind_types::ids::NodeName;
 use serde::Serialize;
 
+use super::ownership::how_to_free;
+use super::upstreams::{Target, Upstreams};
 use crate::claim::Claim;
-use crate::ownership::how_to_free;
 use crate::route_faults::Findings;
 use crate::settings::{Certificate, Exclusions, RefusedRoutes};
-use crate::upstreams::{Target, Upstreams};
 
 #[derive(Clone, Debug, Default, PartialEq, Serialize)]
 pub(crate) struct Server {

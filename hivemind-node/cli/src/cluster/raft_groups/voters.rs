@@ -11,10 +11,10 @@ use hivemind_core::ids::NodeName;
 use hivemind_core::wire::region::RegionName;
 use tokio::time::{Instant, sleep};
 
+use super::copy_progress::describe_progress;
 use super::group_title::title_of;
-use super::members::{member_name, voting_status_name};
-use super::role_list::{SITE, table_with_regions};
-use crate::cluster::copy_progress::describe_progress;
+use crate::cluster::members::{member_name, voting_status_name};
+use crate::cluster::role_list::{SITE, table_with_regions};
 use crate::connection::client::ApiClient;
 use crate::error::CliError;
 use crate::terminal::printer::Printer;

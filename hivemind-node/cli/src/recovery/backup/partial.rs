@@ -16,9 +16,9 @@ use hivemind_core::ids::Digest256;
 use hivemind_core::keys::Hasher;
 use hivemind_runtime::backup::{BackupFile, BackupFileError, BackupScanner};
 
-use super::backup_download::{Download, Source};
-use super::backup_encryption::is_encrypted;
-use super::backup_reader::{CHUNK_BYTES, scan};
+use super::download::{Download, Source};
+use super::encryption::is_encrypted;
+use super::reader::{CHUNK_BYTES, scan};
 use crate::error::CliError;
 use crate::terminal::printer::Printer;
 

@@ -20,7 +20,7 @@ use std::net::IpAddr;
 use hivemind_types::ids::NodeName;
 use serde::Serialize;
 
-use crate::backends::{Backend, Backends};
+use super::backends::{Backend, Backends};
 use crate::data::Layout;
 use crate::hash::short_hash;
 

@@ -19,8 +19,8 @@ use hivemind_records::store::{FileBacked as _, Files};
 use hivemind_records::{GLOBAL, RegionState};
 use serde::Serialize;
 
-use super::backup_encryption::DecryptionArgs;
-use super::backup_reader::{CheckedBackup, read_backup, unusable};
+use super::encryption::DecryptionArgs;
+use super::reader::{CheckedBackup, read_backup, unusable};
 use crate::error::CliError;
 use crate::terminal::printer::{Printer, counted};
 
@@ -81,17 +81,17 @@ struct StateMachineSummary {
 }
 
 /// What a backup says about its cluster.
-pub(super) struct Origin {
-    pub(super) cluster: ClusterId,
+pub(crate) struct Origin {
+    pub(crate) cluster: ClusterId,
     generation: u16,
     /// The regions of either content.
-    pub(super) names: BTreeMap<GroupId, String>,
+    pub(crate) names: BTreeMap<GroupId, String>,
     /// `None` in the backup of one region.
     state: Option<ClusterState>,
 }
 
 impl Origin {
-    pub(super) fn of(backup: &Backup, path: &Path) -> Result<Self, CliError> {
+    pub(crate) fn of(backup: &Backup, path: &Path) -> Result<Self, CliError> {
         if let Some(RegionBackup { region, .. }) = RegionBackup::only_region_of(backup) {
             let names = BTreeMap::from([(region.group, region.name.to_string())]);
             return Ok(Origin {
@@ -299,7 +299,7 @@ pub(super) fn report_regions_on_ships(
 }
 
 /// Warns if the backup of a region may be behind. Returns the warning.
-pub(super) fn report_unconfirmed(region: &SavedRegion, printer: &Printer) -> Option<String> {
+pub(crate) fn report_unconfirmed(region: &SavedRegion, printer: &Printer) -> Option<String> {
     if region.is_confirmed {
         return None;
     }

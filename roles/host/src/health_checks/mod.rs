@@ -4,6 +4,13 @@
 //! are discarded, and its checks are *awaited* until each has a new result. An awaited check is
 //! published as failing, but is not a problem.
 
+mod flapping;
+mod http_probe;
+mod probe_slots;
+mod probe_task;
+mod program_probe;
+mod redirect;
+
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
 use std::sync::Arc;
@@ -20,10 +27,10 @@ use serde::{Deserialize, Serialize};
 use tokio::sync::watch;
 use tokio::time::{Instant, sleep_until, timeout_at};
 
+use self::flapping::{FlapDetector, SavedHistory};
+use self::probe_slots::ProbeSlots;
+use self::probe_task::{ProbeTask, Results, RunningProbe, Start};
 use crate::file::ServiceDefinitions;
-use crate::flapping::{FlapDetector, SavedHistory};
-use crate::probe_slots::ProbeSlots;
-use crate::probe_task::{ProbeTask, Results, RunningProbe, Start};
 
 /// A change of health is published at once. Further changes within this time after it are published
 /// together.

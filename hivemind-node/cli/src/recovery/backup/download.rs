@@ -12,7 +12,7 @@ use hivemind_core::size_text;
 use hivemind_core::wire::region::RegionName;
 use hivemind_runtime::backup::{BackupFile, BackupFileError, BackupScanner, BackupStream};
 
-use super::offline_backup::OfflineSource;
+use super::offline::OfflineSource;
 use crate::connection::client::ApiClient;
 use crate::error::CliError;
 use crate::terminal::printer::WholeOutput;

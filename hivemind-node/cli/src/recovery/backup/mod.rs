@@ -1,5 +1,14 @@
 //! `hivemind backup`: saves the state of the cluster to a file.
 
+mod download;
+pub(crate) mod encryption;
+mod offline;
+mod offline_files;
+mod partial;
+pub(crate) mod reader;
+mod series;
+pub(crate) mod summary;
+
 use std::io::{self, IsTerminal as _};
 use std::path::{Path, PathBuf};
 
@@ -15,16 +24,16 @@ use hivemind_runtime::backup::BackupFile;
 use serde::Serialize;
 use serde::de::IgnoredAny;
 
-use super::backup_download::{Source, print_backup};
-use super::backup_encryption::EncryptionArgs;
-use super::backup_series::{path_in_series, surplus};
-use super::backup_summary::{
+use self::download::{Source, print_backup};
+use self::encryption::EncryptionArgs;
+use self::offline::{OfflineArgs, OfflineSource};
+use self::partial::PartialBackup;
+use self::series::{path_in_series, surplus};
+use self::summary::{
     VerifyArgs, missing_regions, regions, report_regions_on_ships, report_unconfirmed, verify,
     warn_of_losses,
 };
-use super::offline_backup::{OfflineArgs, OfflineSource};
-use super::partial_backup::PartialBackup;
-use crate::cluster::comparison::disputed_groups;
+use crate::cluster::raft_groups::comparison::disputed_groups;
 use crate::connection::client::ApiClient;
 use crate::connection::server_address::ServerArgs;
 use crate::error::CliError;

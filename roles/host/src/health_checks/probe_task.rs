@@ -14,9 +14,9 @@ use tokio::sync::watch;
 use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep_until, timeout};
 
-use crate::http_probe::HttpProbe;
-use crate::probe_slots::ProbeSlots;
-use crate::program_probe;
+use super::http_probe::HttpProbe;
+use super::probe_slots::ProbeSlots;
+use super::program_probe;
 
 const MIN_INTERVAL: Duration = Duration::from_secs(1);
 /// The delays between probes while a resumed instance warms up. Each is used for [`WARM_UP_PROBES`]

@@ -14,25 +14,25 @@ use hivemind_core::storage::{File, FileError, FileId, Files, Job, NewFile, Sizes
 use hivemind_runtime::backup::{BackupFile, BackupFileError, BackupScanner};
 use hivemind_storage::checksummed_file::has_right_checksum;
 
-use super::backup_encryption::{Content, DAMAGED, DecryptionArgs, is_armored, is_encrypted};
+use super::encryption::{Content, DAMAGED, DecryptionArgs, is_armored, is_encrypted};
 use crate::error::CliError;
 use crate::terminal::printer::Printer;
 
 /// The size of one read.
-pub(super) const CHUNK_BYTES: usize = 256 << 10;
+pub(crate) const CHUNK_BYTES: usize = 256 << 10;
 /// A larger head is checked before it is read into memory. One flipped bit in its length could
 /// otherwise load the whole backup.
 const MAX_UNCHECKED_HEAD_BYTES: u64 = 16 << 20;
 
 /// A backup in which each byte has matched its checksum.
-pub(super) struct CheckedBackup {
-    pub(super) head: BackupFile,
-    pub(super) records: Records,
+pub(crate) struct CheckedBackup {
+    pub(crate) head: BackupFile,
+    pub(crate) records: Records,
     pub(super) is_encrypted: bool,
 }
 
 /// Reads and checks the whole backup. An encrypted one is decrypted only in memory.
-pub(super) fn read_backup(
+pub(crate) fn read_backup(
     path: &Path,
     keys: &DecryptionArgs,
     printer: &Printer,
@@ -118,7 +118,7 @@ fn open(path: &Path) -> io::Result<std::fs::File> {
     })
 }
 
-pub(super) fn unusable(path: &Path, reason: impl Display) -> CliError {
+pub(crate) fn unusable(path: &Path, reason: impl Display) -> CliError {
     CliError::Refused(format!("cannot use {}: {reason}", path.display()))
 }
 
@@ -175,10 +175,10 @@ fn check_head(file: &mut dyn Content, head: Range<u64>) -> io::Result<Result<(),
 }
 
 /// The files of records in an open backup.
-pub(super) struct Records {
+pub(crate) struct Records {
     reader: Mutex<Reader>,
     /// Each file with the offset of its content, in the order of the backup.
-    pub(super) offsets: Vec<(FileId, u64)>,
+    pub(crate) offsets: Vec<(FileId, u64)>,
     /// A pipe cannot be read again.
     pub(super) is_pipe: bool,
     is_armored: bool,
@@ -193,7 +193,7 @@ struct Reader {
 }
 
 impl Records {
-    pub(super) fn read_at(&self, buffer: &mut [u8], offset: u64) -> io::Result<()> {
+    pub(crate) fn read_at(&self, buffer: &mut [u8], offset: u64) -> io::Result<()> {
         let mut reader = self.reader.lock().expect("no read panics");
         match reader
             .position
@@ -211,7 +211,7 @@ impl Records {
     }
 
     /// The files for a region. They can only be read.
-    pub(super) fn into_files(self) -> Arc<dyn Files> {
+    pub(crate) fn into_files(self) -> Arc<dyn Files> {
         let backup = Arc::new(self);
         let files = backup.offsets.iter().map(|&(id, start)| {
             (

@@ -23,7 +23,7 @@ use hivemind_daemon::settings_file::format_duration;
 use hivemind_sections::spelling::closest_match;
 
 use super::id_prefix::{Purpose, find_by_prefix, short_id};
-use super::role_list::{
+use crate::cluster::role_list::{
     EPHEMERAL, REGIONS, SITE, region_of, regions_in, roles_in, table_with_regions,
 };
 use crate::connection::client::ApiClient;
@@ -296,7 +296,7 @@ pub(crate) async fn unknown_role_warnings(
 }
 
 /// A warning if no member is in a site. It may be a typing error, or a new site.
-pub(super) async fn new_site_warning(
+pub(crate) async fn new_site_warning(
     client: &ApiClient,
     site: Option<&SiteName>,
     advice: &str,
@@ -321,7 +321,7 @@ pub(super) async fn new_site_warning(
 }
 
 /// The cell in the column [`EPHEMERAL`]. It is empty for a lasting token or host.
-pub(super) fn ephemeral_cell<T>(detail: &MaybeEphemeral<T>) -> String {
+pub(crate) fn ephemeral_cell<T>(detail: &MaybeEphemeral<T>) -> String {
     detail
         .forget_after_s
         .map(|seconds| {

@@ -12,8 +12,8 @@ use hivemind_core::ids::ClusterId;
 use hivemind_core::time::Timestamp;
 use hivemind_storage::checksummed_file::{FileKind, stated_size};
 
-use super::backup_encryption::is_encrypted;
-use super::partial_backup::beginning_of;
+use super::encryption::is_encrypted;
+use super::partial::beginning_of;
 
 /// The time in a name, in UTC and with milliseconds. `0` stands for any digit.
 const TIME_PATTERN: &[u8] = b"00000000T000000000Z";

@@ -4,6 +4,13 @@
 //! If nginx refuses the configuration, the routes that cause it are left out, and everything else
 //! goes live.
 
+mod certificates;
+mod ignored_options;
+mod main_file;
+mod old_workers;
+pub(crate) mod program;
+mod taken_port;
+
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs::{self, OpenOptions};
 use std::io::{self, Write as _};
@@ -16,18 +23,17 @@ use hivemind_template::Template;
 use serde::{Deserialize, Serialize};
 use thiserror::Error;
 
-use crate::certificates::Certificates;
+use self::certificates::Certificates;
+use self::main_file::MainFile;
+use self::program::{Program, ProgramError};
+use self::taken_port::TakenPort;
 use crate::config::ProxyConfig;
 use crate::data::{HostRoutes, NearRoutes, ProxyData};
 use crate::incremental_render::IncrementalRenderer;
-use crate::main_file::MainFile;
 use crate::options::{ClientSettings, TemplateOptions};
-use crate::program::{self, Program, ProgramError};
 use crate::render::{ConfigText, RenderError, load_template, render};
 use crate::route_faults::RouteFaults;
 use crate::settings::{ConfigSettings, Exclusions, RefusedRoutes};
-use crate::taken_port::TakenPort;
-use crate::{ignored_options, old_workers};
 
 /// How long nginx may take to start a worker with the new configuration.
 const RELOAD_TIMEOUT: Duration = Duration::from_secs(10);

@@ -12,8 +12,8 @@ use hivemind_sections::catalog::{Redirects, UrlProbe};
 use hivemind_sections::{HealthStatus, Url};
 use tokio::net::TcpStream;
 
+use super::redirect;
 use crate::file::check_url::{CheckUrl, Scheme};
-use crate::redirect;
 
 /// The maximum number of requests of a check that follows redirects, as in Consul.
 const MAX_REQUESTS: usize = 10;

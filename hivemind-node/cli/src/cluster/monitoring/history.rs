@@ -6,9 +6,9 @@ use hivemind_api::model::{
 };
 use hivemind_core::ids::NodeId;
 
-use super::credentials::describe;
-use super::members::member_name;
-use super::role_list::{describe_roles, regions_in, roles_in};
+use crate::cluster::access::credentials::describe;
+use crate::cluster::members::member_name;
+use crate::cluster::role_list::{describe_roles, regions_in, roles_in};
 use crate::connection::client::ApiClient;
 use crate::error::CliError;
 use crate::system_clock::format_time;

@@ -6,9 +6,9 @@ use std::collections::{BTreeMap, HashMap, HashSet};
 use hivemind_sections::RouteOptions;
 use serde::Serialize;
 
-use crate::backends::{Backend, Backends};
+use super::backends::{Backend, Backends};
+use super::second_try::{self, Group};
 use crate::data::{Instance, Layout, NearRoutes, ProxyData};
-use crate::second_try::{self, Group};
 use crate::settings::ConfigSettings;
 
 /// How many instances get a request at most. With more, a request that makes an instance crash

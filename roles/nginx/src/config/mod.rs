@@ -3,19 +3,25 @@
 //!
 //! Equal input gives an equal configuration.
 
+mod backends;
+mod ownership;
+mod second_try;
+pub(crate) mod servers;
+pub(crate) mod upstreams;
+
 use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
 
 use hivemind_template::LazyList;
 use serde::Serialize;
 
+use self::ownership::winning_claims;
+use self::servers::{Server, servers};
+use self::upstreams::{Service, Upstreams};
 use crate::data::{LocalInstance, NearRoutes, ProxyData};
 use crate::options::{Build, ClientSettings, TemplateOptions};
-use crate::ownership::winning_claims;
 use crate::route_faults::Findings;
-use crate::servers::{Server, servers};
 use crate::settings::{ConfigSettings, Exclusions};
-use crate::upstreams::{Service, Upstreams};
 
 /// The data of the template. `docs/reference/nginx.md` documents its fields.
 #[derive(Clone, Debug, PartialEq, Serialize)]

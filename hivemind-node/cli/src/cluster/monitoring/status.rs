@@ -3,9 +3,9 @@
 use hivemind_api::model::{Certificate, Role, Status, StatusReport, VotingStatus};
 use serde::Serialize;
 
-use super::members::{member_name, voting_status_name};
 use super::problems;
-use super::role_list::region_of;
+use crate::cluster::members::{member_name, voting_status_name};
+use crate::cluster::role_list::region_of;
 use crate::connection::client::ApiClient;
 use crate::error::CliError;
 use crate::terminal::printer::Printer;
