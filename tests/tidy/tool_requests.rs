@@ -26,7 +26,10 @@ const RESTRICTIONS: [Restriction; 4] = [
             .any(|name| line.contains(name))
         },
         // These connect to Consul, and to the socket of the root service.
-        allowed_in: &["import/consul/connection.rs", "commands/serve_commands.rs"],
+        allowed_in: &[
+            "import/consul/connection.rs",
+            "remote_exec/serve_commands.rs",
+        ],
         advice: "only `NodeClient` connects to a node",
     },
     Restriction {
@@ -43,7 +46,7 @@ const RESTRICTIONS: [Restriction; 4] = [
         is_restricted: searches_message,
         // `hivemind explain` searches the texts of the cluster's problems, which have no fields for
         // their subjects.
-        allowed_in: &["services/explain.rs"],
+        allowed_in: &["services/explain/mod.rs"],
         advice: "decide by the variant or problem type of an error, not by its text",
     },
 ];

@@ -17,14 +17,14 @@ use hivemind_core::wire::site::SiteName;
 use hivemind_daemon::UnknownSite;
 use serde::Serialize;
 
-use super::credentials::{GrantChanges, describe, note_unconfirmed};
+use super::access::credentials::{GrantChanges, describe, note_unconfirmed};
+use super::access::id_prefix::short_id;
+use super::access::tokens::{ephemeral_cell, new_site_warning, unknown_role_warnings};
 use super::drain_wait::wait_for_clients;
 use super::host_versions::HostVersions;
-use super::id_prefix::short_id;
 use super::role_list::{
     EPHEMERAL, REGIONS, SITE, describe_roles, region_of, regions_in, roles_in, table_with_regions,
 };
-use super::tokens::{ephemeral_cell, new_site_warning, unknown_role_warnings};
 use crate::connection::client::ApiClient;
 use crate::connection::pagination::{fetch_all, fetch_failed};
 use crate::ensure::{EnsureArgs, Plan};
@@ -368,62 +368,82 @@ pub(crate) async fn list(
     };
     let versions = HostVersions::fetch(client, printer).await;
     printer.data(&hosts, |hosts| {
-        let mut rows = BTreeMap::new();
-        rows.extend(hosts.absent.iter().flatten().map(|host| {
-            (
-                &host.name,
-                other_row(&host.name, "absent".to_owned(), &host.roles),
-            )
-        }));
-        for host in hosts.failed.iter().flatten() {
-            let admitted = rows.remove(&host.failure.name);
-            rows.insert(&host.failure.name, failed_row(host, admitted, printer));
+        let rows = host_rows(hosts, &versions, printer);
+        if args.all {
+            table_with_last_seen(hosts, rows, &last_seen)
+        } else {
+            table_with_regions(&HEADERS[..10], rows.into_values().collect())
         }
-        rows.extend(
-            hosts
-                .members
-                .members
-                .iter()
-                .map(|member| (&member.item.name, member_row(member, printer))),
-        );
-        for (name, row) in &mut rows {
-            row.push(versions.of(name));
-        }
-        if !args.all {
-            return table_with_regions(&HEADERS[..10], rows.into_values().collect());
-        }
-        let reachable = hosts
-            .members
-            .members
-            .iter()
-            .map(|member| &member.item)
-            .filter(|member| member.state == MemberState::Reachable);
-        let reachable: BTreeSet<&String> = reachable.map(|member| &member.name).collect();
-        let ephemeral: BTreeMap<&String, String> = hosts
-            .ephemeral
-            .iter()
-            .flatten()
-            .map(|host| (&host.item.name, ephemeral_cell(host)))
-            .collect();
-        let with_time = |(name, row): (&String, Vec<String>)| {
-            let time = match last_seen.get(name) {
-                _ if reachable.contains(name) => "now".to_owned(),
-                Some(last_seen) => format_time(Some(*last_seen)),
-                // Without join tokens, the cluster does not remember it.
-                None => "unknown".to_owned(),
-            };
-            [
-                row,
-                vec![time, ephemeral.get(name).cloned().unwrap_or_default()],
-            ]
-            .concat()
-        };
-        table_with_regions(&HEADERS, rows.into_iter().map(with_time).collect())
     })?;
     if !hosts.members.complete {
         printer.note("this node may not know all members, and no voter has answered it");
     }
     Ok(())
+}
+
+/// One row for each name. A member replaces a failed host, which replaces an absent one.
+fn host_rows<'a>(
+    hosts: &'a Hosts,
+    versions: &HostVersions,
+    printer: &Printer,
+) -> BTreeMap<&'a String, Vec<String>> {
+    let mut rows = BTreeMap::new();
+    rows.extend(hosts.absent.iter().flatten().map(|host| {
+        (
+            &host.name,
+            other_row(&host.name, "absent".to_owned(), &host.roles),
+        )
+    }));
+    for host in hosts.failed.iter().flatten() {
+        let admitted = rows.remove(&host.failure.name);
+        rows.insert(&host.failure.name, failed_row(host, admitted, printer));
+    }
+    rows.extend(
+        hosts
+            .members
+            .members
+            .iter()
+            .map(|member| (&member.item.name, member_row(member, printer))),
+    );
+    for (name, row) in &mut rows {
+        row.push(versions.of(name));
+    }
+    rows
+}
+
+/// The table of `--all`, which also says when each host was last seen, and whether it is ephemeral.
+fn table_with_last_seen(
+    hosts: &Hosts,
+    rows: BTreeMap<&String, Vec<String>>,
+    last_seen: &BTreeMap<String, u64>,
+) -> String {
+    let reachable = hosts
+        .members
+        .members
+        .iter()
+        .map(|member| &member.item)
+        .filter(|member| member.state == MemberState::Reachable);
+    let reachable: BTreeSet<&String> = reachable.map(|member| &member.name).collect();
+    let ephemeral: BTreeMap<&String, String> = hosts
+        .ephemeral
+        .iter()
+        .flatten()
+        .map(|host| (&host.item.name, ephemeral_cell(host)))
+        .collect();
+    let with_time = |(name, row): (&String, Vec<String>)| {
+        let time = match last_seen.get(name) {
+            _ if reachable.contains(name) => "now".to_owned(),
+            Some(last_seen) => format_time(Some(*last_seen)),
+            // Without join tokens, the cluster does not remember it.
+            None => "unknown".to_owned(),
+        };
+        [
+            row,
+            vec![time, ephemeral.get(name).cloned().unwrap_or_default()],
+        ]
+        .concat()
+    };
+    table_with_regions(&HEADERS, rows.into_iter().map(with_time).collect())
 }
 
 /// The names of the hosts of a site, which must have some.
@@ -595,7 +615,9 @@ async fn plan(client: &ApiClient, args: &SetArgs) -> Result<Plan, CliError> {
         warnings.extend(new_site_warning(client, args.site.as_ref(), "set the site again").await?);
         plan.post(format!("/api/v1/members/{name}/site"), &SiteBody::new(site));
     }
-    warnings.into_iter().for_each(|warning| plan.warn(warning));
+    for warning in warnings {
+        plan.warn(warning);
+    }
     Ok(plan)
 }
 
@@ -656,7 +678,9 @@ async fn set(
         format!("{name} may have {roles}, and {rest}\n")
     })?;
     note_unconfirmed(&result.unconfirmed, printer);
-    warnings.iter().for_each(|warning| printer.note(warning));
+    for warning in &warnings {
+        printer.note(warning);
+    }
     if !has_new_roles && voter.is_none() {
         return Ok(());
     }
@@ -688,7 +712,9 @@ async fn set_site(
             "unless it has that setting, set `site = \"{site}\"` on {name}, and restart its daemon"
         ));
     }
-    warning.iter().for_each(|warning| printer.note(warning));
+    if let Some(warning) = &warning {
+        printer.note(warning);
+    }
     Ok(())
 }
 

@@ -1,9 +1,26 @@
-//! What earlier imports have written. With it, an import tells a change in Consul from a change
-//! here.
+//! Records what earlier imports have written, so that an import can be repeated.
 //!
-//! Each write has three steps: the ledger announces it, it happens, and the ledger confirms it. So
-//! after an interruption at any moment, both the old and the new content are known to be those of
-//! the import.
+//! # Problem
+//!
+//! Both systems stay writable during a migration. If a key differs between them, a second import
+//! must copy it if it has changed in Consul, but must keep it if it has changed in hivemind. The
+//! two values do not say which has happened. So the ledger stores a hash of what the import last
+//! wrote, which [`Ledger::decide`] uses as the base of a three-way merge.
+//!
+//! # States of a write
+//!
+//! The ledger and the data cannot be written atomically, so each write has three steps:
+//!
+//! 1. The ledger *announces* it: it saves the hashes of both the old and the new content.
+//! 2. The import writes the data.
+//! 3. The ledger *confirms* it, and keeps only the new hash.
+//!
+//! # Why it is safe
+//!
+//! After an interruption at any step, the content matches a saved hash, unless another client has
+//! changed it. One case is ambiguous: a missing key whose creation is announced may never have been
+//! written, or may have been deleted since. [`Ledger::settle_by_history`] decides that from the
+//! history of its table.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
@@ -153,12 +170,13 @@ impl Ledger {
 
     /// The ledger of one host.
     pub(super) fn in_file(file: PathBuf, datacenter: &str) -> Result<Self, CliError> {
-        let place = file.display().to_string();
-        let content = hivemind_atomic_file::read(&file).map_err(|error| damaged(&place, error))?;
+        let location = file.display().to_string();
+        let content =
+            hivemind_atomic_file::read(&file).map_err(|error| damaged(&location, error))?;
         let notes = content
             .map(|json| serde_json::from_slice(&json))
             .transpose()
-            .map_err(|error| damaged(&place, error))?;
+            .map_err(|error| damaged(&location, error))?;
         Ok(Ledger {
             datacenter: datacenter.to_owned(),
             store: Store::File(file),
@@ -241,14 +259,14 @@ impl Ledger {
         table: &str,
         key: &str,
     ) -> Result<(), CliError> {
+        if !self.has_open_creation(name) {
+            return Ok(());
+        }
         let announced = self
             .notes
             .get(name)
             .and_then(|note| note.announced.as_ref());
-        let Some(mut after) = announced
-            .filter(|_| self.has_open_creation(name))
-            .map(|write| write.after)
-        else {
+        let Some(mut after) = announced.map(|write| write.after) else {
             return Ok(());
         };
         if !client.exists(&routes::stream(table)).await? {
@@ -412,9 +430,9 @@ pub(super) fn json(notes: &impl Serialize) -> String {
     serde_json::to_string(notes).expect("notes have only texts and numbers")
 }
 
-pub(super) fn damaged(place: &str, error: impl std::fmt::Display) -> CliError {
+pub(super) fn damaged(location: &str, error: impl std::fmt::Display) -> CliError {
     CliError::Refused(format!(
-        "cannot read {place}, which tells what earlier imports have written: {error}; nothing was changed"
+        "cannot read {location}, which tells what earlier imports have written: {error}; nothing was changed"
     ))
 }
 

@@ -19,7 +19,7 @@ use tokio::time::timeout;
 use super::fields::{Fields, decode};
 use super::objects::status_name;
 use super::reply::{Refusal, Reply};
-use super::request::{PATIENCE, Request};
+use super::request::{READY_TIMEOUT, Request};
 use crate::directory::{DRAIN_CHECK, Host, SERVICE_DRAIN_CHECK};
 
 /// Makes the changes, and waits until the catalog of this node has them. `if_missing` is the reply
@@ -59,7 +59,7 @@ async fn change(request: &Request<'_>, changes: Vec<Change>, if_missing: Reply) 
         response => response?.seq,
     };
     // The change is stored, even if it is not visible in time.
-    let _ = timeout(PATIENCE, request.wait_for_own_config(seq)).await;
+    let _ = timeout(READY_TIMEOUT, request.wait_for_own_config(seq)).await;
     Ok(Response::default())
 }
 
@@ -216,9 +216,8 @@ fn http_probe(fields: &Fields, url: String) -> Result<UrlProbe, Refusal> {
 /// What only this API returns. See [`super::objects::service`].
 pub(super) fn extra(fields: &Fields) -> Result<Map<String, Value>, Refusal> {
     let mut extra = Map::new();
-    if let Some(weights) = fields
-        .get::<Option<Fields>>("Weights")?
-        .filter(|_| fields.is_set("Weights"))
+    if let Some(weights) = fields.get::<Option<Fields>>("Weights")?
+        && fields.is_set("Weights")
     {
         let passing = Some(weights.get::<u16>("Passing")?)
             .filter(|weight| *weight > 0)
@@ -466,7 +465,7 @@ async fn set_host_drain(request: &Request<'_>, reason: Option<String>) -> Reply 
         |host: &std::sync::Arc<Host>| host.checks.contains_key(DRAIN_CHECK) == is_drained;
     drop(
         timeout(
-            PATIENCE,
+            READY_TIMEOUT,
             directory.wait_for(|directory| directory.hosts.get(&key).is_none_or(shows_it)),
         )
         .await,

@@ -12,13 +12,13 @@ use hivemind_sections::catalog::CheckKey;
 use rustix::time::{ClockId, clock_gettime};
 use serde::{Deserialize, Serialize};
 
-use super::store::{StoredReport, unix_time, write};
+use super::store::{StoredReport, log_unreadable, unix_time, write};
 use crate::health_checks::{Reports, SavedChecks};
 
 const FILE: &str = "host-last-stop.json";
 const BOOT_ID: &str = "/proc/sys/kernel/random/boot_id";
-/// After a longer stop, the results of probes are too old. A report has a lifetime of its own.
-const RESULT_LIFETIME: Duration = Duration::from_mins(1);
+/// After a longer stop, the results of probes are too old. A report has a TTL of its own.
+const RESULT_TTL: Duration = Duration::from_mins(1);
 /// How far the wall clock may drift from the uptime during a restart. A reboot moves the boot time
 /// much further.
 const BOOT_TIME_TOLERANCE: Duration = Duration::from_secs(2);
@@ -106,7 +106,11 @@ impl LastStopFile {
         };
         let bytes = match fs::read(path) {
             Err(error) if error.kind() == io::ErrorKind::NotFound => return LastStop::Unknown,
-            bytes => bytes.unwrap_or_default(),
+            Err(error) => {
+                log_unreadable(path, &error);
+                return LastStop::Crash;
+            }
+            Ok(bytes) => bytes,
         };
         let Ok(mut content) = serde_json::from_slice::<Content>(&bytes) else {
             return LastStop::Crash;
@@ -114,7 +118,7 @@ impl LastStopFile {
         if !content.is_from_boot(boot_id().as_deref(), boot_time()) {
             return LastStop::Crash;
         }
-        if unix_time().abs_diff(content.stopped_at) > RESULT_LIFETIME {
+        if unix_time().abs_diff(content.stopped_at) > RESULT_TTL {
             content.checks.results.clear();
         }
         let reports = content

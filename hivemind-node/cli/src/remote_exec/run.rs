@@ -1,0 +1,404 @@
+//! `hivemind run`: selects hosts, signs a command for them, and sends it.
+
+use std::io::{self, IsTerminal as _};
+use std::path::PathBuf;
+use std::time::Duration;
+
+use base64::Engine as _;
+use base64::engine::general_purpose::STANDARD;
+use clap::Args;
+use hivemind_api::model::{RunBody, RunRef, SelectedTargets, SelectorBody};
+use hivemind_core::duration_text::parse as parse_duration;
+use hivemind_core::ids::{ClusterId, NodeName};
+use hivemind_core::size_text;
+use hivemind_core::wire::codec;
+use hivemind_core::wire::host_selector::{HostSelector, SITE_LABEL};
+use hivemind_core::wire::run::{DEFAULT_DOMAIN, MethodName, RunSpec, SHELL_COMMAND, SignedRun};
+use hivemind_runtime::runs::input::add_input;
+
+use super::rollout::{Instances, RolloutArgs};
+use super::run_follower::{follow_run, name_list};
+use super::signing_key::SigningKeyArgs;
+use super::{command_line, run_file, run_input, signing_key};
+use crate::connection::client::ApiClient;
+use crate::connection::features::require_feature;
+use crate::error::CliError;
+use crate::system_clock::wall_time;
+use crate::terminal::input::confirm;
+use crate::terminal::printer::Printer;
+use crate::time_options::milliseconds;
+use crate::value_parsers::Share;
+
+/// The default expiry of a run whose hosts take turns, or fetch a file.
+const LONG_EXPIRY: Duration = Duration::from_hours(24);
+/// With a lower limit, the user has probably forgotten the unit.
+const MIN_USEFUL_MEMORY: u64 = 1 << 20;
+
+/// The options of `hivemind run`.
+#[derive(Clone, Debug, Args)]
+pub struct RunArgs {
+    /// Hosts by name. `*` stands for any text, and `?` for one character
+    #[arg(
+        long,
+        value_name = "NAME",
+        value_delimiter = ',',
+        help_heading = "Targets"
+    )]
+    pub on: Vec<String>,
+    /// Only hosts with one of these roles
+    #[arg(
+        long,
+        value_name = "ROLE",
+        value_delimiter = ',',
+        help_heading = "Targets"
+    )]
+    pub role: Vec<String>,
+    /// Only hosts that publish one of these services
+    #[arg(
+        long,
+        value_name = "NAME",
+        value_delimiter = ',',
+        help_heading = "Targets"
+    )]
+    pub service: Vec<String>,
+    /// Only hosts in one of these sites
+    #[arg(
+        long,
+        value_name = "NAME",
+        value_delimiter = ',',
+        help_heading = "Targets"
+    )]
+    pub site: Vec<String>,
+    /// Only hosts with all these labels
+    #[arg(
+        long,
+        value_name = "LABEL",
+        value_delimiter = ',',
+        help_heading = "Targets"
+    )]
+    pub label: Vec<String>,
+    /// Do not ask if all hosts match. Without other conditions: all hosts
+    #[arg(long, help_heading = "Targets")]
+    pub all: bool,
+    /// Print the hosts that match, and run nothing
+    #[arg(long, help_heading = "Targets")]
+    pub dry_run: bool,
+    /// At most this many hosts run the command at the same time
+    #[arg(long, value_name = "N|N%", value_parser = Share::parse, help_heading = "Run")]
+    pub at_once: Option<Share>,
+    /// Start on no further host after this many have failed
+    #[arg(long, value_name = "N|N%", value_parser = Share::parse, help_heading = "Run")]
+    pub stop_after: Option<Share>,
+    /// A host that has not started after this time never does. Default: 10m, or 1d with --at-once,
+    /// --rollout or --file
+    #[arg(long, value_name = "TIME", value_parser = parse_duration, help_heading = "Run")]
+    pub expires: Option<Duration>,
+    /// Start the command again, up to N times, if a crash of its host interrupts it
+    #[arg(long, value_name = "N", num_args = 0..=1, default_value_t = 0, default_missing_value = "1", help_heading = "Run")]
+    pub retry: u8,
+    /// Let the voters keep the last 64 KiB of each host's output, so that it can be read while the
+    /// host is away
+    #[arg(long, help_heading = "Run")]
+    pub keep_output: bool,
+    /// The service to drain for the command.
+    #[command(flatten)]
+    pub rollout: RolloutArgs,
+    /// How long to follow the run.
+    #[command(flatten)]
+    pub follow: FollowArgs,
+    /// The signing key.
+    #[command(flatten)]
+    pub key: SigningKeyArgs,
+    /// Method that handles the command. `hivemind runs hosts` lists those of each host
+    #[arg(long, value_name = "NAME", default_value = SHELL_COMMAND, value_parser = parse_method_name, help_heading = "Command")]
+    pub method: MethodName,
+    /// What the command is about. A host runs the commands of one method and domain one after the
+    /// other
+    #[arg(long, value_name = "NAME", default_value = DEFAULT_DOMAIN, value_parser = parse_method_name, help_heading = "Command")]
+    pub domain: MethodName,
+    /// Run this file of this machine, up to 63 KiB, with the interpreter in its first line or else
+    /// sh. Other members can read it
+    #[arg(
+        long,
+        value_name = "FILE",
+        conflicts_with = "method",
+        help_heading = "Command"
+    )]
+    pub script: Option<PathBuf>,
+    /// Send this file of this machine, up to 256 MiB. The command finds it at $HIVEMIND_FILE
+    #[arg(long, value_name = "PATH", help_heading = "Command")]
+    pub file: Option<PathBuf>,
+    /// User that runs the program
+    #[arg(long, value_name = "NAME", help_heading = "Command")]
+    pub user: Option<String>,
+    /// Folder in which it runs. Default: /
+    #[arg(long, value_name = "PATH", help_heading = "Command")]
+    pub folder: Option<String>,
+    /// An environment variable. Other members can read it
+    #[arg(long, value_name = "NAME=VALUE", value_parser = parse_variable, help_heading = "Command")]
+    pub env: Vec<(String, String)>,
+    /// Send the standard input, up to 32 KiB, to the program on each host. Other members can read
+    /// it
+    #[arg(long, help_heading = "Command")]
+    pub stdin: bool,
+    /// Stop the command after this time
+    #[arg(long, value_name = "TIME", default_value = "1h", value_parser = parse_duration, help_heading = "Command")]
+    pub timeout: Duration,
+    /// Stop the command if it prints more
+    #[arg(long, value_name = "SIZE", default_value = "16MiB", value_parser = size_text::parse, help_heading = "Command")]
+    pub max_output: u64,
+    /// Memory that each of its processes can allocate, such as 512M
+    #[arg(long, value_name = "SIZE", value_parser = size_text::parse, help_heading = "Command")]
+    pub max_memory: Option<u64>,
+    /// Size of each file that it writes
+    #[arg(long, value_name = "SIZE", value_parser = size_text::parse, help_heading = "Command")]
+    pub max_file_size: Option<u64>,
+    /// Number of its processes and threads. The system does not limit those of root
+    #[arg(long, value_name = "N", help_heading = "Command")]
+    pub max_processes: Option<u64>,
+    /// The program and its arguments, or the arguments of the script or method. No shell interprets
+    /// them
+    #[arg(last = true)]
+    pub command: Vec<String>,
+}
+
+/// How long the tool follows a run that it has sent.
+#[derive(Clone, Debug, Args)]
+pub struct FollowArgs {
+    /// Print the id of the run, and do not wait for it
+    #[arg(long, conflicts_with = "wait", help_heading = "Run")]
+    pub detach: bool,
+    /// Also wait for hosts that are not reachable
+    #[arg(long, help_heading = "Run")]
+    pub wait: bool,
+}
+
+pub(crate) async fn run(
+    client: ApiClient,
+    args: &RunArgs,
+    printer: &Printer,
+) -> Result<(), CliError> {
+    if args.dry_run {
+        let selected = select(&client, args, printer).await?;
+        return printer.data(&selected, |selected| {
+            selected
+                .targets
+                .iter()
+                .map(|host| format!("{host}\n"))
+                .collect()
+        });
+    }
+    let mut spec = spec_of(args);
+    if let Some(file) = &args.script {
+        spec.arguments = command_line::of_script(file, &args.command)?;
+    }
+    if let Some(bytes) = args.max_memory.filter(|bytes| *bytes < MIN_USEFUL_MEMORY) {
+        printer.note(&format!(
+            "warning: hardly any program starts with --max-memory of {}; add a unit: 512M",
+            size_text::format(bytes)
+        ));
+    }
+    let check = |spec: &RunSpec| {
+        spec.check()
+            .map_err(|error| CliError::Usage(error.to_string()))
+    };
+    check(&spec)?;
+    let key = signing_key::load(&args.key)?;
+    if args.stdin {
+        if args.method.as_str() != SHELL_COMMAND {
+            return Err(CliError::Usage(format!(
+                "only the method {SHELL_COMMAND} takes --stdin; pass the data as arguments"
+            )));
+        }
+        add_input(&mut spec, &run_input::read(printer)?);
+        check(&spec)?;
+    }
+    let upload = run_file::open(args.file.as_deref()).await?;
+    if upload.is_some() || args.keep_output {
+        let option = if upload.is_some() {
+            "--file"
+        } else {
+            "--keep-output"
+        };
+        require_feature(&client, option).await?;
+    }
+    let selected = select(&client, args, printer).await?;
+    confirm_all_hosts(&selected, args, printer)?;
+    let is_input_settled = args.stdin || run_input::confirm_unread(printer)?;
+    let (names, cluster) = verified_targets(&client, &selected, args)?;
+    spec.at_once = args
+        .at_once
+        .map_or(spec.at_once, |share| share.of(names.len()));
+    spec.stop_after = args
+        .stop_after
+        .map_or(spec.stop_after, |share| share.of(names.len()));
+    if let Some(upload) = upload {
+        spec.file = Some(run_file::send(&client, upload, printer).await?);
+    }
+    let result = send(
+        client,
+        &key.sign(spec, &names, cluster, wall_time()),
+        &names,
+        &args.follow,
+        printer,
+    )
+    .await;
+    // A slow program may have filled the pipe meanwhile.
+    if !is_input_settled {
+        run_input::warn_if_waiting(printer);
+    }
+    result
+}
+
+/// Asks for confirmation if the run reaches all hosts, and the options do not show that intent.
+fn confirm_all_hosts(
+    selected: &SelectedTargets,
+    args: &RunArgs,
+    printer: &Printer,
+) -> Result<(), CliError> {
+    let admitted = selected.admitted;
+    let is_named = !args.on.is_empty() && args.on.iter().all(|name| !name.contains(['*', '?']));
+    // A small cluster runs its service on all hosts. With its default limits, a rollout stops at
+    // the first that fails.
+    let is_careful =
+        args.rollout.rollout.is_some() && args.at_once.is_none() && args.stop_after.is_none();
+    if selected.targets.len() == admitted as usize && !is_named && !is_careful && !args.all {
+        if !io::stdin().is_terminal() {
+            return Err(CliError::Usage(format!(
+                "all {admitted} hosts of the cluster match; pass --all if you mean that"
+            )));
+        }
+        printer.note(&format!("this runs on all {admitted} hosts of the cluster"));
+        confirm(false, printer)?;
+    }
+    Ok(())
+}
+
+/// Checks the node's selection: it must not get a signature for hosts that `--on` excludes.
+fn verified_targets(
+    client: &ApiClient,
+    selected: &SelectedTargets,
+    args: &RunArgs,
+) -> Result<(Vec<NodeName>, ClusterId), CliError> {
+    let selector = HostSelector::named(&args.on);
+    let names: Option<Vec<NodeName>> = selected
+        .targets
+        .iter()
+        .map(|name| {
+            NodeName::new(name)
+                .ok()
+                .filter(|_| selector.allows_name(name))
+        })
+        .collect();
+    let cluster = u64::from_str_radix(&selected.cluster, 16)
+        .ok()
+        .map(ClusterId);
+    names.zip(cluster).ok_or_else(|| {
+        CliError::Refused(format!(
+            "{client} answered with hosts that do not match --on; do not trust this node"
+        ))
+    })
+}
+
+/// Sends a run that was signed for these hosts, and follows it.
+pub(super) async fn send(
+    client: ApiClient,
+    run: &SignedRun,
+    hosts: &[NodeName],
+    args: &FollowArgs,
+    printer: &Printer,
+) -> Result<(), CliError> {
+    let body = RunBody {
+        signed: STANDARD.encode(codec::encode(run)),
+        targets: hosts.iter().map(ToString::to_string).collect(),
+    };
+    let sent = client.post_repeatable("/api/v1/runs", &body).await;
+    if let (Err(_), Some(file)) = (&sent, &run.request.spec.file) {
+        run_file::discard(&client, file.upload()).await;
+    }
+    let run: RunRef = sent?;
+    if args.detach {
+        return printer.result(&run, |run| format!("{}\n", run.id));
+    }
+    printer.note(&format!(
+        "run {} on {}",
+        run.id,
+        name_list(body.targets.iter().map(String::as_str))
+    ));
+    follow_run(client, &run.id, args.wait, printer).await
+}
+
+async fn select(
+    client: &ApiClient,
+    args: &RunArgs,
+    printer: &Printer,
+) -> Result<SelectedTargets, CliError> {
+    let services = args
+        .service
+        .iter()
+        .chain(&args.rollout.rollout)
+        .cloned()
+        .collect();
+    let sites = args.site.iter().map(|site| format!("{SITE_LABEL}{site}"));
+    let labels = args.label.iter().cloned().chain(sites).collect();
+    let body = SelectorBody {
+        names: args.on.clone(),
+        roles: args.role.clone(),
+        services,
+        labels,
+    };
+    if body == SelectorBody::default() && !args.all {
+        return Err(CliError::Usage(
+            "select hosts with --on, --site, --role, --service or --label, or pass --all"
+                .to_owned(),
+        ));
+    }
+    let selection = client.query("/api/v1/targets/select", &body);
+    let Some(service) = &args.rollout.rollout else {
+        return selection.await;
+    };
+    require_feature(client, "a rollout").await?;
+    // The skipped instances come first, because they can be the reason why no host matches.
+    let instances = Instances::fetch(client, service, printer).await?;
+    let selected: SelectedTargets = selection.await?;
+    let at_once = args
+        .at_once
+        .map_or(1, |share| share.of(selected.targets.len()));
+    instances.check(&selected.targets, at_once, args.rollout.allow_outage)?;
+    Ok(selected)
+}
+
+fn spec_of(args: &RunArgs) -> RunSpec {
+    let mut spec = RunSpec::new(args.method.clone(), &args.command);
+    if let Some(rollout) = args.rollout.to_rollout() {
+        spec = spec.with_rollout(rollout);
+    }
+    spec.domain = args.domain.clone();
+    spec.user = args.user.clone();
+    spec.folder = args.folder.clone();
+    spec.environment = args.env.clone();
+    spec.max_output = args.max_output;
+    spec.max_memory = args.max_memory;
+    spec.max_file_size = args.max_file_size;
+    spec.max_processes = args.max_processes;
+    spec.timeout_ms = milliseconds(args.timeout);
+    spec.retries = args.retry;
+    spec.keeps_output = args.keep_output;
+    let takes_long = args.at_once.is_some() || args.file.is_some();
+    spec.expires_ms = args
+        .expires
+        .or(takes_long.then_some(LONG_EXPIRY))
+        .map_or(spec.expires_ms, milliseconds);
+    spec
+}
+
+fn parse_method_name(text: &str) -> Result<MethodName, String> {
+    MethodName::new(text)
+        .map_err(|_| "write 1 to 32 characters of a-z, 0-9, '-' and '_'".to_owned())
+}
+
+fn parse_variable(text: &str) -> Result<(String, String), String> {
+    text.split_once('=')
+        .map(|(name, value)| (name.to_owned(), value.to_owned()))
+        .ok_or_else(|| "write NAME=VALUE".to_owned())
+}

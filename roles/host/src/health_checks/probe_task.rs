@@ -1,0 +1,364 @@
+//! The task that probes a service for one check.
+
+use std::collections::BTreeMap;
+use std::hash::{BuildHasher as _, RandomState};
+use std::net::{IpAddr, SocketAddr};
+use std::sync::Arc;
+use std::time::Duration;
+
+use hivemind_sections::catalog::{CheckKey, CheckSpec, Probe};
+use hivemind_sections::limits::short_line;
+use hivemind_sections::{Health, HealthStatus, ServiceSelector, Url};
+use hivemind_supervisor::{Backoff, Supervisor};
+use tokio::sync::watch;
+use tokio::task::JoinSet;
+use tokio::time::{Instant, sleep_until, timeout};
+
+use super::http_probe::HttpProbe;
+use super::probe_slots::ProbeSlots;
+use super::program_probe;
+
+const MIN_INTERVAL: Duration = Duration::from_secs(1);
+/// The delays between probes while a resumed instance warms up. Each is used for [`WARM_UP_PROBES`]
+/// failures.
+const WARM_UP: Backoff = Backoff::new(MIN_INTERVAL, Duration::from_hours(1));
+const WARM_UP_PROBES: u32 = 10;
+
+pub(crate) type Results = BTreeMap<CheckKey, Health>;
+
+/// All that a task depends on. While it stays the same, the check keeps its result.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) struct ProbeTask {
+    check: CheckSpec,
+    /// What a program finds in its environment.
+    service: Option<ServiceSelector>,
+}
+
+/// Why a task starts.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Start {
+    New,
+    /// Its instance may have a new process. If the check was failing, it still needs all its
+    /// successes.
+    Recheck {
+        was_failing: bool,
+    },
+}
+
+/// A task that runs. It reports no result after this is dropped.
+pub(crate) struct RunningProbe {
+    pub(crate) task: ProbeTask,
+    _abort: JoinSet<()>,
+    /// An aborted task can still run for a moment on another thread. It reports only while this
+    /// exists.
+    _permit: Arc<()>,
+}
+
+impl ProbeTask {
+    pub(crate) fn new(check: &CheckSpec, service: Option<ServiceSelector>) -> Self {
+        let mut check = check.clone();
+        check.name.clear();
+        check.notes.clear();
+        check.first_status = None;
+        check.remove_after = None;
+        ProbeTask {
+            service: service.filter(|_| matches!(check.probe, Probe::Program(_))),
+            check,
+        }
+    }
+
+    /// Sends a check that was written as a path to the address that the host publishes, if there is
+    /// one.
+    pub(crate) fn at(mut self, published: Option<IpAddr>) -> Self {
+        if let Probe::Url(probe) = &mut self.check.probe
+            && probe.asks_published_address
+            && let Some(ip) = published
+        {
+            let url = Url::split(&probe.url);
+            let server = SocketAddr::new(ip, url.port().ok().flatten().unwrap_or_default());
+            probe.url = format!("http://{server}{}", url.rest());
+        }
+        self
+    }
+
+    pub(crate) fn spawn(
+        self,
+        key: CheckKey,
+        start: Start,
+        slots: Arc<ProbeSlots>,
+        supervisor: Supervisor,
+        results: watch::Sender<Results>,
+    ) -> RunningProbe {
+        let permit = Arc::new(());
+        let weak_permit = Arc::downgrade(&permit);
+        let report = move |health| {
+            results.send_modify(|results| {
+                if weak_permit.strong_count() > 0 {
+                    results.insert(key.clone(), health);
+                }
+            });
+        };
+        let mut abort = JoinSet::new();
+        abort.spawn(
+            self.clone()
+                .run_supervised(start, slots, supervisor, report),
+        );
+        RunningProbe {
+            task: self,
+            _abort: abort,
+            _permit: permit,
+        }
+    }
+
+    /// Runs until the task is ended.
+    async fn run_supervised(
+        self,
+        start: Start,
+        slots: Arc<ProbeSlots>,
+        mut supervisor: Supervisor,
+        report: impl Fn(Health),
+    ) {
+        while supervisor
+            .must_restart(
+                self.run(start, &slots, &report),
+                std::future::pending::<()>(),
+            )
+            .await
+        {
+            // The last result may be old. And while a check has none, the host publishes nothing
+            // after a start.
+            report(Health {
+                status: HealthStatus::Failing,
+                output: "the task that runs the check has failed".to_owned(),
+            });
+        }
+    }
+
+    async fn run(&self, start: Start, slots: &ProbeSlots, report: impl Fn(Health)) {
+        let check = &self.check;
+        let interval = check.interval.max(MIN_INTERVAL);
+        let mut http = HttpProbe::default();
+        let mut state = State {
+            has_failed: start == Start::Recheck { was_failing: true },
+            ..State::default()
+        };
+        let mut is_warming_up = start != Start::New;
+        // The first result is needed at once. Then the checks of many hosts that started together
+        // spread over the interval.
+        let mut next_check = Instant::now() + interval.mul_f64(random_fraction());
+        loop {
+            let no_answer = |_| {
+                Err(format!(
+                    "no answer within {} s",
+                    check.timeout.as_secs_f64()
+                ))
+            };
+            let turn = slots.acquire(&check.probe).await;
+            let result = match &check.probe {
+                Probe::Url(probe) => timeout(check.timeout, http.run(probe))
+                    .await
+                    .unwrap_or_else(no_answer),
+                Probe::Program(command) => {
+                    program_probe::run(command, self.service.as_ref(), check.timeout).await
+                }
+                _ => return,
+            };
+            drop(turn);
+            let (status, output) = result.unwrap_or_else(|error| (HealthStatus::Failing, error));
+            if let Some(health) = state.update(check, status, &output) {
+                report(health);
+            }
+            is_warming_up &= status == HealthStatus::Failing;
+            if is_warming_up {
+                // A deployment waits for the first success, and the interval can be an hour.
+                next_check = next_check.min(
+                    Instant::now() + WARM_UP.delay_after(state.failures.div_ceil(WARM_UP_PROBES)),
+                );
+            }
+            sleep_until(next_check).await;
+            next_check = Instant::now() + interval;
+        }
+    }
+}
+
+/// A random number from 0 to 1, from the seed of a hash map. It need not be unpredictable.
+fn random_fraction() -> f64 {
+    f64::from(RandomState::new().hash_one(()) as u32) / f64::from(u32::MAX)
+}
+
+/// Decides when the results of a check change the health of the service.
+#[derive(Debug, Default)]
+struct State {
+    /// `None` before the first result.
+    health: Option<Health>,
+    /// The number of failures in a row.
+    failures: u32,
+    /// The number of other results in a row.
+    successes: u32,
+    /// Whether failures have caused the status, so that only enough successes end it.
+    has_failed: bool,
+}
+
+impl State {
+    /// Returns the new health if it changed. The first result counts at once.
+    fn update(&mut self, check: &CheckSpec, status: HealthStatus, output: &str) -> Option<Health> {
+        let status = if status == HealthStatus::Failing {
+            self.after_failure(check)?
+        } else {
+            self.after_success(check, status)?
+        };
+        let health = Health {
+            status,
+            output: short_line(output),
+        };
+        (self.health.replace(health.clone()).as_ref() != Some(&health)).then_some(health)
+    }
+
+    /// `None`: the health stays as it is.
+    fn after_failure(&mut self, check: &CheckSpec) -> Option<HealthStatus> {
+        self.successes = 0;
+        self.failures = self.failures.saturating_add(1);
+        let status = if self.failures >= check.failures
+            || self
+                .health
+                .as_ref()
+                .is_none_or(|last| last.status == HealthStatus::Failing)
+        {
+            HealthStatus::Failing
+        } else if (1..=self.failures).contains(&check.failures_before_warning) {
+            HealthStatus::Warning
+        } else {
+            return None;
+        };
+        self.has_failed = true;
+        Some(status)
+    }
+
+    /// `None`: the health stays as it is.
+    fn after_success(&mut self, check: &CheckSpec, status: HealthStatus) -> Option<HealthStatus> {
+        self.failures = 0;
+        self.successes = self.successes.saturating_add(1);
+        self.has_failed &= self.successes < check.successes;
+        (!self.has_failed).then_some(status)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use hivemind_sections::limits::MAX_CHECK_OUTPUT;
+    use hivemind_supervisor::ProblemSources;
+    use hivemind_types::role::ProblemReporter;
+
+    use super::*;
+
+    #[test]
+    fn the_health_changes_after_enough_results_in_a_row() {
+        let mut check = CheckSpec::default();
+        check.failures = 3;
+        check.successes = 2;
+        let mut state = State::default();
+        let mut results = |text: &str| -> String {
+            let update = |char| {
+                let status = match char {
+                    '+' => HealthStatus::Passing,
+                    '!' => HealthStatus::Warning,
+                    _ => HealthStatus::Failing,
+                };
+                let Some(Health { status, output }) =
+                    state.update(&check, status, &"x\ny".repeat(100))
+                else {
+                    return '.';
+                };
+                assert!(
+                    output.len() == MAX_CHECK_OUTPUT && !output.contains('\n'),
+                    "{output}"
+                );
+                match status {
+                    HealthStatus::Passing => 'P',
+                    HealthStatus::Warning => 'W',
+                    HealthStatus::Failing => 'F',
+                }
+            };
+            text.chars().map(update).collect()
+        };
+        assert_eq!(results("-++-+--+---++"), "F.P.......F.P");
+        assert_eq!(results("!!+--!---!!"), "W.P..W..F.W");
+    }
+
+    #[test]
+    fn fewer_failures_can_be_a_warning_that_only_enough_successes_end() {
+        use HealthStatus::{Failing, Passing, Warning};
+        let mut check = CheckSpec::default();
+        check.failures_before_warning = 2;
+        check.failures = 3;
+        check.successes = 2;
+        let mut state = State::default();
+        let results = [
+            Passing, Failing, Failing, Passing, Passing, Failing, Failing, Failing,
+        ];
+        let changes =
+            results.map(|status| state.update(&check, status, "").map(|health| health.status));
+        assert_eq!(
+            changes,
+            [
+                Some(Passing),
+                None,
+                Some(Warning),
+                None,
+                Some(Passing),
+                None,
+                Some(Warning),
+                Some(Failing)
+            ]
+        );
+    }
+
+    #[test]
+    fn another_reason_is_a_new_result() {
+        let mut last = State::default();
+        let outputs = ["500", "500", "404"].map(|output| {
+            last.update(&CheckSpec::default(), HealthStatus::Failing, output)
+                .map(|health| health.output)
+        });
+        assert_eq!(
+            outputs,
+            [Some("500".to_owned()), None, Some("404".to_owned())]
+        );
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn a_check_whose_task_ends_is_a_problem_and_does_not_pass() {
+        let (sender, mut problems) = watch::channel(Vec::new());
+        let sources = ProblemSources::new(ProblemReporter::new(move |problems| {
+            drop(sender.send_replace(problems))
+        }));
+        let (sender, mut results) = watch::channel(Results::new());
+        // The task ends, because this check has nothing to probe.
+        let task = ProbeTask::new(&CheckSpec::default(), None);
+        let task = task.spawn(
+            CheckKey::with_id("a".to_owned(), ""),
+            Start::New,
+            ProbeSlots::new(sources.source()),
+            sources.supervisor("checks web"),
+            sender,
+        );
+        problems
+            .wait_for(|problems| {
+                problems
+                    .iter()
+                    .any(|problem| problem.contains("checks web"))
+            })
+            .await
+            .unwrap();
+        results
+            .wait_for(|results| {
+                results
+                    .values()
+                    .any(|health| health.status == HealthStatus::Failing)
+            })
+            .await
+            .unwrap();
+        drop(task);
+        problems.wait_for(Vec::is_empty).await.unwrap();
+    }
+}

@@ -1,0 +1,158 @@
+//! Computes what nginx has to do: server names, paths, and the instances that get their requests.
+//! It is the data of the template.
+//!
+//! Equal input gives an equal configuration.
+
+mod backends;
+mod ownership;
+mod second_try;
+pub(crate) mod servers;
+pub(crate) mod upstreams;
+
+use std::net::SocketAddr;
+use std::path::{Path, PathBuf};
+
+use hivemind_template::LazyList;
+use serde::Serialize;
+
+use self::ownership::winning_claims;
+use self::servers::{Server, servers};
+use self::upstreams::{Service, Upstreams};
+use crate::data::{LocalInstance, NearRoutes, ProxyData};
+use crate::options::{Build, ClientSettings, TemplateOptions};
+use crate::route_faults::Findings;
+use crate::settings::{ConfigSettings, Exclusions};
+
+/// The data of the template. `docs/reference/nginx.md` documents its fields.
+#[derive(Clone, Debug, PartialEq, Serialize)]
+pub struct ProxyConfig {
+    listen: Vec<SocketAddr>,
+    listen_tls: Vec<SocketAddr>,
+    /// The port in redirects to HTTPS: empty for 443, otherwise `:8443`.
+    tls_port: String,
+    /// The addresses of DNS servers with spaces between them.
+    resolver: Option<String>,
+    max_upload: u32,
+    idle_timeout: u64,
+    /// The folder with the files of ACME clients.
+    webroot: PathBuf,
+    /// Sorted by name.
+    pub(crate) services: LazyList<Service>,
+    /// Sorted by name.
+    pub(crate) servers: LazyList<Server>,
+    /// The length of the longest server name, in bytes. The hash tables of nginx must have space
+    /// for it.
+    longest_name: usize,
+    /// Whether the operator's own files set the size of nginx's hash table of server names.
+    has_server_names_hash: bool,
+    #[serde(flatten)]
+    pub(crate) options: TemplateOptions,
+}
+
+impl ProxyConfig {
+    /// The addresses for HTTP.
+    pub(crate) fn listen(&self) -> &[SocketAddr] {
+        &self.listen
+    }
+
+    /// All server names, sorted.
+    #[cfg(feature = "io")]
+    pub(crate) fn names(&self) -> impl ExactSizeIterator<Item = &str> {
+        self.servers.iter().map(|server| server.name.as_str())
+    }
+
+    /// Whether requests for a server name reach a service of the cluster.
+    #[cfg(feature = "io")]
+    pub(crate) fn has_name(&self, name: &str) -> bool {
+        self.servers
+            .binary_search_by(|server| server.name.as_str().cmp(name))
+            .is_ok()
+    }
+
+    /// Whether a server name has a route at exactly this path.
+    #[cfg(feature = "io")]
+    pub(crate) fn has_path(&self, name: &str, path: &str) -> bool {
+        self.servers
+            .iter()
+            .filter(|server| server.name == name)
+            .flat_map(|server| &server.locations)
+            .any(|location| location.path == path)
+    }
+
+    /// Computes the configuration. Also returns the lasting problems that the hosts have to solve.
+    /// `webroot` is the folder with the files of ACME clients such as Certbot.
+    pub fn new(
+        data: &ProxyData,
+        settings: &ConfigSettings,
+        exclusions: &Exclusions,
+        webroot: &Path,
+    ) -> (Self, Vec<String>) {
+        Self::with_near_routes(data, &NearRoutes::default(), settings, exclusions, webroot)
+    }
+
+    /// Like [`new`](Self::new), with routes that prefer the nearest site.
+    pub fn with_near_routes(
+        data: &ProxyData,
+        near: &NearRoutes,
+        settings: &ConfigSettings,
+        exclusions: &Exclusions,
+        webroot: &Path,
+    ) -> (Self, Vec<String>) {
+        let (config, findings) = Self::with_findings(data, near, settings, exclusions, webroot);
+        (config, findings.problems)
+    }
+
+    /// Like [`with_near_routes`](Self::with_near_routes), and says which routes get no requests.
+    pub(crate) fn with_findings(
+        data: &ProxyData,
+        near: &NearRoutes,
+        settings: &ConfigSettings,
+        exclusions: &Exclusions,
+        webroot: &Path,
+    ) -> (Self, Findings) {
+        let mut findings = Findings::default();
+        let claims = winning_claims(data, near, &settings.publishers, exclusions, &mut findings);
+        for LocalInstance {
+            host,
+            service,
+            address,
+        } in &data.local_instances
+        {
+            findings.problems.push(format!(
+                "the instance of `{service}` on host {host} gets no requests: at its address {address}, this proxy reaches only itself; \
+                 correct `addresses` in the host file of {host}"
+            ));
+        }
+        let mut upstreams = Upstreams::new(data, near, settings);
+        let servers = servers(&claims, exclusions, &mut upstreams, &mut findings);
+        let resolvers: Vec<String> = settings.resolvers.iter().map(ToString::to_string).collect();
+        let config = ProxyConfig {
+            listen: settings.listen.clone(),
+            listen_tls: if servers.values().any(|server| server.certificate.is_some()) {
+                settings.listen_tls.clone()
+            } else {
+                Vec::new()
+            },
+            tls_port: settings
+                .listen_tls
+                .first()
+                .map(|address| address.port())
+                .filter(|port| *port != 443)
+                .map_or_else(String::new, |port| format!(":{port}")),
+            resolver: Some(resolvers.join(" ")).filter(|resolver| !resolver.is_empty()),
+            max_upload: settings.max_upload,
+            idle_timeout: settings.idle_timeout,
+            webroot: webroot.to_owned(),
+            services: upstreams.into_services().into(),
+            longest_name: servers
+                .keys()
+                .map(|name| name.len())
+                .max()
+                .unwrap_or_default(),
+            servers: servers.into_values().collect::<Vec<_>>().into(),
+            has_server_names_hash: exclusions.server_names_hash,
+            options: TemplateOptions::new(&ClientSettings::default(), Build::default()),
+        };
+        (config, findings)
+    }
+}

@@ -1,0 +1,638 @@
+//! Installs a configuration: renders it, lets nginx test it, replaces the file, reloads nginx, and
+//! waits until a worker uses it.
+//!
+//! If nginx refuses the configuration, the routes that cause it are left out, and everything else
+//! goes live.
+
+mod certificates;
+mod ignored_options;
+mod main_file;
+mod old_workers;
+pub(crate) mod program;
+mod taken_port;
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::fs::{self, OpenOptions};
+use std::io::{self, Write as _};
+use std::os::unix::fs::OpenOptionsExt as _;
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+use std::time::Duration;
+
+use hivemind_template::Template;
+use serde::{Deserialize, Serialize};
+use thiserror::Error;
+
+use self::certificates::Certificates;
+use self::main_file::MainFile;
+use self::program::{Program, ProgramError};
+use self::taken_port::TakenPort;
+use crate::config::ProxyConfig;
+use crate::data::{HostRoutes, NearRoutes, ProxyData};
+use crate::incremental_render::IncrementalRenderer;
+use crate::options::{ClientSettings, TemplateOptions};
+use crate::render::{ConfigText, RenderError, load_template, render};
+use crate::route_faults::RouteFaults;
+use crate::settings::{ConfigSettings, Exclusions, RefusedRoutes};
+
+/// How long nginx may take to start a worker with the new configuration.
+const RELOAD_TIMEOUT: Duration = Duration::from_secs(10);
+/// nginx may be away for this time without a problem, because a restart takes less.
+const RESTART_TIME: Duration = Duration::from_secs(5);
+/// The number of server names that a problem of a certificate lists.
+const LISTED_NAMES: usize = 3;
+/// How many routes and certificates are excluded because an error message names them. After that, a
+/// binary search finds the others.
+const MAX_GUESSES: usize = 16;
+
+/// The paths of nginx and its files.
+#[derive(Clone, Debug)]
+pub struct InstallFiles {
+    /// The program nginx.
+    pub program: PathBuf,
+    /// The main configuration file, which includes `config`.
+    pub main_file: PathBuf,
+    /// The file that hivemind writes.
+    pub config: PathBuf,
+    /// The operator's folder of certificates. nginx uses copies, in the folder of `config`.
+    pub certificates: PathBuf,
+    /// The folder from which nginx serves the files of ACME clients such as Certbot.
+    pub webroot: PathBuf,
+    /// The operator's template. `None`: the built-in one.
+    pub template: Option<PathBuf>,
+}
+
+/// Why no configuration was installed. nginx keeps the last one.
+///
+/// The texts fit the daemon and the service `hivemind-nginx`. They name no setting that only one of
+/// them has.
+#[derive(Debug, Error)]
+pub enum InstallError {
+    /// nginx is missing, too old, stopped, or not accessible.
+    #[error(transparent)]
+    Program(#[from] ProgramError),
+    /// The configuration cannot be rendered.
+    #[error(transparent)]
+    Render(#[from] RenderError),
+    /// A file cannot be read or written.
+    #[error("cannot {action} {path}: {error}")]
+    File {
+        /// What failed: read or write.
+        action: &'static str,
+        /// The file.
+        path: PathBuf,
+        /// The error of the operating system.
+        error: io::Error,
+    },
+    /// The main configuration file ignores the file of hivemind.
+    #[error("{main_file} does not include {config}; add `include {config};` to its block `http`")]
+    NotIncluded {
+        /// The main configuration file.
+        main_file: PathBuf,
+        /// The file that hivemind writes.
+        config: PathBuf,
+    },
+    /// The service that installs configurations for the daemon does not respond.
+    #[error(
+        "the service hivemind-nginx does not respond; enable it: systemctl enable --now hivemind-nginx.path; without it, set `direct = true` in \
+         [roles.nginx]"
+    )]
+    NoService,
+    /// The service that installs configurations for the daemon reports an error.
+    #[error("{0}")]
+    Service(String),
+    /// nginx refuses the configuration even without any route.
+    #[error("nginx refuses its configuration, also without the routes of the cluster: {0}")]
+    Refused(String),
+}
+
+/// The result of an installation.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Installed {
+    /// Whether nginx was reloaded. If not, it already used this configuration.
+    pub is_reloaded: bool,
+    /// The number of server names in this configuration.
+    #[serde(default)]
+    pub server_names: usize,
+    /// What is left out or contradictory. Each text says what to do.
+    pub problems: Vec<String>,
+}
+
+/// Installs configurations, one at a time.
+#[derive(Debug)]
+pub struct Installer {
+    files: InstallFiles,
+    pub(crate) content: ConfigSettings,
+    clients: ClientSettings,
+    /// Known after the first successful check.
+    nginx: Option<Program>,
+    /// What nginx refuses of the routes in `hosts`.
+    refused: RefusedRoutes,
+    /// When the first certificate of the last configuration expires, in seconds since 1970.
+    pub(crate) first_expiry: Option<u64>,
+    /// The routes of the last configuration that get no requests.
+    pub(crate) faults: RouteFaults,
+    hosts: Vec<Arc<HostRoutes>>,
+    /// Belongs to the data of the current installation.
+    near: NearRoutes,
+    certificates: Certificates,
+    /// Set while the configuration has no HTTPS, because nginx cannot get its port.
+    taken_port: Option<TakenPort>,
+    /// Whether the operator's own files set the size of the hash table of server names.
+    has_server_names_hash: bool,
+    /// Used unless the operator has a template.
+    renderer: IncrementalRenderer,
+}
+
+impl Installer {
+    /// Creates an installer. It has no effects before the first installation.
+    pub fn new(files: InstallFiles, content: ConfigSettings) -> Self {
+        let certificates = Certificates::new(
+            files.certificates.clone(),
+            files.config.with_extension("certificates"),
+        );
+        Installer {
+            files,
+            content,
+            clients: ClientSettings::default(),
+            nginx: None,
+            refused: RefusedRoutes::default(),
+            first_expiry: None,
+            faults: RouteFaults::default(),
+            hosts: Vec::new(),
+            near: NearRoutes::default(),
+            certificates,
+            taken_port: None,
+            has_server_names_hash: false,
+            renderer: IncrementalRenderer::default(),
+        }
+    }
+
+    /// Uses these settings instead of the default ones.
+    #[must_use]
+    pub fn with_client_settings(self, clients: ClientSettings) -> Self {
+        Installer { clients, ..self }
+    }
+
+    /// Checks whether an installation would find nginx and its files, without changing anything.
+    /// Returns the version of nginx.
+    ///
+    /// # Errors
+    /// [`InstallError`], as an installation would.
+    pub fn check(&self) -> Result<String, InstallError> {
+        let nginx = Program::find(&self.files.program)?;
+        let main_file = MainFile::read(&self.files.main_file)
+            .map_err(|error| file_error("read", &self.files.main_file, error))?;
+        let is_included = main_file.with_candidate(&self.files.config, &self.files.config);
+        if is_included
+            .map_err(|error| file_error("read", &self.files.config, error))?
+            .is_none()
+        {
+            return Err(InstallError::NotIncluded {
+                main_file: self.files.main_file.clone(),
+                config: self.files.config.clone(),
+            });
+        }
+        load_template(self.files.template.as_deref())?;
+        program::check_running(&main_file.pid_file().unwrap_or(nginx.default_pid_file))?;
+        Ok(nginx.version)
+    }
+
+    /// Tests everything again that nginx has refused, because the reason may be gone. nginx may
+    /// have been upgraded, too.
+    pub fn retry_refused(&mut self) {
+        self.nginx = None;
+        self.refused = RefusedRoutes::default();
+        self.certificates.retry_refused();
+    }
+
+    /// Makes nginx use the configuration for `data`.
+    ///
+    /// # Errors
+    /// [`InstallError`]. nginx then keeps its last configuration.
+    pub async fn install(&mut self, data: &ProxyData) -> Result<Installed, InstallError> {
+        self.install_with_near_routes(data, &NearRoutes::default())
+            .await
+    }
+
+    /// Like [`install`](Self::install), with routes that prefer the nearest site.
+    ///
+    /// # Errors
+    /// [`InstallError`]. nginx then keeps its last configuration.
+    pub async fn install_with_near_routes(
+        &mut self,
+        data: &ProxyData,
+        near: &NearRoutes,
+    ) -> Result<Installed, InstallError> {
+        self.near.clone_from(near);
+        let last = fs::read_to_string(&self.files.config).unwrap_or_default();
+        self.taken_port = TakenPort::remembered_in(&last, &self.content.listen_tls);
+        let result = self.try_install(data).await;
+        let is_not_reloaded = matches!(
+            result,
+            Err(InstallError::Program(ProgramError::NotReloaded(_)))
+        );
+        // If HTTPS has worked before, the port belongs to nginx, and the reload has failed for
+        // another reason.
+        if is_not_reloaded
+            && self.taken_port.is_none()
+            && !last.contains("ssl_certificate")
+            && !data.certificates().is_empty()
+        {
+            self.taken_port = TakenPort::find(&self.content.listen_tls);
+            if self.taken_port.is_some() {
+                return self.try_install(data).await;
+            }
+        }
+        result
+    }
+
+    async fn try_install(&mut self, data: &ProxyData) -> Result<Installed, InstallError> {
+        let template = load_template(self.files.template.as_deref())?;
+        let main_file = MainFile::read(&self.files.main_file)
+            .map_err(|error| file_error("read", &self.files.main_file, error))?;
+        self.has_server_names_hash = main_file.sets_server_names_hash(&self.files.config);
+        if self.hosts != data.hosts {
+            self.refused = RefusedRoutes::default();
+            self.hosts.clone_from(&data.hosts);
+        }
+        let nginx = match &self.nginx {
+            Some(nginx) => nginx.clone(),
+            None => self
+                .nginx
+                .insert(Program::find(&self.files.program)?)
+                .clone(),
+        };
+        let pid_file = main_file
+            .pid_file()
+            .unwrap_or_else(|| nginx.default_pid_file.clone());
+        let workers_problem = old_workers::problem(&pid_file, main_file.workers());
+        let rendered = self.render(data, &template)?;
+        let listen = self.content.listen[0];
+        let installed = fs::read(&self.files.config).ok();
+        let is_installed =
+            |rendered: &Rendered| installed.as_deref() == Some(rendered.text.text.as_bytes());
+        // nginx may be restarting.
+        if is_installed(&rendered)
+            && program::wait_for_generation(listen, &rendered.text.generation, RESTART_TIME)
+                .await
+                .is_ok()
+        {
+            return Ok(rendered.installed(false, workers_problem));
+        }
+        let candidate = Candidate::new(&self.files, nginx, &main_file)?;
+        let rendered = match self
+            .test_rendered(rendered, data, &template, &candidate)
+            .await?
+        {
+            Ok(rendered) => rendered,
+            Err(reason) => match self
+                .exclude_refused(data, &template, &candidate, reason)
+                .await
+            {
+                Ok(()) => self.render(data, &template)?,
+                Err(error) => {
+                    // The search may have ended with routes that it had only left out for a test.
+                    self.refused = RefusedRoutes::default();
+                    return Err(error);
+                }
+            },
+        };
+        // While nginx refuses the same routes, there is nothing new.
+        if is_installed(&rendered) && program::serves(listen, &rendered.text.generation).await {
+            return Ok(rendered.installed(false, workers_problem));
+        }
+        candidate.install(&rendered.text)?;
+        let reloaded = match program::reload(&pid_file) {
+            Ok(()) => {
+                program::wait_for_generation(listen, &rendered.text.generation, RELOAD_TIMEOUT)
+                    .await
+            }
+            Err(error) => Err(error),
+        };
+        if let (Err(ProgramError::NotReloaded(_)), Some(last)) = (&reloaded, installed) {
+            // Otherwise, the next start of nginx could fail.
+            replace_file(&self.files.config, &last)?;
+        }
+        reloaded?;
+        self.certificates.remove_unused(&rendered.text.text);
+        Ok(rendered.installed(true, workers_problem))
+    }
+
+    fn render(&mut self, data: &ProxyData, template: &Template) -> Result<Rendered, InstallError> {
+        let mut problems = Vec::new();
+        let mut certificates = BTreeMap::new();
+        let mut expiries = Vec::new();
+        for (name, sites) in data.certificates() {
+            if let Some(taken) = &self.taken_port {
+                certificates.insert(name.to_owned(), Err(taken.reason()));
+                continue;
+            }
+            let found = self.certificates.find(name);
+            problems.extend(
+                found
+                    .problem
+                    .map(|problem| format!("the certificate of {}: {problem}", list(&sites))),
+            );
+            certificates.insert(name.to_owned(), found.files);
+            expiries.extend(found.expiry);
+        }
+        self.first_expiry = expiries.into_iter().min();
+        let exclusions = Exclusions {
+            refused: self.refused.clone(),
+            certificates,
+            server_names_hash: self.has_server_names_hash,
+        };
+        let (mut config, findings) = ProxyConfig::with_findings(
+            data,
+            &self.near,
+            &self.content,
+            &exclusions,
+            &self.files.webroot,
+        );
+        config.options = TemplateOptions::new(
+            &self.clients,
+            self.nginx
+                .as_ref()
+                .map(|nginx| nginx.build)
+                .unwrap_or_default(),
+        );
+        problems.extend(findings.problems);
+        self.faults = findings.faults;
+        let mut text = if self.files.template.is_some() {
+            render(&config, template)?
+        } else {
+            self.renderer.render(&config)?
+        };
+        if let Some(taken) = &self.taken_port {
+            text.text.push_str(&taken.comment());
+        }
+        let own_text = if self.files.template.is_some() {
+            Some(text.text.as_str())
+        } else {
+            None
+        };
+        problems.extend(ignored_options::problems(&config, own_text));
+        Ok(Rendered {
+            text,
+            config,
+            problems,
+        })
+    }
+
+    /// Renders the configuration, and lets nginx test it like
+    /// [`test_rendered`](Self::test_rendered).
+    async fn test(
+        &mut self,
+        data: &ProxyData,
+        template: &Template,
+        candidate: &Candidate,
+    ) -> Result<Result<Rendered, String>, InstallError> {
+        let rendered = self.render(data, template)?;
+        self.test_rendered(rendered, data, template, candidate)
+            .await
+    }
+
+    /// Lets nginx test the configuration, and leaves out the server names that other sites have.
+    /// The inner error is the reason why nginx refuses it.
+    async fn test_rendered(
+        &mut self,
+        mut rendered: Rendered,
+        data: &ProxyData,
+        template: &Template,
+        candidate: &Candidate,
+    ) -> Result<Result<Rendered, String>, InstallError> {
+        loop {
+            let conflicts = match candidate.test(&rendered.text).await? {
+                Ok(conflicts) => conflicts,
+                Err(reason) => return Ok(Err(reason)),
+            };
+            let taken: Vec<String> = conflicts
+                .into_iter()
+                .filter(|name| rendered.config.has_name(name))
+                .collect();
+            if taken.is_empty() {
+                return Ok(Ok(rendered));
+            }
+            self.refused.taken_names.extend(taken);
+            rendered = self.render(data, template)?;
+        }
+    }
+
+    /// Finds the certificates and routes that make nginx refuse the configuration.
+    async fn exclude_refused(
+        &mut self,
+        data: &ProxyData,
+        template: &Template,
+        candidate: &Candidate,
+        mut reason: String,
+    ) -> Result<(), InstallError> {
+        // Usually, the message names the certificate or the line.
+        for _ in 0..MAX_GUESSES {
+            if self
+                .certificates
+                .refuse(data.certificates().into_keys(), &reason)
+            {
+                // The next test uses the last valid copy, or leaves out the routes.
+            } else if let Some((name, path)) = self
+                .render(data, template)
+                .map(|rendered| self.named_route(&rendered, &reason))?
+            {
+                let path = path
+                    .map(|path| (name.clone(), path))
+                    .filter(|route| !self.refused.paths.contains_key(route));
+                match path {
+                    Some(route) => drop(self.refused.paths.insert(route, reason)),
+                    // nginx refuses even the status 503 at this path, or another part of the
+                    // server.
+                    None => drop(self.refused.names.insert(name, reason)),
+                }
+            } else {
+                break;
+            }
+            match self.test(data, template, candidate).await? {
+                Ok(_) => return Ok(()),
+                Err(next) => reason = next,
+            }
+        }
+        // Otherwise, a binary search: leave out all server names, add them again in groups, and
+        // divide each group that nginx refuses.
+        self.refused.paths.clear();
+        self.refused.names.clear();
+        let names: Vec<String> = self
+            .render(data, template)?
+            .config
+            .names()
+            .map(str::to_owned)
+            .collect();
+        self.refused.names = names
+            .iter()
+            .map(|name| (name.clone(), String::new()))
+            .collect();
+        if let Err(reason) = self.test(data, template, candidate).await? {
+            return Err(InstallError::Refused(reason));
+        }
+        let mut groups = vec![names];
+        while let Some(mut group) = groups.pop() {
+            for name in &group {
+                self.refused.names.remove(name);
+            }
+            let Err(reason) = self.test(data, template, candidate).await? else {
+                continue;
+            };
+            self.refused
+                .names
+                .extend(group.iter().map(|name| (name.clone(), reason.clone())));
+            if group.len() > 1 {
+                let second = group.split_off(group.len() / 2);
+                groups.extend([second, group]);
+            }
+        }
+        Ok(())
+    }
+
+    /// The server name whose part of the configuration contains the line that a message of nginx
+    /// names, and the path if it is in a location.
+    fn named_route(&self, rendered: &Rendered, reason: &str) -> Option<(String, Option<String>)> {
+        let (before, line) = reason.rsplit_once(':')?;
+        let line: usize = line
+            .trim()
+            .parse()
+            .ok()
+            .filter(|_| before.ends_with(&self.files.config.display().to_string()))?;
+        let mut name = None;
+        let mut path = None;
+        for line in rendered.text.text.lines().take(line).map(str::trim) {
+            if line.starts_with("server {") {
+                name = None;
+                path = None;
+            } else if let Some(value) = line.strip_prefix("server_name ") {
+                name = Some(value.trim_matches([';', '"']));
+            } else if let Some(value) = line.strip_prefix("location ") {
+                path = Some(value.trim_end_matches(" {").trim_matches('"'));
+            }
+        }
+        let name = name.filter(|name| rendered.config.has_name(name))?;
+        Some((
+            name.to_owned(),
+            path.filter(|path| rendered.config.has_path(name, path))
+                .map(str::to_owned),
+        ))
+    }
+}
+
+/// A configuration that may be installed.
+struct Rendered {
+    config: ProxyConfig,
+    text: ConfigText,
+    problems: Vec<String>,
+}
+
+impl Rendered {
+    fn installed(mut self, is_reloaded: bool, workers_problem: Option<String>) -> Installed {
+        self.problems.extend(workers_problem);
+        let server_names = self.config.names().len();
+        Installed {
+            is_reloaded,
+            server_names,
+            problems: self.problems,
+        }
+    }
+}
+
+/// Names the first server names of a list.
+fn list(names: &BTreeSet<&str>) -> String {
+    let first: Vec<String> = names
+        .iter()
+        .take(LISTED_NAMES)
+        .map(|name| format!("`{name}`"))
+        .collect();
+    let others = if names.len() > LISTED_NAMES {
+        format!(" and {} more", names.len() - LISTED_NAMES)
+    } else {
+        String::new()
+    };
+    first.join(", ") + &others
+}
+
+/// A new configuration file beside the installed one, and a copy of the main file that includes it.
+struct Candidate {
+    nginx: Program,
+    config: PathBuf,
+    installed: PathBuf,
+    main_copy: PathBuf,
+}
+
+impl Candidate {
+    fn new(
+        files: &InstallFiles,
+        nginx: Program,
+        main_file: &MainFile,
+    ) -> Result<Self, InstallError> {
+        let config = files.config.with_extension("conf.new");
+        let main_copy = files.main_file.with_extension("conf.hivemind-test");
+        let text = main_file
+            .with_candidate(&files.config, &config)
+            .map_err(|error| file_error("read", &files.config, error))?;
+        let text = text.ok_or_else(|| InstallError::NotIncluded {
+            main_file: files.main_file.clone(),
+            config: files.config.clone(),
+        })?;
+        let candidate = Candidate {
+            nginx,
+            config,
+            installed: files.config.clone(),
+            main_copy,
+        };
+        // The main file may have secrets that only its owner can read.
+        let _ = fs::remove_file(&candidate.main_copy);
+        let created = OpenOptions::new()
+            .write(true)
+            .create_new(true)
+            .mode(0o600)
+            .open(&candidate.main_copy);
+        let written = created.and_then(|mut file| file.write_all(text.as_bytes()));
+        written.map_err(|error| file_error("write", &candidate.main_copy, error))?;
+        Ok(candidate)
+    }
+
+    /// Lets nginx test a configuration. Returns the server names that several sites have. The inner
+    /// error is the reason why nginx refuses it.
+    async fn test(&self, config: &ConfigText) -> Result<Result<Vec<String>, String>, InstallError> {
+        fs::write(&self.config, &config.text)
+            .map_err(|error| file_error("write", &self.config, error))?;
+        let tested = self.nginx.test(&self.main_copy).await?;
+        Ok(tested.map_err(|reason| {
+            reason.replace(
+                &self.config.display().to_string(),
+                &self.installed.display().to_string(),
+            )
+        }))
+    }
+
+    fn install(&self, config: &ConfigText) -> Result<(), InstallError> {
+        replace_file(&self.installed, config.text.as_bytes())
+    }
+}
+
+impl Drop for Candidate {
+    fn drop(&mut self) {
+        for file in [&self.main_copy, &self.config] {
+            // It may not exist.
+            let _ = fs::remove_file(file);
+        }
+    }
+}
+
+/// Replaces a file durably. It keeps what the operator has set, such as its mode.
+fn replace_file(path: &Path, bytes: &[u8]) -> Result<(), InstallError> {
+    hivemind_atomic_file::rewrite(path, bytes).map_err(|error| file_error("write", path, error))
+}
+
+fn file_error(action: &'static str, path: &Path, error: io::Error) -> InstallError {
+    InstallError::File {
+        action,
+        path: path.to_owned(),
+        error,
+    }
+}
