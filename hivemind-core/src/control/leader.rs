@@ -387,8 +387,9 @@ impl Leader {
         let has_removed_members = self.propose_leaves(review.failed, group, ctx);
         let due = self.maintenance.due_proposals(&self.downtimes, group, ctx);
         let has_maintained = !due.is_empty();
-        due.into_iter()
-            .for_each(|proposal| self.propose(proposal, group, ctx));
+        for proposal in due {
+            self.propose(proposal, group, ctx);
+        }
         has_changed_voters || has_changed_regions || has_removed_members || has_maintained
     }
 

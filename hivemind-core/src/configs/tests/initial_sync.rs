@@ -62,7 +62,8 @@ fn a_later_subscriber_only_asks_a_complete_peer() {
         );
     }
     old_context.sent();
-    let (mut new, mut new_context) = (Configs::new(None, Seq(0), 8), TestContext::new(5));
+    let mut new = Configs::new(None, Seq(0), 8);
+    let mut new_context = TestContext::new(5);
     old_context.settings.configs.batch_bytes = 150;
     new.start_membership(&cluster_context(&cluster_state), &mut new_context.ctx());
     for _ in 0..8 {

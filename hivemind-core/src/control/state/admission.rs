@@ -82,10 +82,9 @@ impl AdmissionState {
     pub(super) fn new(policy: AdmissionPolicy, first: &MemberInfo) -> Self {
         let mut enrolled_keys = EnrolledKeys::default();
         let name = first.name.clone();
-        let permissions = NodePermissions::default();
         let info = EnrollmentInfo {
             name,
-            permissions,
+            permissions: NodePermissions::default(),
             token: None,
             first_joined: Some(first.joined),
             last_seen: Timestamp::default(),

@@ -24,7 +24,8 @@ impl ReplicatedState {
             .into_iter()
             .filter(|(_, token)| token.created > to)
         {
-            (token.created, token.expires) = (moved(token.created), moved(token.expires));
+            token.created = moved(token.created);
+            token.expires = moved(token.expires);
             self.admission.tokens.insert(id, token);
         }
         for (key, enrolled) in self

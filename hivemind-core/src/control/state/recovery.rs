@@ -52,10 +52,9 @@ impl ReplicatedState {
             self.voters.forget(&key);
         }
         let name = voter.name.clone();
-        let permissions = NodePermissions::default();
         let enrollment = EnrollmentInfo {
             name,
-            permissions,
+            permissions: NodePermissions::default(),
             token: None,
             first_joined: None,
             last_seen: now.max(self.log_time),

@@ -2,10 +2,11 @@
 
 use std::ops::Bound;
 
-use imbl::OrdSet;
+use imbl::{OrdMap, OrdSet};
 use serde::Serialize;
 
 use super::ReplicatedState;
+use super::admission::AdmissionState;
 use super::ephemeral::EphemeralHosts;
 use super::fixed_sites::FixedSites;
 use super::snapshot_format::version_of;
@@ -79,24 +80,15 @@ impl StateEncoder {
                 Some(Stage::Tokens(None))
             }
             Stage::Tokens(after) => {
-                if let Some(last) =
-                    put_entries(&admission.tokens, after, budget, bytes, |entry, bytes| {
-                        put(&entry, bytes)
-                    })
-                {
+                if let Some(last) = put_map(&admission.tokens, after, budget, bytes) {
                     return Some(Stage::Tokens(Some(last)));
                 }
                 put(&(admission.enrolled_keys.len() as u64), bytes);
                 Some(Stage::EnrolledKeys(None))
             }
             Stage::EnrolledKeys(after) => {
-                if let Some(last) = put_entries(
-                    admission.enrolled_keys.entries(),
-                    after,
-                    budget,
-                    bytes,
-                    |entry, bytes| put(&entry, bytes),
-                ) {
+                if let Some(last) = put_map(admission.enrolled_keys.entries(), after, budget, bytes)
+                {
                     return Some(Stage::EnrolledKeys(Some(last)));
                 }
                 put(&(admission.revoked_keys.len() as u64), bytes);
@@ -110,13 +102,7 @@ impl StateEncoder {
                 Some(Stage::DrainedKeys(None))
             }
             Stage::DrainedKeys(after) => {
-                if let Some(last) = put_entries(
-                    &admission.drained_keys,
-                    after,
-                    budget,
-                    bytes,
-                    |entry, bytes| put(&entry, bytes),
-                ) {
+                if let Some(last) = put_map(&admission.drained_keys, after, budget, bytes) {
                     return Some(Stage::DrainedKeys(Some(last)));
                 }
                 put(log_time, bytes);
@@ -134,11 +120,7 @@ impl StateEncoder {
                 Some(Stage::VoterOverrides(None))
             }
             Stage::VoterOverrides(after) => {
-                if let Some(last) =
-                    put_entries(&voters.overrides, after, budget, bytes, |entry, bytes| {
-                        put(&entry, bytes)
-                    })
-                {
+                if let Some(last) = put_map(&voters.overrides, after, budget, bytes) {
                     return Some(Stage::VoterOverrides(Some(last)));
                 }
                 put(ca_changed_at, bytes);
@@ -152,20 +134,7 @@ impl StateEncoder {
                     return Some(Stage::Events(next));
                 }
                 put(&tail.bytes(), bytes);
-                // Each of the last parts needs those before it.
-                let has_past =
-                    !admission.gone_hosts.is_empty() || !admission.ended_tokens.is_empty();
-                let has_fixed_sites = has_past || admission.fixed_sites != FixedSites::default();
-                if has_fixed_sites || admission.ephemeral != EphemeralHosts::default() {
-                    put(&admission.ephemeral, bytes);
-                }
-                if has_fixed_sites {
-                    put(&admission.fixed_sites, bytes);
-                }
-                if has_past {
-                    put(&admission.gone_hosts, bytes);
-                    put(&admission.ended_tokens, bytes);
-                }
+                put_optional_parts(admission, bytes);
                 None
             }
         }
@@ -186,8 +155,35 @@ impl SnapshotEncoder for StateEncoder {
     }
 }
 
+/// Encodes the optional parts at the end of a snapshot. They have no tags, so an empty part can be
+/// left out only if all later ones are empty too.
+fn put_optional_parts(admission: &AdmissionState, bytes: &mut Vec<u8>) {
+    let has_history = !admission.gone_hosts.is_empty() || !admission.ended_tokens.is_empty();
+    let has_fixed_sites = has_history || admission.fixed_sites != FixedSites::default();
+    if has_fixed_sites || admission.ephemeral != EphemeralHosts::default() {
+        put(&admission.ephemeral, bytes);
+    }
+    if has_fixed_sites {
+        put(&admission.fixed_sites, bytes);
+    }
+    if has_history {
+        put(&admission.gone_hosts, bytes);
+        put(&admission.ended_tokens, bytes);
+    }
+}
+
 fn put<T: Serialize + ?Sized>(value: &T, into: &mut Vec<u8>) {
     into.extend(codec::encode(value));
+}
+
+/// Like [`put_keys`], for the entries of a map.
+fn put_map<V: Clone + Serialize>(
+    map: &OrdMap<PublicKey, V>,
+    after: Option<PublicKey>,
+    budget: usize,
+    into: &mut Vec<u8>,
+) -> Option<PublicKey> {
+    put_entries(map, after, budget, into, |entry, into| put(&entry, into))
 }
 
 /// Encodes the keys after `after` until about `budget` bytes are written. Returns the last one if

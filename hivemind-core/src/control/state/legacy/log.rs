@@ -2,6 +2,7 @@
 
 use protobuf::Message as _;
 use raft::eraftpb::{Entry, HardState, Snapshot};
+use serde::Serialize;
 use thiserror::Error;
 
 use super::{ReplicatedState, converted_id, formats, old_rules};
@@ -13,7 +14,7 @@ use crate::raft::log_entry::{self, EntryContent};
 use crate::raft::{SnapshotError, StateMachine as _, log_of_snapshot};
 use crate::storage::{RaftEntry, RecoveredRaftLog};
 use crate::time::Timestamp;
-use crate::wire::access::{EnrollmentInfo, NodePermissions, Token};
+use crate::wire::access::{AdmissionPolicy, EnrollmentInfo, NodePermissions, Token};
 use crate::wire::codec;
 use crate::wire::command::Proposal;
 
@@ -22,6 +23,9 @@ pub(super) const MAX_BYTES: usize = 64 << 20;
 
 /// The snapshot format in which [`convert_state`] lists the parts of the state.
 const CONVERTED_VERSION: u8 = 6;
+
+/// An empty list, an absent value and the number 0 have the same encoding.
+const EMPTY: u8 = 0;
 
 /// Why a log is not one of version 96024b3.
 #[derive(Clone, Debug, PartialEq, Eq, Error)]
@@ -129,77 +133,20 @@ fn convert_state(bytes: &[u8]) -> Result<ReplicatedState, SnapshotError> {
     };
     let (old, _) = codec::decode_prefix::<formats::Snapshot, MAX_BYTES>(body)
         .map_err(SnapshotError::Malformed)?;
-    // An empty list, an absent value and the number 0 have the same encoding.
-    let nothing = 0_u8;
+    let cluster_state = convert_cluster_state(old.cluster_state, old.policy);
 
-    let state = old.cluster_state;
-    let members: Vec<_> = state
-        .members
-        .into_iter()
-        .map(|member| member.convert(old.policy))
-        .collect();
-    let credentials: Vec<_> = state
-        .credentials
-        .into_iter()
-        .map(|(id, credential)| (id, credential.convert()))
-        .collect();
-    let listed = nothing;
-    let recovery = [nothing; 3];
-    let regions = (nothing, GroupId::CONTROL);
-    let are_grants_on = true;
-    let members = (
-        members,
-        state.neighborhoods,
-        state.raft_members,
-        state.restarting,
-        listed,
-    );
-    let cluster_state = (
-        state.head,
-        members,
-        state.features,
-        state.trust,
-        recovery,
-        regions,
-        are_grants_on,
-        credentials,
-    );
-
-    let token = |formats::Token {
-                     label,
-                     permissions,
-                     expires,
-                     uses,
-                 }| Token {
-        label,
-        permissions: permissions.convert(),
-        created: Timestamp::default(),
-        expires,
-        uses,
-    };
-    let enrolled = |formats::Enrolled {
-                        name,
-                        permissions,
-                        token,
-                    }| EnrollmentInfo {
-        name,
-        permissions: token.map_or_else(NodePermissions::default, |_| permissions.convert()),
-        token,
-        first_joined: None,
-        last_seen: old.log_time,
-    };
     let tokens: Vec<_> = old
         .tokens
         .into_iter()
-        .map(|(id, old)| (id, token(old)))
+        .map(|(id, token)| (id, convert_token(token)))
         .collect();
     let enrolled_keys: Vec<_> = old
         .enrolled_keys
         .into_iter()
-        .map(|(key, old)| (key, enrolled(old)))
+        .map(|(key, enrolled)| (key, convert_enrollment(enrolled, old.log_time)))
         .collect();
-    let drained_keys = nothing;
-    let events = [nothing; 2];
+    let drained_keys = EMPTY;
+    let events = [EMPTY; 2];
     let admission = (
         old.policy,
         tokens,
@@ -225,4 +172,63 @@ fn convert_state(bytes: &[u8]) -> Result<ReplicatedState, SnapshotError> {
         events,
     );
     snapshot_format::decode(&codec::encode(&(CONVERTED_VERSION, parts)))
+}
+
+/// The parts of a cluster state, in the order of [`CONVERTED_VERSION`].
+fn convert_cluster_state(state: formats::ClusterState, policy: AdmissionPolicy) -> impl Serialize {
+    let members: Vec<_> = state
+        .members
+        .into_iter()
+        .map(|member| member.convert(policy))
+        .collect();
+    let credentials: Vec<_> = state
+        .credentials
+        .into_iter()
+        .map(|(id, credential)| (id, credential.convert()))
+        .collect();
+    let listed = EMPTY;
+    let recovery = [EMPTY; 3];
+    let regions = (EMPTY, GroupId::CONTROL);
+    let are_grants_on = true;
+    let members = (
+        members,
+        state.neighborhoods,
+        state.raft_members,
+        state.restarting,
+        listed,
+    );
+    (
+        state.head,
+        members,
+        state.features,
+        state.trust,
+        recovery,
+        regions,
+        are_grants_on,
+        credentials,
+    )
+}
+
+fn convert_token(old: formats::Token) -> Token {
+    Token {
+        label: old.label,
+        permissions: old.permissions.convert(),
+        created: Timestamp::default(),
+        expires: old.expires,
+        uses: old.uses,
+    }
+}
+
+fn convert_enrollment(old: formats::Enrolled, last_seen: Timestamp) -> EnrollmentInfo {
+    let permissions = match old.token {
+        Some(_) => old.permissions.convert(),
+        None => NodePermissions::default(),
+    };
+    EnrollmentInfo {
+        name: old.name,
+        permissions,
+        token: old.token,
+        first_joined: None,
+        last_seen,
+    }
 }
