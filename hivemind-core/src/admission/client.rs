@@ -32,9 +32,9 @@ const WITNESSES: usize = 2;
 /// While one member refuses a ship, the ship asks the others this often. That member may be wrong.
 const SEARCH_INTERVAL: Duration = Duration::from_mins(10);
 /// A restarted member with a site waits this long for an answer.
-const RESUME_PATIENCE: Duration = Duration::from_secs(2);
+const RESUME_TIMEOUT: Duration = Duration::from_secs(2);
 /// It waits this long for a snapshot.
-const RESYNC_PATIENCE: Duration = Duration::from_secs(15);
+const RESYNC_TIMEOUT: Duration = Duration::from_secs(15);
 
 /// The current request to join, resume or resync.
 #[derive(Debug, Default)]
@@ -70,7 +70,7 @@ pub(super) struct Client {
     snapshots: SnapshotReceiver,
     /// When this node last asked whether it is still a member, because it hears no leader.
     asked_at: Option<Time>,
-    /// When that question last went to the seeds and voters.
+    /// When that request last went to the seeds and voters.
     searched_at: Time,
 }
 
@@ -176,13 +176,13 @@ impl Admission {
 
     /// Whether the answer to a request to resume or to resync is overdue.
     pub(crate) fn is_unanswered(&self, phase: Phase, ctx: &Context<'_>) -> bool {
-        let patience = match phase {
+        let timeout = match phase {
             // The node may need a certificate of a new CA first.
             Phase::Resuming | Phase::Resyncing if self.client.claims.recovered_by.is_some() => {
-                RESYNC_PATIENCE * 2
+                RESYNC_TIMEOUT * 2
             }
-            Phase::Resuming => RESUME_PATIENCE,
-            Phase::Resyncing => RESYNC_PATIENCE,
+            Phase::Resuming => RESUME_TIMEOUT,
+            Phase::Resyncing => RESYNC_TIMEOUT,
             Phase::Starting | Phase::Joining | Phase::Member | Phase::Stopped => return false,
         };
         ctx.now.time
@@ -190,7 +190,7 @@ impl Admission {
                 .timers
                 .links
                 .to_any()
-                .overdue_at(self.client.attempt.progress_at, patience)
+                .overdue_at(self.client.attempt.progress_at, timeout)
     }
 
     /// Sends the request again, unless `attempt` is outdated.

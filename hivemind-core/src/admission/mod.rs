@@ -155,7 +155,7 @@ impl Admission {
     }
 
     /// Whether this node is refused. Without a leader, it then sends nothing ashore but the
-    /// question whether it is still a member.
+    /// check whether it is still a member.
     pub(crate) fn is_refused(&self) -> bool {
         self.refusal.is_some()
     }
@@ -173,7 +173,7 @@ impl Admission {
         }
     }
 
-    /// Sends what is due: the question whether this node is still a member, and on a voter the
+    /// Sends what is due: the check whether this node is still a member, and on a voter the
     /// notice of a new generation.
     pub(crate) fn handle_check_timer(&mut self, own: &OwnMembership<'_>, ctx: &mut Context<'_>) {
         self.ask_if_still_a_member(own, ctx);

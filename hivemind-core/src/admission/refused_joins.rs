@@ -25,9 +25,9 @@ const MAX_NAMED: usize = 3;
 /// A refusal is a problem for this time after the last attempt.
 const LIFETIME: Duration = Duration::from_mins(10);
 /// Within this time, a host may still succeed with another request.
-const PATIENCE: Duration = Duration::from_secs(5);
+const GRACE_PERIOD: Duration = Duration::from_secs(5);
 /// The same for a name that is in use: a new ephemeral host waits for the name of its predecessor.
-const PATIENCE_FOR_NAME: Duration = Duration::from_secs(45);
+const NAME_GRACE_PERIOD: Duration = Duration::from_secs(45);
 
 #[derive(Debug)]
 struct RefusedJoin {
@@ -43,12 +43,12 @@ struct RefusedJoin {
 
 impl RefusedJoin {
     fn is_lasting(&self, now: Time) -> bool {
-        let patience = if matches!(self.refusal, ControlRefusal::NameInUse { .. }) {
-            PATIENCE_FOR_NAME
+        let grace_period = if matches!(self.refusal, ControlRefusal::NameInUse { .. }) {
+            NAME_GRACE_PERIOD
         } else {
-            PATIENCE
+            GRACE_PERIOD
         };
-        now.since(self.first_at) >= patience
+        now.since(self.first_at) >= grace_period
     }
 
     fn reason(&self) -> String {
@@ -95,7 +95,7 @@ impl RefusedJoins {
             ControlOutcome::Refused(refusal) if needs_operator(refusal) => {
                 // A host that tries every few seconds must become a problem too.
                 let first_at = self.0.remove(name).map_or(now, |known| known.first_at);
-                self.make_room();
+                self.evict_newest_if_full();
                 let index = state.position().index;
                 self.0.insert(
                     name.clone(),
@@ -113,7 +113,7 @@ impl RefusedJoins {
         }
     }
 
-    fn make_room(&mut self) {
+    fn evict_newest_if_full(&mut self) {
         if self.0.len() >= MAX_HOSTS
             && let Some(newest) = self
                 .0

@@ -30,8 +30,8 @@ impl ReturnAnnouncement {
     ///
     /// Also starts a new announcement if something is missing although nothing was pending. This
     /// happens if a restart that was announced before this start is committed only now, for example
-    /// after the whole cluster was stopped, or if a process on a copy of the data folder announced
-    /// its own addresses.
+    /// after the whole cluster was stopped, or if a process on a copy of the data directory
+    /// announced its own addresses.
     pub(super) fn repeat(
         &mut self,
         is_pending: bool,

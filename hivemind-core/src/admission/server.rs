@@ -485,7 +485,7 @@ impl Admission {
     }
 }
 
-/// Tells the process with this start that it runs on a copy of another one's data folder.
+/// Tells the process with this start that it runs on a copy of another one's data directory.
 pub(crate) fn notify_copy(node: NodeId, boot: BootNonce, peer: PublicKey, ctx: &mut Context<'_>) {
     send(
         peer,

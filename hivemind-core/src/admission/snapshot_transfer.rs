@@ -29,14 +29,14 @@ const MAX_MEMBERS_PER_FRAME: usize = 1_000;
 /// The same for a ship.
 const MAX_MEMBERS_PER_SHIP_FRAME: usize = 100;
 /// On a ship, a transfer without a chunk for this time gives way to the next answer.
-const PATIENCE: Duration = Duration::from_secs(10);
+const CHUNK_TIMEOUT: Duration = Duration::from_secs(10);
 /// The size of a chunk in bytes. Only the last one may be smaller.
-const CHUNK: usize = 256 << 10;
+const DEFAULT_CHUNK_SIZE: usize = 256 << 10;
 /// The maximum size of a snapshot, in bytes: about 200,000 members.
-const MAX_SNAPSHOT: usize = 32 << 20;
+const MAX_SNAPSHOT_SIZE: usize = 32 << 20;
 /// A transfer is abandoned if the sender restarts it this often, because the sender's position
 /// keeps changing.
-const MAX_RESTARTS: u32 = 8;
+const MAX_ATTEMPTS: u32 = 8;
 /// The number of encoded snapshots that are kept for receivers.
 const MAX_OUTGOING: usize = 4;
 /// The number of receivers whose last snapshot is remembered.
@@ -50,7 +50,7 @@ pub(super) fn chunk_size(peer: &PublicKey, state: &ClusterState) -> usize {
     if is_aboard && state.has_feature(V0_1_3) {
         SHIP_RESPONSE
     } else {
-        CHUNK
+        DEFAULT_CHUNK_SIZE
     }
 }
 
@@ -85,8 +85,9 @@ impl SnapshotSender {
         self.sent_at.insert(peer, ctx.now.time);
         let state = &snapshot.cluster_state;
         let size = chunk_size(&peer, state);
+        let is_for_ship = size < DEFAULT_CHUNK_SIZE;
         // The position does not identify a slice, because each neighborhood has its own.
-        let max_members = if size < CHUNK && state.is_full() {
+        let max_members = if is_for_ship && state.is_full() {
             MAX_MEMBERS_PER_SHIP_FRAME
         } else {
             MAX_MEMBERS_PER_FRAME
@@ -124,12 +125,12 @@ impl SnapshotSender {
         offset: usize,
         size: usize,
     ) -> Option<NodeMessage> {
-        let place = self
+        let index = self
             .encoded
             .iter()
             .position(|(known, _)| *known == position)?;
         // A snapshot that is still in use is dropped last.
-        let (_, bytes) = self.encoded.remove(place)?;
+        let (_, bytes) = self.encoded.remove(index)?;
         self.add(position, bytes.clone());
         let end = offset.saturating_add(size).min(bytes.len());
         let chunk = (offset < end).then(|| bytes.slice(offset..end))?;
@@ -166,10 +167,10 @@ struct IncomingSnapshot {
     position: Position,
     total: usize,
     /// The size of each chunk but the last.
-    chunk: usize,
+    chunk_size: usize,
     bytes: Vec<u8>,
     /// How often the sender started the transfer, each time with a later position.
-    starts: u32,
+    attempts: u32,
 }
 
 impl SnapshotReceiver {
@@ -203,37 +204,37 @@ impl SnapshotReceiver {
         let Some(incoming) = self.incoming.take() else {
             return;
         };
-        // Each further chance costs the sender a chunk, so it cannot keep other senders out for
-        // ever.
-        let deserves_chance = incoming.chunk < CHUNK
-            && incoming.bytes.len() > incoming.starts as usize * incoming.chunk;
-        if deserves_chance
-            && self
-                .interrupted
-                .as_ref()
-                .is_none_or(|former| former.bytes.len() < incoming.bytes.len())
-        {
+        // Only ships get small chunks, and only they resume a transfer.
+        let is_resumable = incoming.chunk_size < DEFAULT_CHUNK_SIZE;
+        // Require more than one chunk per attempt. Otherwise a stalled sender blocks all others.
+        let makes_progress =
+            incoming.bytes.len() > incoming.attempts as usize * incoming.chunk_size;
+        let is_furthest = self
+            .interrupted
+            .as_ref()
+            .is_none_or(|earlier| earlier.bytes.len() < incoming.bytes.len());
+        if is_resumable && makes_progress && is_furthest {
             self.interrupted = Some(incoming);
         }
     }
 
     /// Returns whether the first chunk from a peer has continued an interrupted transfer instead.
-    fn continue_with(&mut self, peer: PublicKey, ctx: &mut Context<'_>) -> bool {
-        if ctx.now.time.since(self.requested_at) >= PATIENCE {
+    fn resume_interrupted(&mut self, peer: PublicKey, ctx: &mut Context<'_>) -> bool {
+        if ctx.now.time.since(self.requested_at) >= CHUNK_TIMEOUT {
             self.interrupt();
         }
         let arrived = self
             .incoming
             .as_ref()
             .map_or(0, |incoming| incoming.bytes.len());
-        let Some(mut former) = self
+        let Some(mut interrupted) = self
             .interrupted
-            .take_if(|former| former.from == peer && former.bytes.len() > arrived)
+            .take_if(|interrupted| interrupted.from == peer && interrupted.bytes.len() > arrived)
         else {
             return false;
         };
-        former.starts += 1;
-        self.incoming = Some(former);
+        interrupted.attempts += 1;
+        self.incoming = Some(interrupted);
         self.chunk_received = true;
         self.request_next_chunk(ctx)
     }
@@ -252,22 +253,22 @@ impl SnapshotReceiver {
         ctx: &mut Context<'_>,
     ) -> Result<Option<ClusterSnapshot>, DropReason> {
         let total = total as usize;
-        if total > MAX_SNAPSHOT {
+        if total > MAX_SNAPSHOT_SIZE {
             return Err(DropReason::Invalid("a snapshot above the size limit"));
         }
         let is_aboard = ctx
             .settings
             .location()
             .is_some_and(|location| location.is_behind_nat);
-        let begins_small = is_aboard && offset == 0 && bytes.len() == SHIP_RESPONSE;
-        if begins_small && self.continue_with(peer, ctx) {
+        let is_first_ship_chunk = is_aboard && offset == 0 && bytes.len() == SHIP_RESPONSE;
+        if is_first_ship_chunk && self.resume_interrupted(peer, ctx) {
             return Ok(None);
         }
         let Some(incoming) = self.incoming_from(peer, position, total, offset == 0) else {
             return Ok(None);
         };
-        if begins_small {
-            incoming.chunk = SHIP_RESPONSE;
+        if is_first_ship_chunk {
+            incoming.chunk_size = SHIP_RESPONSE;
         }
         if !incoming.append(position, total, offset as usize, bytes) {
             return Ok(None);
@@ -278,7 +279,7 @@ impl SnapshotReceiver {
             return Ok(None);
         }
         self.interrupted = None;
-        codec::decode::<ClusterSnapshot, MAX_SNAPSHOT>(&self.take_incoming())
+        codec::decode::<ClusterSnapshot, MAX_SNAPSHOT_SIZE>(&self.take_incoming())
             .map(Some)
             .map_err(DropReason::Wire)
     }
@@ -315,16 +316,20 @@ impl SnapshotReceiver {
                 .as_ref()
                 .is_none_or(|incoming| incoming.from == from)
         {
-            let starts = self.incoming.as_ref().map_or(0, |incoming| incoming.starts) + 1;
+            let attempts = self
+                .incoming
+                .as_ref()
+                .map_or(0, |incoming| incoming.attempts)
+                + 1;
             self.incoming = Some(IncomingSnapshot {
                 from,
                 position,
                 total,
-                chunk: CHUNK,
+                chunk_size: DEFAULT_CHUNK_SIZE,
                 bytes: Vec::new(),
-                starts,
+                attempts,
             });
-            if starts > MAX_RESTARTS {
+            if attempts > MAX_ATTEMPTS {
                 self.take_incoming();
             }
         }
@@ -350,7 +355,7 @@ impl IncomingSnapshot {
             self.position == position && self.total == total && self.bytes.len() == offset;
         let is_valid = is_next
             && !bytes.is_empty()
-            && bytes.len() == self.chunk.min(total.saturating_sub(offset));
+            && bytes.len() == self.chunk_size.min(total.saturating_sub(offset));
         if is_valid {
             self.bytes.extend_from_slice(bytes);
         }
@@ -370,16 +375,16 @@ mod tests {
     #[test]
     fn chunks_add_up_to_the_snapshot_and_unexpected_chunks_are_ignored() {
         let position = bootstrap().position();
-        let snapshot: Vec<u8> = (0..3 * CHUNK + 5).map(|at| at as u8).collect();
+        let snapshot: Vec<u8> = (0..3 * DEFAULT_CHUNK_SIZE + 5).map(|at| at as u8).collect();
         let mut sender = SnapshotSender::default();
         sender.add(position, snapshot.clone().into());
         let mut incoming = IncomingSnapshot {
             from: FIRST,
             position,
             total: snapshot.len(),
-            chunk: CHUNK,
+            chunk_size: DEFAULT_CHUNK_SIZE,
             bytes: Vec::new(),
-            starts: 1,
+            attempts: 1,
         };
         assert!(
             !incoming.append(position, snapshot.len(), 7, &[1]),
@@ -390,7 +395,7 @@ mod tests {
             total,
             offset,
             bytes,
-        })) = sender.chunk(position, incoming.bytes.len(), CHUNK)
+        })) = sender.chunk(position, incoming.bytes.len(), DEFAULT_CHUNK_SIZE)
         {
             assert!(
                 !incoming.append(position, total as usize + 1, offset as usize, &bytes),
@@ -443,9 +448,9 @@ mod tests {
     fn a_sender_that_restarts_the_transfer_too_often_is_given_up() {
         let position = bootstrap().position();
         let mut receiver = SnapshotReceiver::default();
-        let starts =
+        let attempts =
             (0..100).take_while(|_| receiver.incoming_from(FIRST, position, 1, true).is_some());
-        assert_eq!(starts.count() as u32, MAX_RESTARTS);
+        assert_eq!(attempts.count() as u32, MAX_ATTEMPTS);
         assert!(receiver.incoming_from(SECOND, position, 1, true).is_some());
     }
 
@@ -457,29 +462,29 @@ mod tests {
         let incoming = IncomingSnapshot {
             from: FIRST,
             position,
-            total: CHUNK,
-            chunk: SHIP_RESPONSE,
+            total: DEFAULT_CHUNK_SIZE,
+            chunk_size: SHIP_RESPONSE,
             bytes,
-            starts: 1,
+            attempts: 1,
         };
         let mut receiver = SnapshotReceiver {
             incoming: Some(incoming),
             ..SnapshotReceiver::default()
         };
         receiver.end_request();
-        assert!(!receiver.continue_with(SECOND, &mut context.ctx()));
-        assert!(receiver.continue_with(FIRST, &mut context.ctx()));
+        assert!(!receiver.resume_interrupted(SECOND, &mut context.ctx()));
+        assert!(receiver.resume_interrupted(FIRST, &mut context.ctx()));
         assert!(receiver.incoming.as_mut().unwrap().append(
             position,
-            CHUNK,
+            DEFAULT_CHUNK_SIZE,
             2 * SHIP_RESPONSE,
             &[7; SHIP_RESPONSE]
         ));
         receiver.end_request();
-        assert!(receiver.continue_with(FIRST, &mut context.ctx()));
+        assert!(receiver.resume_interrupted(FIRST, &mut context.ctx()));
         receiver.end_request();
         assert!(
-            !receiver.continue_with(FIRST, &mut context.ctx()),
+            !receiver.resume_interrupted(FIRST, &mut context.ctx()),
             "its last chance has brought nothing"
         );
     }

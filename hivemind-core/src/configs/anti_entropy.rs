@@ -141,13 +141,13 @@ impl Configs {
 
     fn expire_requests(&mut self, cluster: &ClusterContext<'_>, ctx: &mut Context<'_>) {
         let now = ctx.now.time;
-        let patience = ctx.settings.configs.offer_retry;
+        let timeout = ctx.settings.configs.offer_retry;
         // A batch of configs takes longer than other answers.
-        self.fetches.expire(now, patience * 4, &ctx.timers.links);
+        self.fetches.expire(now, timeout * 4, &ctx.timers.links);
         self.anti_entropy.incoming.take_if(|incoming| {
             now > ctx
                 .link(incoming.peer)
-                .overdue_at(incoming.started_at, patience)
+                .overdue_at(incoming.started_at, timeout)
         });
         let fetches = &self.fetches;
         let is_waiting =
@@ -157,12 +157,12 @@ impl Configs {
                 && now
                     > ctx
                         .link(outgoing.peer)
-                        .overdue_at(outgoing.active_at, patience)
+                        .overdue_at(outgoing.active_at, timeout)
         };
         if let Some(expired) = self.anti_entropy.outgoing.take_if(is_late) {
             self.sync_source_failed(expired.peer);
         }
-        for peer in self.responses.expire(now, patience, &ctx.timers.links) {
+        for peer in self.responses.expire(now, timeout, &ctx.timers.links) {
             self.forward_in_place_of(peer, cluster, ctx);
             // Across the link of a ship, only the ship asks again, and only its one peer.
             let crosses_link = !self.subscribers.is_on_this_side(peer)
@@ -367,9 +367,9 @@ impl Configs {
     /// Whether this node exchanges configs with another peer. Two exchanges of the same configs
     /// would double the cost.
     fn is_busy_with_another(&self, sender: NodeId, ctx: &Context<'_>) -> bool {
-        let patience = ctx.settings.configs.offer_retry;
+        let timeout = ctx.settings.configs.offer_retry;
         let is_active = |incoming: &IncomingExchange| {
-            incoming.peer != sender && ctx.now.time.since(incoming.started_at) <= patience
+            incoming.peer != sender && ctx.now.time.since(incoming.started_at) <= timeout
         };
         self.anti_entropy.incoming.as_ref().is_some_and(is_active)
             || self.fetches.is_fetching_elsewhere(sender)

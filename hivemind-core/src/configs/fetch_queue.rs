@@ -166,12 +166,12 @@ impl FetchQueue {
         }
     }
 
-    /// Gives up sources that did not respond for `patience`.
-    pub(super) fn expire(&mut self, now: Time, patience: Duration, links: &Links) {
+    /// Gives up sources that did not respond for `timeout`.
+    pub(super) fn expire(&mut self, now: Time, timeout: Duration, links: &Links) {
         let late: Vec<NodeId> = self
             .by_source
             .iter()
-            .filter(|(source, queue)| now > links.get(**source).overdue_at(queue.sent_at, patience))
+            .filter(|(source, queue)| now > links.get(**source).overdue_at(queue.sent_at, timeout))
             .map(|(source, _)| *source)
             .collect();
         for source in late {
@@ -186,7 +186,7 @@ mod tests {
     use super::*;
     use crate::fixture::id;
 
-    const PATIENCE: Duration = Duration::from_secs(4);
+    const RESPONSE_TIMEOUT: Duration = Duration::from_secs(4);
 
     fn at(seconds: u64) -> Time {
         Time::from_origin(Duration::from_secs(seconds))
@@ -225,7 +225,7 @@ mod tests {
         let mut queue = FetchQueue::default();
         queue.enqueue(id(9), [id(1), id(2)], at(0));
         queue.next_request(id(9), at(0));
-        queue.expire(at(5), PATIENCE, &Links::default());
+        queue.expire(at(5), RESPONSE_TIMEOUT, &Links::default());
         assert_fetched_elsewhere(&mut queue);
     }
 
@@ -244,7 +244,7 @@ mod tests {
         let mut queue = FetchQueue::default();
         queue.enqueue(id(9), [id(1)], at(0));
         queue.next_request(id(9), at(0));
-        queue.expire(at(5), PATIENCE, &Links::default());
+        queue.expire(at(5), RESPONSE_TIMEOUT, &Links::default());
         queue.enqueue(id(9), [id(1)], at(6));
         queue.next_request(id(9), at(6));
         queue.handle_response(id(9), &BTreeSet::from([id(1)]), true, &[]);

@@ -62,10 +62,10 @@ impl OwnConfig {
             .extend(std::mem::take(&mut self.holders));
     }
 
-    /// Gives up offers that got no answer for `patience`.
-    pub(super) fn expire_offers(&mut self, now: Time, patience: Duration, links: &Links) {
+    /// Gives up offers that got no answer for `timeout`.
+    pub(super) fn expire_offers(&mut self, now: Time, timeout: Duration, links: &Links) {
         let late =
-            |node: &NodeId, since: &mut Time| now >= links.get(*node).overdue_at(*since, patience);
+            |node: &NodeId, since: &mut Time| now >= links.get(*node).overdue_at(*since, timeout);
         for (node, _) in self.pending_offers.extract_if(.., late) {
             self.former_holders.remove(&node);
             self.failed_offers.insert(node);

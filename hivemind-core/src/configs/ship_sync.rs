@@ -30,10 +30,10 @@ use crate::wire::member_info::MemberInfo;
 /// The time between two comparisons. It is below the idle timeout of a connection.
 const INTERVAL: Duration = Duration::from_secs(120);
 /// The time after which a peer that does not answer is replaced.
-const PATIENCE: Duration = Duration::from_secs(8);
+const RESPONSE_TIMEOUT: Duration = Duration::from_secs(8);
 /// A peer sends changes for this time after a comparison.
 pub(super) const FOLLOW_TIME: Duration =
-    Duration::from_secs(INTERVAL.as_secs() + 2 * PATIENCE.as_secs());
+    Duration::from_secs(INTERVAL.as_secs() + 2 * RESPONSE_TIMEOUT.as_secs());
 /// The number of rounds after which a silent follower is replaced.
 const FOLLOWER_ROUNDS: u32 = 4;
 /// Fewer unanswered comparisons may be due to lost packets.
@@ -97,10 +97,10 @@ impl Configs {
         cluster: &ClusterContext<'_>,
         ctx: &mut Context<'_>,
     ) -> Option<NodeId> {
-        let patience = ctx.settings.configs.offer_retry * FOLLOWER_ROUNDS;
+        let timeout = ctx.settings.configs.offer_retry * FOLLOWER_ROUNDS;
         self.ship_sync
             .follower
-            .take_if(|(_, heard_at)| ctx.now.time.since(*heard_at) > patience);
+            .take_if(|(_, heard_at)| ctx.now.time.since(*heard_at) > timeout);
         if !cluster.state.is_aboard(ctx.node) || self.ship_sync.follower.is_some() {
             return None;
         }
@@ -143,7 +143,7 @@ impl Configs {
         let pause = if working.is_some() {
             INTERVAL
         } else {
-            PATIENCE
+            RESPONSE_TIMEOUT
         };
         // The first attempt waits for the uplink, so that it needs no second connection.
         let (compared_at, former_home) =
@@ -173,7 +173,7 @@ impl Configs {
             .now
             .time
             .since(*self.ship_sync.voterless_since.get_or_insert(ctx.now.time))
-            < PATIENCE * 2
+            < RESPONSE_TIMEOUT * 2
         {
             // The link has probably just failed or returned, and another peer would cost a
             // connection.

@@ -27,13 +27,13 @@ impl UnresponsivePeers {
         self.unresponsive.remove(&node)
     }
 
-    /// Marks nodes as unresponsive if their answer is late by more than `patience`. Returns the
+    /// Marks nodes as unresponsive if their answer is late by more than `timeout`. Returns the
     /// newly marked ones.
-    pub(super) fn expire(&mut self, now: Time, patience: Duration, links: &Links) -> Vec<NodeId> {
+    pub(super) fn expire(&mut self, now: Time, timeout: Duration, links: &Links) -> Vec<NodeId> {
         let late: Vec<NodeId> = self
             .waiting_since
             .iter()
-            .filter(|(node, since)| now > links.get(**node).overdue_at(**since, patience))
+            .filter(|(node, since)| now > links.get(**node).overdue_at(**since, timeout))
             .map(|(node, _)| *node)
             .collect();
         for node in &late {

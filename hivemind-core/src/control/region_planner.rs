@@ -207,7 +207,7 @@ impl RegionPlanner<'_> {
             .filter(|node| !self.is_to_replace(*node, region))
             .collect();
         let mut next = self.fill(staying, region, &candidates);
-        // Without a replacement, a voter that is down or out of reach keeps its place. It also gets
+        // Without a replacement, a voter that is down or out of reach keeps its vote. It also gets
         // it back if its replacement fails.
         for &node in &region.reported {
             let is_absent = hosts.contains(&node)
@@ -259,17 +259,17 @@ impl RegionPlanner<'_> {
                 !state.is_aboard(node)
             }
         };
-        let places: BTreeSet<Option<&str>> = hosts
+        let locations: BTreeSet<Option<&str>> = hosts
             .iter()
             .map(|node| state.site_of(*node).filter(|_| state.is_aboard(*node)))
             .collect();
-        let place = places.into_iter().min_by_key(|place| {
-            Reverse(hosts.iter().filter(|node| is_on(**node, *place)).count())
+        let location = locations.into_iter().min_by_key(|location| {
+            Reverse(hosts.iter().filter(|node| is_on(**node, *location)).count())
         })?;
         let candidates: Vec<NodeId> = candidates
             .iter()
             .copied()
-            .filter(|node| is_on(*node, place))
+            .filter(|node| is_on(*node, location))
             .collect();
         let voters = self.fill(BTreeSet::new(), region, &candidates);
         (voters.len() == usize::from(region.size)).then_some(voters)

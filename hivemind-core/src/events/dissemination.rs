@@ -46,9 +46,10 @@ impl GossipPeers {
                 .iter()
                 .filter(|node| self.is_reachable(**node))
         };
-        let place = others().filter(|node| **node < own).count();
+        let own_rank = others().filter(|node| **node < own).count();
         let count = others().count() + 1;
-        let is_own = move |index: usize| index % count == place || (index + 1) % count == place;
+        let is_own =
+            move |index: usize| index % count == own_rank || (index + 1) % count == own_rank;
         self.behind_nat
             .iter()
             .enumerate()

@@ -16,7 +16,7 @@ const OVERHEAD: usize = 128;
 /// checkpoints that readers need.
 const CHECKPOINT_SPACING: u64 = 16;
 
-/// An event with what is needed to send it. Its index follows from its place in the tail.
+/// An event with what is needed to send it. Its index follows from its offset in the tail.
 #[derive(Clone, Debug)]
 struct TailEvent {
     payload: Bytes,

@@ -48,10 +48,10 @@ impl LeakyBucket {
     }
 
     /// Whether the bucket accepts more bytes. It holds what drains in one second.
-    fn has_room(&mut self, rate: usize, now: Time) -> bool {
-        let has_room = self.drain(rate, now) < rate as u64;
-        self.refusal_reported &= !has_room;
-        has_room
+    fn has_capacity(&mut self, rate: usize, now: Time) -> bool {
+        let has_capacity = self.drain(rate, now) < rate as u64;
+        self.refusal_reported &= !has_capacity;
+        has_capacity
     }
 }
 
@@ -66,7 +66,7 @@ enum RateDecision {
 
 impl PullRateLimit {
     fn check(&mut self, peer: NodeId, settings: &EventSettings, now: Time) -> RateDecision {
-        if !self.total.has_room(settings.pull_bytes_per_second, now) {
+        if !self.total.has_capacity(settings.pull_bytes_per_second, now) {
             return RateDecision::TotalLimitReached;
         }
         let peer_rate = settings.pull_bytes_per_second_per_peer;
@@ -81,7 +81,7 @@ impl PullRateLimit {
             .per_peer
             .entry(peer)
             .or_default()
-            .has_room(peer_rate, now)
+            .has_capacity(peer_rate, now)
         {
             true => RateDecision::Allowed,
             false => RateDecision::PeerLimitReached,

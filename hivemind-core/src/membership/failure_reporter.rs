@@ -103,13 +103,13 @@ pub(super) fn current_report<'a>(
         .map(|(&node, _)| node)
         .take(MAX_REPORTED_MEMBERS)
         .collect();
-    let room = MAX_REPORTED_MEMBERS - failed.len();
+    let capacity = MAX_REPORTED_MEMBERS - failed.len();
     FailureReport {
         failed,
         suspected: suspected
             .into_iter()
             .map(|(&node, _)| node)
-            .take(room)
+            .take(capacity)
             .collect(),
     }
 }

@@ -493,12 +493,12 @@ impl Membership {
         {
             self.end_probe(node, ctx);
         }
-        let room = MAX_REMOTE_PROBES.saturating_sub(remote.len());
+        let capacity = MAX_REMOTE_PROBES.saturating_sub(remote.len());
         let probes = self.neighborhood_monitor.handle_timer(
             round,
             |node| self.unreachable.contains(&node),
             &self.voters,
-            room,
+            capacity,
             cluster_state,
             ctx,
         );

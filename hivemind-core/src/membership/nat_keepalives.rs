@@ -92,10 +92,10 @@ impl NatKeepalives {
                 })
                 .collect();
         }
-        let patience = ctx.settings.membership.keepalive_interval * MISSED_KEEPALIVES;
+        let timeout = ctx.settings.membership.keepalive_interval * MISSED_KEEPALIVES;
         self.last_frames
             .iter()
-            .filter(|(node, last_frame)| now >= ctx.link(**node).overdue_at(**last_frame, patience))
+            .filter(|(node, last_frame)| now >= ctx.link(**node).overdue_at(**last_frame, timeout))
             .map(|(&node, _)| node)
             .collect()
     }

@@ -61,13 +61,13 @@ impl NeighborhoodMonitor {
     }
 
     /// Sends keepalives if they are due. Returns the members that this voter must ping, at most
-    /// `room`.
+    /// `capacity`.
     pub(super) fn handle_timer(
         &mut self,
         round: u64,
         unreachable: impl Fn(NodeId) -> bool,
         voters: &[NodeId],
-        room: usize,
+        capacity: usize,
         cluster_state: &ClusterState,
         ctx: &mut Context<'_>,
     ) -> Vec<ScheduledProbe> {
@@ -85,7 +85,7 @@ impl NeighborhoodMonitor {
         }
         send_keepalives(unreachable, voters, cluster_state, ctx);
         if voters.contains(&ctx.node) && cluster_state.is_full() {
-            return self.probes_of_silent_neighborhoods(voters, room, cluster_state, ctx);
+            return self.probes_of_silent_neighborhoods(voters, capacity, cluster_state, ctx);
         }
         self.last_contact.clear();
         Vec::new()
@@ -95,7 +95,7 @@ impl NeighborhoodMonitor {
     fn probes_of_silent_neighborhoods(
         &mut self,
         voters: &[NodeId],
-        room: usize,
+        capacity: usize,
         cluster_state: &ClusterState,
         ctx: &mut Context<'_>,
     ) -> Vec<ScheduledProbe> {
@@ -103,7 +103,7 @@ impl NeighborhoodMonitor {
             .retain(|id, _| cluster_state.neighborhoods().contains_key(id));
         self.probed_members
             .retain(|node, _| cluster_state.is_member(*node));
-        let patience = ctx.settings.membership.keepalive_interval * MISSED_KEEPALIVES;
+        let timeout = ctx.settings.membership.keepalive_interval * MISSED_KEEPALIVES;
         let mut probes = Vec::new();
         for (&id, neighborhood) in cluster_state.neighborhoods() {
             let is_watched_here = || {
@@ -122,11 +122,11 @@ impl NeighborhoodMonitor {
                 continue;
             }
             let last_contact = *self.last_contact.entry(id).or_insert(ctx.now.time);
-            if ctx.now.time.since(last_contact) < patience {
+            if ctx.now.time.since(last_contact) < timeout {
                 continue;
             }
             for &node in &neighborhood.members {
-                if probes.len() < room
+                if probes.len() < capacity
                     && !self.probed_members.contains_key(&node)
                     && !cluster_state.is_behind_nat(node)
                 {

@@ -73,15 +73,15 @@ impl Partners {
             }
             // One exchange serves both, so the partner with the higher id waits for the ping of the
             // other one.
-            let patience = if ctx.node > node {
+            let timeout = if ctx.node > node {
                 quiet_time + ping_interval / 2
             } else {
                 quiet_time
             };
             let first_ping = match *contact {
                 Contact::Suspected => continue,
-                Contact::HeardAt(time) if now.since(time) < patience => {
-                    check.wait = check.wait.min(patience - now.since(time));
+                Contact::HeardAt(time) if now.since(time) < timeout => {
+                    check.wait = check.wait.min(timeout - now.since(time));
                     continue;
                 }
                 Contact::HeardAt(_) => now,
@@ -111,12 +111,12 @@ impl Partners {
 /// together. If the number is odd, the middle one is a second partner of the first.
 fn partners_of(own: NodeId, peers: &BTreeSet<NodeId>) -> impl Iterator<Item = NodeId> {
     let count = peers.len() + 1;
-    let own_place = peers.range(..own).count();
+    let own_rank = peers.range(..own).count();
     peers.iter().enumerate().filter_map(move |(index, &peer)| {
-        let place = if peer < own { index } else { index + 1 };
-        let are_opposite = own_place + place == count - 1;
+        let peer_rank = if peer < own { index } else { index + 1 };
+        let are_opposite = own_rank + peer_rank == count - 1;
         let are_first_and_middle =
-            count % 2 == 1 && own_place.min(place) == 0 && own_place.max(place) == count / 2;
+            count % 2 == 1 && own_rank.min(peer_rank) == 0 && own_rank.max(peer_rank) == count / 2;
         (are_opposite || are_first_and_middle).then_some(peer)
     })
 }

@@ -207,7 +207,7 @@ impl PeerSampling {
         let settings = &ctx.settings.membership;
         let wanted = settings.sampled_peers;
         let period = settings.sample_period;
-        let patience = settings.sample_timeout;
+        let timeout = settings.sample_timeout;
         if cluster_state.neighborhood_count() < 2
             || wanted == 0
             || cluster_state.is_behind_nat(ctx.node)
@@ -217,7 +217,7 @@ impl PeerSampling {
                 ..PeerSampling::default()
             };
             let pause = period / 2 + ctx.rng.duration_below(period);
-            return ctx.set_timer(pause.max(patience), Timer::PeerSample { round });
+            return ctx.set_timer(pause.max(timeout), Timer::PeerSample { round });
         }
         let is_remote = is_remote_member(cluster_state, ctx.node);
         self.active.retain(|known| is_remote(known.node));
@@ -249,7 +249,7 @@ impl PeerSampling {
                 self.expected_reply = Some(node);
                 self.send_sample(node, true, cluster_state, ctx);
                 ctx.set_timer(
-                    patience + ctx.link(node).round_trip,
+                    timeout + ctx.link(node).round_trip,
                     Timer::PeerSample { round },
                 );
             }
@@ -257,7 +257,7 @@ impl PeerSampling {
                 // The share of one remote peer in the period, plus or minus half of it.
                 let share = period / u32::try_from(wanted).unwrap_or(u32::MAX);
                 let pause = share / 2 + ctx.rng.duration_below(share);
-                ctx.set_timer(pause.max(patience), Timer::PeerSample { round });
+                ctx.set_timer(pause.max(timeout), Timer::PeerSample { round });
             }
         }
     }
@@ -359,11 +359,11 @@ impl PeerSampling {
             .chain(neighbor)
             .filter_map(|node| hint_for(cluster_state, node, own))
             .collect();
-        let room = SAMPLE_SIZE - members.len();
+        let capacity = SAMPLE_SIZE - members.len();
         let remote = if cluster_state.is_full() {
-            random_remote_members(cluster_state, room, ctx)
+            random_remote_members(cluster_state, capacity, ctx)
         } else {
-            self.sample_known(room, ctx.rng)
+            self.sample_known(capacity, ctx.rng)
         };
         members.extend(remote.into_iter().filter(|member| member.node != recipient));
         if !members.is_empty() {

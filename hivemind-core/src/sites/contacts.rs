@@ -21,7 +21,8 @@ use crate::time::Time;
 use crate::wire::control_operation::ControlOperation;
 use crate::wire::timing::Timing;
 
-/// The maximum number of members that are marked in one review, so that other proposals find room.
+/// The maximum number of members that are marked in one review, so that the marks do not crowd out
+/// other proposals.
 const MAX_MARKS: usize = 256;
 
 #[derive(Debug, Default)]
@@ -44,7 +45,7 @@ pub(super) struct Contacts {
 }
 
 /// A host of a ship is cut off if its keepalive is 90 s late, by default.
-fn ship_patience(settings: &Settings) -> Duration {
+fn ship_timeout(settings: &Settings) -> Duration {
     ship_keepalive_interval(settings)
         + (settings.membership.keepalive_interval * 18).max(Timing::of(settings).down_after)
 }
@@ -55,7 +56,7 @@ impl Contacts {
         let silence = self
             .heard_at
             .get(&node)
-            .map_or_else(|| ship_patience(settings), |at| now.since(*at));
+            .map_or_else(|| ship_timeout(settings), |at| now.since(*at));
         // The voters share what they hear, and the leader marks members, once in this time.
         silence + review_interval(settings) * 2
     }
@@ -182,9 +183,9 @@ impl Contacts {
     }
 
     fn forget_old(&mut self, state: &ClusterState, ctx: &Context<'_>) {
-        let patience = ship_patience(ctx.settings);
+        let timeout = ship_timeout(ctx.settings);
         self.heard_at
-            .retain(|node, at| state.is_member(*node) && ctx.now.time.since(*at) <= patience);
+            .retain(|node, at| state.is_member(*node) && ctx.now.time.since(*at) <= timeout);
         for (host, voter) in &self.home_voters.clone() {
             if !self.heard_at.contains_key(host)
                 || !state.is_aboard(*host)
@@ -214,7 +215,7 @@ impl Contacts {
             silent.extend(
                 aboard
                     .into_iter()
-                    .filter(|node| silence(node) > ship_patience(ctx.settings)),
+                    .filter(|node| silence(node) > ship_timeout(ctx.settings)),
             );
             // One member is enough, because it reports its neighbors.
             if ashore.iter().all(|node| {
@@ -228,7 +229,7 @@ impl Contacts {
         debug_assert!(
             silent.is_empty()
                 || ctx.now.time.since(since)
-                    > neighborhood_patience(ctx.settings).min(ship_patience(ctx.settings)),
+                    > neighborhood_patience(ctx.settings).min(ship_timeout(ctx.settings)),
             "a new leader listens before it marks"
         );
         silent

@@ -15,22 +15,22 @@ use crate::node_message::{NodeMessage, SiteMessage};
 use crate::time::Time;
 use crate::wire::timing::Timing;
 
-/// The time between two questions, unless an answer is missing or a member is suspected.
+/// The time between two requests, unless an answer is missing or a member is suspected.
 const INTERVAL: Duration = Duration::from_secs(1);
 /// If a contact has not answered after this time and a round trip, a further one is chosen.
 const OVERDUE_AFTER: Duration = Duration::from_millis(400);
 /// The contact is given up after this time, which allows for a handshake.
 const GIVE_UP_AFTER: Duration = Duration::from_secs(3);
 /// The verdicts of a contact count for this time.
-const VERDICT_LIFETIME: Duration = Duration::from_secs(2);
+const VERDICT_TTL: Duration = Duration::from_secs(2);
 const MAX_CONTACTS: usize = 6;
 /// The shortest of this many round trips counts.
 const SAMPLES: usize = 16;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Question {
+pub(super) enum PollKind {
     /// Whether any member answers, and how fast.
-    Reach,
+    Reachability,
     /// Which members of a neighborhood have failed. Two contacts must agree, because one may have a
     /// fault of its own.
     Verdicts,
@@ -44,7 +44,7 @@ struct Contact {
 
 #[derive(Debug)]
 pub(super) struct Poll {
-    pub(super) question: Question,
+    pub(super) kind: PollKind,
     contacts: BTreeMap<NodeId, Contact>,
     next_at: Time,
     /// Since when no contact has answered.
@@ -61,9 +61,9 @@ pub(super) struct Poll {
 }
 
 impl Poll {
-    pub(super) fn new(question: Question) -> Self {
+    pub(super) fn new(kind: PollKind) -> Self {
         Poll {
-            question,
+            kind,
             contacts: BTreeMap::new(),
             next_at: Time::ZERO,
             unanswered_since: None,
@@ -95,12 +95,12 @@ impl Poll {
         self.contacts.retain(|node, _| is_candidate(*node));
     }
 
-    /// Asks the contacts if that is due. Takes at most `room` new ones from `candidates`, and
+    /// Asks the contacts if that is due. Takes at most `capacity` new ones from `candidates`, and
     /// subtracts them.
     pub(super) fn tick(
         &mut self,
         candidates: impl FnOnce() -> Vec<NodeId>,
-        room: &mut usize,
+        capacity: &mut usize,
         ctx: &mut Context<'_>,
     ) {
         let now = ctx.now.time;
@@ -113,10 +113,10 @@ impl Poll {
             return;
         }
         self.next_at = now + INTERVAL;
-        let had_room = self.renew_contacts(candidates, room, ctx);
+        let had_capacity = self.renew_contacts(candidates, capacity, ctx);
         // If so many sites are silent at once, the own link has failed. Many silent hosts say
         // nothing about the rest of a neighborhood.
-        if (!had_room && self.question == Question::Verdicts)
+        if (!had_capacity && self.kind == PollKind::Verdicts)
             || ctx.is_late()
             || self
                 .contacts
@@ -129,16 +129,16 @@ impl Poll {
                 .map(|since| now.min(since + ctx.settings.control.leader_heartbeat_interval));
         } else if self
             .unanswered_since
-            .is_some_and(|since| now.since(since) >= self.patience(ctx))
+            .is_some_and(|since| now.since(since) >= self.silence_timeout(ctx))
         {
             self.is_silent = true;
         }
         for (&node, contact) in &mut self.contacts {
-            if self.question == Question::Verdicts {
+            if self.kind == PollKind::Verdicts {
                 SiteMessage::VerdictRequest.send(node, ctx);
             }
             // A member that restarts or resyncs answers only pings.
-            if self.question == Question::Reach || contact.unanswered_since.is_some() {
+            if self.kind == PollKind::Reachability || contact.unanswered_since.is_some() {
                 let token = now.since_origin().as_micros() as u64;
                 ctx.transmit(
                     node,
@@ -170,19 +170,19 @@ impl Poll {
         );
         if !self.failed.is_empty() {
             assert!(
-                self.question == Question::Verdicts && self.first_answer_at.is_some(),
+                self.kind == PollKind::Verdicts && self.first_answer_at.is_some(),
                 "only verdicts make a member fail"
             );
         }
     }
 
     /// The time without any answer after which the whole part is out of reach.
-    fn patience(&self, ctx: &Context<'_>) -> Duration {
+    fn silence_timeout(&self, ctx: &Context<'_>) -> Duration {
         // A neighborhood seldom fails as a whole, so more of its members are tried. A first answer
         // needs a handshake.
-        let extra = match self.question {
-            Question::Verdicts => GIVE_UP_AFTER * 2,
-            Question::Reach => self
+        let extra = match self.kind {
+            PollKind::Verdicts => GIVE_UP_AFTER * 2,
+            PollKind::Reachability => self
                 .round_trip
                 .map_or(GIVE_UP_AFTER, |round_trip| round_trip * 3),
         };
@@ -190,15 +190,15 @@ impl Poll {
     }
 
     /// Adds contacts while too few answer, and drops the others when enough do. Returns false if
-    /// one was not added for lack of room.
+    /// one was not added for lack of capacity.
     fn renew_contacts(
         &mut self,
         candidates: impl FnOnce() -> Vec<NodeId>,
-        room: &mut usize,
+        capacity: &mut usize,
         ctx: &mut Context<'_>,
     ) -> bool {
         let now = ctx.now.time;
-        let wanted = if self.question == Question::Verdicts {
+        let wanted = if self.kind == PollKind::Verdicts {
             2
         } else {
             1
@@ -228,7 +228,7 @@ impl Poll {
         let missing = wanted
             .saturating_sub(timely)
             .min(limit.saturating_sub(self.contacts.len()));
-        if missing == 0 || *room == 0 {
+        if missing == 0 || *capacity == 0 {
             return missing == 0;
         }
         let mut candidates = candidates();
@@ -236,9 +236,9 @@ impl Poll {
         if candidates.iter().any(|node| !self.failed.contains(node)) {
             candidates.retain(|node| !self.failed.contains(node));
         }
-        for node in ctx.rng.sample(&candidates, missing.min(*room)) {
+        for node in ctx.rng.sample(&candidates, missing.min(*capacity)) {
             self.contacts.insert(node, Contact::default());
-            *room -= 1;
+            *capacity -= 1;
         }
         true
     }
@@ -254,7 +254,7 @@ impl Poll {
     pub(super) fn handle_pong(&mut self, node: NodeId, token: u64, now: Time) {
         self.on_answer(node, now);
         // A contact that owes verdicts has not answered yet.
-        if self.question != Question::Reach {
+        if self.kind != PollKind::Reachability {
             return;
         }
         let Some(contact) = self.contacts.get_mut(&node) else {
@@ -315,7 +315,7 @@ impl Poll {
             let (_, report) = contact
                 .verdicts
                 .as_ref()
-                .filter(|(at, _)| now.since(*at) < VERDICT_LIFETIME)?;
+                .filter(|(at, _)| now.since(*at) < VERDICT_TTL)?;
             Some((*node, report))
         })
     }

@@ -32,7 +32,7 @@ pub(super) struct Revivals {
     answered_at: BTreeMap<NodeId, Time>,
     misses_leader: bool,
     next_at: Time,
-    /// The place of the next one among the silent members, which take turns.
+    /// The index of the next one among the silent members, which take turns.
     turn: usize,
 }
 
@@ -51,9 +51,9 @@ impl Revivals {
         let now = ctx.now.time;
         self.misses_leader = misses_leader;
         self.handle_pong(own, state, ctx);
-        let patience = Timing::of(ctx.settings).down_after + INTERVAL;
+        let timeout = Timing::of(ctx.settings).down_after + INTERVAL;
         self.answered_at.retain(|node, at| {
-            is_marked(*node, own, state) && (now.since(*at) < patience || ctx.is_late())
+            is_marked(*node, own, state) && (now.since(*at) < timeout || ctx.is_late())
         });
         if now < self.next_at {
             return;

@@ -13,7 +13,7 @@ use std::sync::Arc;
 
 use imbl::OrdSet;
 
-use super::poll::{Poll, Question};
+use super::poll::{Poll, PollKind};
 use crate::cluster_state::ClusterState;
 use crate::context::Context;
 use crate::ids::{NeighborhoodId, NodeId, Position};
@@ -21,7 +21,7 @@ use crate::message::FailureReport;
 use crate::time::Time;
 use crate::wire::site::SiteName;
 
-/// No contact is added while this many with the same question have not answered. The transport has
+/// No contact is added while this many in polls of one kind have not answered. The transport has
 /// 32 dials at a time.
 const MAX_WAITING: usize = 14;
 
@@ -116,25 +116,23 @@ impl Watch {
         let wanted = self.wanted_parts(situation, own, state);
         self.polls.retain(|part, _| wanted.contains(part));
         for part in wanted {
-            let question = if matches!(part, Part::Neighborhood(_)) {
-                Question::Verdicts
+            let kind = if matches!(part, Part::Neighborhood(_)) {
+                PollKind::Verdicts
             } else {
-                Question::Reach
+                PollKind::Reachability
             };
-            self.polls
-                .entry(part)
-                .or_insert_with(|| Poll::new(question));
+            self.polls.entry(part).or_insert_with(|| Poll::new(kind));
         }
-        for question in [Question::Verdicts, Question::Reach] {
+        for kind in [PollKind::Verdicts, PollKind::Reachability] {
             let mut polls: Vec<_> = self
                 .polls
                 .iter_mut()
-                .filter(|(_, poll)| poll.question == question)
+                .filter(|(_, poll)| poll.kind == kind)
                 .collect();
-            let mut room = MAX_WAITING
+            let mut capacity = MAX_WAITING
                 .saturating_sub(polls.iter().map(|(_, poll)| poll.waiting_contacts()).sum());
-            // If room is short, the parts that still count as reachable get it first. Among equals,
-            // each gets its turn.
+            // If capacity is short, the parts that still count as reachable get it first. Among
+            // equals, each gets its turn.
             polls.sort_by_cached_key(|(_, poll)| (poll.is_silent, ctx.rng.next()));
             for (part, poll) in polls {
                 poll.tick(
@@ -143,7 +141,7 @@ impl Watch {
                             .filter(|node| is_candidate(*node, own, state))
                             .collect()
                     },
-                    &mut room,
+                    &mut capacity,
                     ctx,
                 );
             }

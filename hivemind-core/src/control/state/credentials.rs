@@ -36,7 +36,7 @@ pub(super) fn create(
         None => {}
     }
     require_new_secret(cluster_state, &credential.hash)?;
-    require_room(cluster_state)?;
+    require_capacity(cluster_state)?;
     Ok(Some(Event::CredentialsChanged(CredentialChange::Created {
         id,
         credential: credential.clone(),
@@ -221,7 +221,7 @@ fn replace_terms(
             grants: credential.grants.clone(),
         }
     } else {
-        require_room(cluster_state)?;
+        require_capacity(cluster_state)?;
         CredentialChange::Created {
             id,
             credential: Credential {
@@ -292,7 +292,7 @@ pub(super) fn require_free_label(
     Ok(())
 }
 
-fn require_room(cluster_state: &ClusterState) -> Result<(), ControlRefusal> {
+fn require_capacity(cluster_state: &ClusterState) -> Result<(), ControlRefusal> {
     if cluster_state.credentials().len() >= MAX_CREDENTIALS {
         return Err(invalid(format!(
             "there are already {MAX_CREDENTIALS} credentials; revoke some first"

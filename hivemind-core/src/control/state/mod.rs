@@ -432,7 +432,7 @@ impl ReplicatedState {
                 listed,
                 neighborhood: _,
             } => {
-                let neighborhood = self.make_room_for(&member, &mut logged);
+                let neighborhood = self.assign_neighborhood(&member, &mut logged);
                 member.joined = self.cluster_state.position().index.next();
                 member.first_joined = self
                     .admission

@@ -56,7 +56,7 @@ pub(super) fn next_in(site: Option<&str>, state: &ClusterState) -> Option<Neighb
 }
 
 /// Creates a neighborhood if a site has none. Splits its largest one in half if all are full.
-pub(super) fn make_room_in(site: Option<&str>, state: &ClusterState) -> Option<Event> {
+pub(super) fn split_if_full(site: Option<&str>, state: &ClusterState) -> Option<Event> {
     let Some(next) = next_in(site, state) else {
         return Some(Event::Split {
             from: state.next_neighborhood(),

@@ -11,15 +11,15 @@ use crate::wire::member_info::MemberInfo;
 const MAX_INTRODUCED: usize = 256;
 
 impl ReplicatedState {
-    /// Returns a neighborhood with room for a member. Adds the event that creates it to `logged`,
+    /// Returns a neighborhood that can take a member. Adds the event that creates it to `logged`,
     /// if there is none.
-    pub(super) fn make_room_for(
+    pub(super) fn assign_neighborhood(
         &mut self,
         member: &MemberInfo,
         logged: &mut Vec<LogEvent>,
     ) -> NeighborhoodId {
         let site = neighborhoods::site_of(member, &self.cluster_state);
-        if let Some(split) = neighborhoods::make_room_in(site, &self.cluster_state) {
+        if let Some(split) = neighborhoods::split_if_full(site, &self.cluster_state) {
             logged.push(self.append_event(&split));
         }
         neighborhoods::next_in(site, &self.cluster_state).expect("the site has a neighborhood now")
@@ -39,7 +39,7 @@ impl ReplicatedState {
     ) -> Vec<LogEvent> {
         let node = member.node;
         let mut logged = Vec::new();
-        let into = self.make_room_for(&member, &mut logged);
+        let into = self.assign_neighborhood(&member, &mut logged);
         if let Some(split) = neighborhoods::separate(node, &self.cluster_state) {
             logged.push(self.append_event(&split));
         }

@@ -34,8 +34,8 @@ use crate::wire::command::Proposal;
 use crate::wire::control_operation::ControlOperation;
 use crate::wire::event::LogEvent;
 
-/// The normal form remembers this many proposals. The rest of the recent outcomes is room for the
-/// founders.
+/// The normal form remembers this many proposals. The rest of the recent outcomes is reserved for
+/// the founders.
 const MAX_PROPOSALS: usize = super::MAX_OUTCOMES - 64;
 
 // The normal form needs no other snapshot format: its facts are recent outcomes, with ids that no
@@ -143,7 +143,7 @@ impl ReplicatedState {
 
     fn marks(&self, counter: u64) -> impl Iterator<Item = ProposalId> {
         let ids = (0..)
-            .map_while(|place| self.recent_outcomes.at(place))
+            .map_while(|index| self.recent_outcomes.at(index))
             .map(|(id, _)| *id);
         ids.filter(move |id| id.node.is_none() && id.counter == counter)
     }

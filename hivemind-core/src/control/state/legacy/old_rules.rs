@@ -207,7 +207,7 @@ fn join(state: &mut ReplicatedState, join: &SignedJoin, keys: &dyn Keys) -> Deci
     else {
         return Ok(None);
     };
-    if let Some(split) = neighborhoods::make_room_in(None, &state.cluster_state) {
+    if let Some(split) = neighborhoods::split_if_full(None, &state.cluster_state) {
         state.append_event(&split);
     }
     let MemberInfo {
