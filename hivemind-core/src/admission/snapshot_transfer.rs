@@ -1,11 +1,39 @@
-//! Transfers cluster snapshots between nodes, large ones in chunks.
+//! Transfers a snapshot of the cluster state to a node that joins or has fallen behind.
 //!
-//! A snapshot with 10,000 members is too large for one frame. The receiver requests one chunk after
-//! the other. All chunks belong to the same position of the event log, so the transfer can continue
-//! after a pause.
+//! # The problem
 //!
-//! A ship gets small chunks, and keeps them when its link fails. If the same sender answers a later
-//! request, the transfer continues.
+//! This is not Raft's `InstallSnapshot`. Most members are outside the Raft group, and the sender
+//! need not be the leader. The receiver asks several members at once, so several may respond, and
+//! any of them may be faulty. A snapshot with 10,000 members is too large for one frame. And the
+//! link of a *ship*, a site behind NAT, may never stay up long enough for a whole snapshot.
+//!
+//! # The protocol
+//!
+//! A small snapshot travels in one message. For a large one, the sender responds with the first
+//! chunk, and the receiver requests each further chunk by its offset. A snapshot is identified by
+//! its [`Position`] in the event log. The sender caches the last few encoded snapshots. If the
+//! requested one is gone, it responds with the first chunk of its current one.
+//!
+//! | state of the receiver | input | next state |
+//! |---|---|---|
+//! | idle | a first chunk | receiving from that sender |
+//! | receiving | the next chunk | receiving; idle after the last chunk |
+//! | receiving | a first chunk from the same sender | receiving, from the beginning |
+//! | receiving | no chunk between two retries | idle; on a ship, interrupted |
+//! | interrupted | a first chunk from the same sender | receiving, at the old offset |
+//!
+//! A ship keeps one interrupted transfer, the longest. Meanwhile it can receive from another
+//! sender, and it returns to the interrupted transfer only if that is further ahead.
+//!
+//! # Why it is safe
+//!
+//! - Chunks of different snapshots never mix: sender, position, total size and offset must match.
+//! - Memory is bounded: at most two partial snapshots of [`MAX_SNAPSHOT_SIZE`].
+//! - A sender cannot occupy the receiver forever. Each chunk but the last must have the full size,
+//!   a transfer starts over at most [`MAX_ATTEMPTS`] times, and a sender whose snapshot was
+//!   rejected is skipped in the next attempt.
+//! - This module only moves bytes. `client` verifies the result like a snapshot that has arrived in
+//!   one message.
 
 use std::collections::VecDeque;
 use std::time::Duration;
@@ -26,7 +54,7 @@ use crate::wire::feature::V0_1_3;
 
 /// A snapshot of more members is sent in chunks.
 const MAX_MEMBERS_PER_FRAME: usize = 1_000;
-/// The same for a ship.
+/// A ship gets a snapshot of more members in chunks.
 const MAX_MEMBERS_PER_SHIP_FRAME: usize = 100;
 /// On a ship, a transfer without a chunk for this time gives way to the next answer.
 const CHUNK_TIMEOUT: Duration = Duration::from_secs(10);
@@ -169,7 +197,7 @@ struct IncomingSnapshot {
     /// The size of each chunk but the last.
     chunk_size: usize,
     bytes: Vec<u8>,
-    /// How often the sender started the transfer, each time with a later position.
+    /// How often the transfer was started or resumed.
     attempts: u32,
 }
 
@@ -200,6 +228,7 @@ impl SnapshotReceiver {
         };
     }
 
+    /// Stops the transfer in progress. Keeps its bytes if it is worth resuming.
     fn interrupt(&mut self) {
         let Some(incoming) = self.incoming.take() else {
             return;
@@ -218,7 +247,8 @@ impl SnapshotReceiver {
         }
     }
 
-    /// Returns whether the first chunk from a peer has continued an interrupted transfer instead.
+    /// Resumes the interrupted transfer if `peer` was its sender, and it is ahead of the current
+    /// one. Returns whether it did; the caller then ignores the first chunk that `peer` has sent.
     fn resume_interrupted(&mut self, peer: PublicKey, ctx: &mut Context<'_>) -> bool {
         if ctx.now.time.since(self.requested_at) >= CHUNK_TIMEOUT {
             self.interrupt();

@@ -1,5 +1,18 @@
-//! What only the leader does: it decides about proposals, sends heartbeats, and regularly reviews
-//! voters and failed members.
+//! What only the leader of the control plane does: it admits proposals to the log, and keeps the
+//! voters and members healthy.
+//!
+//! Raft can change its voters, but does not say when. Here no operator is needed for that. The
+//! leader runs a *review* every few ticks and after new events:
+//!
+//! 1. It determines which members have failed, from the reports of other members.
+//! 2. It takes at most one step towards the desired voters: a configuration change, or a transfer
+//!    of leadership.
+//! 3. It chooses new voters for the regions that need them.
+//! 4. It proposes to remove failed members, and the maintenance that is due.
+//!
+//! Nothing in [`Leader`] is replicated or stored. That is safe because a review changes the
+//! replicated state only through the log. A new leader measures downtimes from zero and plans
+//! again from the committed state, once it has committed an entry in its own term.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::time::Duration;
