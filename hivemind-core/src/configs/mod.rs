@@ -17,14 +17,12 @@ mod neighborhood_replicas;
 mod own_config;
 mod placement;
 mod publish;
-mod ship_followers;
-mod ship_sync;
+mod ships;
 mod store;
 mod subscribers;
 #[cfg(test)]
 mod tests;
 mod unresponsive_peers;
-mod used_parts;
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::Arc;
@@ -40,12 +38,13 @@ use self::fetch_queue::FetchQueue;
 pub(crate) use self::hash_tree::HASH_TREE_BUCKETS;
 use self::initial_sync::InitialSync;
 use self::own_config::OwnConfig;
-use self::ship_followers::Follower;
-use self::ship_sync::ShipSync;
+pub use self::publish::PublishOutcome;
+use self::ships::followers::Follower;
+use self::ships::sync::ShipSync;
+use self::ships::used_parts::UsedParts;
 use self::store::{ConfigStore, InsertOutcome};
 use self::subscribers::Subscribers;
 use self::unresponsive_peers::UnresponsivePeers;
-use self::used_parts::UsedParts;
 use crate::cluster_state::{AbsentHost, ClusterState};
 use crate::context::{Context, Report};
 use crate::ids::{NodeId, SectionKind, Seq};
@@ -55,8 +54,6 @@ use crate::timers::Timer;
 use crate::wire::event::Event;
 use crate::wire::host_config::{HeldConfig, SignedConfig};
 use crate::wire::member_info::MemberInfo;
-
-pub use self::publish::PublishOutcome;
 
 /// What the machine must do.
 #[derive(Clone, Debug, PartialEq, Eq)]

@@ -36,41 +36,20 @@
 //! [`Refusal::StillVoter`](crate::wire::command::Refusal::StillVoter). A joining node retries
 //! later.
 
-mod blocked_proposals;
-mod downtimes;
-mod event_limit;
-mod failure_reports;
 mod feature_rollout;
-mod follower_health;
+mod health;
 mod leader;
-mod leader_transfer;
-mod maintenance;
-mod other_voters;
-mod outages;
 mod output;
+mod planning;
 mod prebuilt_state;
-mod proposal_checks;
-mod region_planner;
 mod state;
 #[cfg(test)]
 mod tests;
-mod uptimes;
-mod vote_spread;
-mod voter_planner;
 
 use std::collections::{BTreeSet, VecDeque};
 
+pub use health::follower_health::VoterProblem;
 use imbl::OrdMap;
-
-pub use crate::released::control_plane::ControlOutput;
-pub(crate) use feature_rollout::{FeatureRollout, needs_operator};
-pub use follower_health::VoterProblem;
-use leader::Leader;
-pub(crate) use output::Output;
-pub use prebuilt_state::PrebuiltState;
-pub(crate) use state::ReplicatedState;
-pub use state::legacy;
-pub(crate) use state::snapshot_format::NEWEST_VERSION as SNAPSHOT_VERSION;
 
 use crate::cluster_state::ClusterState;
 use crate::context::{Context, DropReason, Report};
@@ -82,6 +61,7 @@ use crate::raft::configuration::Configuration;
 use crate::raft::{
     GroupOutput, LogLoss, RaftGroup, RecoverError, SnapshotEncoder, StateMachine as _,
 };
+pub use crate::released::control_plane::ControlOutput;
 use crate::settings::ControlSettings;
 use crate::storage::RecoveredRaftLog;
 use crate::time::{Now, Time, Timestamp};
@@ -93,6 +73,13 @@ use crate::wire::event::LogEvent;
 use crate::wire::member_info::MemberInfo;
 use crate::wire::recovery::SignedRecovery;
 use crate::wire::region::{RegionInfo, RegionName};
+pub(crate) use feature_rollout::{FeatureRollout, needs_operator};
+use leader::Leader;
+pub(crate) use output::Output;
+pub use prebuilt_state::PrebuiltState;
+pub(crate) use state::ReplicatedState;
+pub use state::legacy;
+pub(crate) use state::snapshot_format::NEWEST_VERSION as SNAPSHOT_VERSION;
 
 /// Commits events to a replicated state without a Raft group.
 #[cfg(test)]

@@ -13,8 +13,9 @@ use crate::ids::NodeId;
 use crate::time::Timestamp;
 use crate::wire::command::MAX_RESTART_GRACE;
 use crate::wire::event::{Event, EventDetail};
-use crate::wire::feature::FeatureName;
+use crate::wire::feature::{FeatureName, V0_1_3};
 use crate::wire::member_info::{MAX_ADDRESSES, MemberInfo, RoleSpec};
+use crate::wire::site::HostDatacenter;
 
 /// Whether a voter or learner that has failed must still be marked. It may have failed while its
 /// site was cut off.
@@ -192,5 +193,26 @@ pub(super) fn update_addresses(
         node,
         seq,
         addresses: addresses.to_vec(),
+    }))
+}
+
+/// Decides the declaration of a host's datacenter.
+pub(super) fn declare_datacenter(
+    cluster_state: &ClusterState,
+    node: NodeId,
+    datacenter: &HostDatacenter,
+) -> DetailedDecision {
+    cluster_state.require_feature(Some(V0_1_3))?;
+    let member = cluster_state.require_member(node)?.clone();
+    if cluster_state.declared_datacenter(&member.key) == Some(datacenter) {
+        return Ok(None);
+    }
+    let event = Event::MemberUpdated {
+        member,
+        listed: Vec::new(),
+    };
+    Ok(Some(DecidedEvent {
+        event,
+        detail: Some(EventDetail::DatacenterDeclared(datacenter.clone())),
     }))
 }

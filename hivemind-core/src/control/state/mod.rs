@@ -12,20 +12,12 @@ mod certificate_authority;
 mod clock;
 mod compaction;
 mod credentials;
-mod datacenters;
-mod departures;
-mod enrolled_keys;
-mod ephemeral;
 pub(super) mod features;
-mod fixed_sites;
-mod gone_hosts;
 pub(super) mod join;
 pub(super) mod leave;
 pub mod legacy;
 pub(super) mod member_updates;
 mod neighborhoods;
-mod placement;
-mod rebuilt;
 mod recovery;
 mod regions;
 mod replication;
@@ -382,7 +374,7 @@ impl ReplicatedState {
                 return regions::set_leader_site(cluster_state, region, site.as_ref());
             }
             ControlOperation::DeclareDatacenter { node, datacenter } => {
-                return datacenters::declare(cluster_state, *node, datacenter);
+                return member_updates::declare_datacenter(cluster_state, *node, datacenter);
             }
             ControlOperation::SetTimeAway { site, time } => {
                 return timing::set_time_away(cluster_state, site, *time);

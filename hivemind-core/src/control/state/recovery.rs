@@ -4,12 +4,15 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
+use super::admission::AdmissionState;
+use super::join::JoinGrants;
 use super::stored_events::StoredEvents;
 use super::{ReplicatedState, features};
+use crate::cluster_state::ClusterState;
 use crate::control_outcome::ControlRefusal;
 use crate::ids::{GroupId, NeighborhoodId, NodeId};
 use crate::time::Timestamp;
-use crate::wire::access::{EnrollmentInfo, NodePermissions};
+use crate::wire::access::{AdmissionPolicy, EnrollmentInfo, NodePermissions, RolePermissions};
 use crate::wire::certificate_authority::{CaChange, CertificateBytes, NextCa};
 use crate::wire::event::{Event, VotingStatus};
 use crate::wire::member_info::MemberInfo;
@@ -186,5 +189,54 @@ impl ReplicatedState {
         self.tail = StoredEvents::default();
         self.continue_state_machines(node, &lost);
         self
+    }
+}
+
+impl ReplicatedState {
+    /// Rebuilds the state from a cluster state, if no voter can read its log any more.
+    ///
+    /// The revoked keys are unknown, so it admits only the members, each with the permissions that
+    /// it uses. `None` for a slice.
+    pub(crate) fn rebuilt(cluster_state: ClusterState, log_time: Timestamp) -> Option<Self> {
+        if !cluster_state.is_full() {
+            return None;
+        }
+        let newest = cluster_state
+            .members()
+            .values()
+            .max_by_key(|member| member.node.counter())?;
+        let mut admission = AdmissionState::new(AdmissionPolicy::Enrolled, newest);
+        for member in cluster_state.members().values() {
+            let roles = member.roles.iter().map(RolePermissions::from).collect();
+            let permissions = NodePermissions {
+                roles,
+                voter: member.voter_eligible,
+                grants: member.grants.clone(),
+            };
+            let first_joined = Some(member.first_joined);
+            let enrollment = EnrollmentInfo {
+                name: member.name.clone(),
+                permissions,
+                token: None,
+                first_joined,
+                last_seen: log_time,
+            };
+            admission.enrolled_keys.insert(member.key, enrollment);
+            if member.is_drained {
+                admission
+                    .drained_keys
+                    .insert(member.key, member.drain_reason.clone());
+            }
+        }
+        Some(ReplicatedState {
+            join_grants: JoinGrants::new(newest.node),
+            admission,
+            log_time,
+            recent_outcomes: Default::default(),
+            voters: Default::default(),
+            ca_changed_at: log_time,
+            tail: Default::default(),
+            cluster_state,
+        })
     }
 }

@@ -7,8 +7,8 @@ use serde::Serialize;
 
 use super::ReplicatedState;
 use super::admission::AdmissionState;
-use super::ephemeral::EphemeralHosts;
-use super::fixed_sites::FixedSites;
+use super::admission::ephemeral::EphemeralHosts;
+use super::admission::fixed_sites::FixedSites;
 use super::snapshot_format::version_of;
 use crate::cluster_state::{ClusterStateCursor, put_entries};
 use crate::ids::PublicKey;

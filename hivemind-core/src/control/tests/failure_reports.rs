@@ -2,9 +2,9 @@
 
 use std::time::Duration;
 
-use super::super::failure_reports::FailureReports;
 use super::network::{Network, V1, V2, V3, V4};
 use super::with_voters as settings;
+use crate::control::health::failure_reports::FailureReports;
 use crate::ids::{BootNonce, NodeId, ProposalId};
 use crate::message::{FailureReport, MAX_REPORTED_MEMBERS, MembershipMessage};
 use crate::settings::Settings;

@@ -26,7 +26,7 @@ pub(crate) struct GoneHosts(
 );
 
 impl GoneHosts {
-    pub(super) fn is_empty(&self) -> bool {
+    pub(crate) fn is_empty(&self) -> bool {
         self.0.is_empty()
     }
 
@@ -39,14 +39,14 @@ impl GoneHosts {
             .collect()
     }
 
-    pub(super) fn name_of(&self, key: &PublicKey) -> Option<&NodeName> {
+    pub(crate) fn name_of(&self, key: &PublicKey) -> Option<&NodeName> {
         self.0
             .iter()
             .find(|(_, host)| host.key == *key)
             .map(|((name, _), _)| name)
     }
 
-    pub(super) fn insert(
+    pub(crate) fn insert(
         &mut self,
         name: NodeName,
         token: PublicKey,
@@ -67,7 +67,7 @@ impl GoneHosts {
         self.0.insert(id, GoneHost { key, since });
     }
 
-    pub(super) fn retain_tokens(&mut self, exists: impl Fn(&PublicKey) -> bool) {
+    pub(crate) fn retain_tokens(&mut self, exists: impl Fn(&PublicKey) -> bool) {
         self.0 = std::mem::take(&mut self.0)
             .into_iter()
             .filter(|((_, token), _)| exists(token))

@@ -1,16 +1,22 @@
 //! Which nodes may join: join tokens, enrolled keys and revoked keys. Only voters and learners know
 //! them.
 
+mod departures;
+mod enrolled_keys;
+pub(super) mod ephemeral;
+pub(super) mod fixed_sites;
+mod gone_hosts;
+
 use std::time::Duration;
 
 use imbl::{OrdMap, OrdSet};
 use serde::{Deserialize, Serialize};
 
+use self::enrolled_keys::EnrolledKeys;
+use self::ephemeral::EphemeralHosts;
+use self::fixed_sites::FixedSites;
+use self::gone_hosts::GoneHosts;
 use super::Decision;
-use super::enrolled_keys::EnrolledKeys;
-use super::ephemeral::EphemeralHosts;
-use super::fixed_sites::FixedSites;
-use super::gone_hosts::GoneHosts;
 use super::join::validate_roles;
 use crate::bounded_map::BoundedMap;
 use crate::cluster_state::ClusterState;

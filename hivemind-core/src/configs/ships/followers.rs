@@ -9,11 +9,11 @@ use std::time::Duration;
 
 use hivemind_types::internal::ShipInterest;
 
-use super::Configs;
-use super::ship_sync::FOLLOW_TIME;
-use super::store::approximate_size;
+use super::sync::FOLLOW_TIME;
 use super::used_parts::{MAX_BUCKETS, bucket_of, bucket_sums};
 use crate::cluster_state::ClusterState;
+use crate::configs::Configs;
+use crate::configs::store::approximate_size;
 use crate::context::{Context, DropReason};
 use crate::frame::Channel;
 use crate::ids::NodeId;
@@ -28,7 +28,7 @@ use crate::wire::host_config::{CompactConfigVersion, HeldConfig};
 const UNUSED_BYTES_PER_SECOND: u64 = 5;
 
 #[derive(Debug, Default)]
-pub(super) struct Follower {
+pub(crate) struct Follower {
     compared_at: Time,
     /// `None` if it compares whole configs, as before the feature `v0-1-3`.
     interest: Option<ShipInterest>,
@@ -38,7 +38,7 @@ pub(super) struct Follower {
 
 impl Configs {
     /// `sender` has started a comparison of whole configs.
-    pub(super) fn record_comparison(
+    pub(crate) fn record_comparison(
         &mut self,
         sender: NodeId,
         state: &ClusterState,
@@ -147,7 +147,7 @@ impl Configs {
 
     /// Sends a config that was just stored to the followers that use its change. Those on the ship
     /// of its host have it already.
-    pub(super) fn pass_to_ships(
+    pub(crate) fn pass_to_ships(
         &mut self,
         entry: &HeldConfig,
         state: &ClusterState,

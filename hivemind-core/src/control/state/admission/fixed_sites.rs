@@ -24,7 +24,7 @@ pub(crate) struct FixedSites {
 }
 
 impl FixedSites {
-    pub(super) fn set_for_host(&mut self, key: PublicKey, site: Option<SiteName>) {
+    pub(crate) fn set_for_host(&mut self, key: PublicKey, site: Option<SiteName>) {
         match site {
             Some(site) => self.hosts.insert(key, site),
             None => self.hosts.remove(&key),
@@ -33,7 +33,7 @@ impl FixedSites {
 
     /// The features with which a host joins. They declare its fixed site, whichever it has asked
     /// for.
-    pub(super) fn at_join(
+    pub(crate) fn at_join(
         &self,
         key: &PublicKey,
         mut features: BTreeSet<FeatureName>,

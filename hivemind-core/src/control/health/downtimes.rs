@@ -7,8 +7,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use super::state::ReplicatedState;
 use crate::cluster_state::ClusterState;
+use crate::control::state::ReplicatedState;
 use crate::ids::NodeId;
 use crate::injected_bug::InjectedBug;
 use crate::settings::Settings;
@@ -21,7 +21,7 @@ use crate::wire::timing::Timing;
 const MAX_STEP: Duration = Duration::from_secs(1);
 
 #[derive(Debug, Default)]
-pub(super) struct Downtimes {
+pub(crate) struct Downtimes {
     /// For how long each host has been down or restarting, by its last id.
     hosts: BTreeMap<NodeId, Duration>,
     /// For how long each ephemeral host has not been a member, by the number of its absence.
@@ -33,7 +33,7 @@ pub(super) struct Downtimes {
 
 impl Downtimes {
     /// Adds the time since the last call. `suspects` are the members with credible failure reports.
-    pub(super) fn update(
+    pub(crate) fn update(
         &mut self,
         replicated: &ReplicatedState,
         suspects: &BTreeSet<NodeId>,
@@ -78,12 +78,12 @@ impl Downtimes {
     }
 
     /// Handles the return of a member.
-    pub(super) fn forget(&mut self, node: NodeId) {
+    pub(crate) fn forget(&mut self, node: NodeId) {
         self.hosts.remove(&node);
     }
 
     /// Those of the `failed` members whose votes may move.
-    pub(super) fn to_replace(
+    pub(crate) fn to_replace(
         &self,
         failed: &BTreeSet<NodeId>,
         state: &ClusterState,
@@ -106,7 +106,7 @@ impl Downtimes {
 
     /// The operation that ends the sessions and bound entries of a host, if one has been down for
     /// long enough.
-    pub(super) fn due_release(
+    pub(crate) fn due_release(
         &self,
         state: &ClusterState,
         settings: &Settings,
@@ -126,7 +126,7 @@ impl Downtimes {
 
     /// The operation that forgets an ephemeral host, if one has been down for the time that its
     /// token names.
-    pub(super) fn due_forgetting(
+    pub(crate) fn due_forgetting(
         &self,
         state: &ReplicatedState,
         settings: &Settings,
@@ -147,7 +147,7 @@ impl Downtimes {
 
     /// The operation that removes a member that is cut off and is not expected back: an ephemeral
     /// host after the time that its token names, or a voter that a recovery has given up.
-    pub(super) fn due_removal(&self, replicated: &ReplicatedState) -> Option<ControlOperation> {
+    pub(crate) fn due_removal(&self, replicated: &ReplicatedState) -> Option<ControlOperation> {
         let state = &replicated.cluster_state;
         let has_expired = |node: NodeId| {
             let forget_after = state

@@ -6,8 +6,8 @@ use std::sync::Arc;
 
 use hivemind_types::internal::{ShipInterest, UsedPart};
 
-use super::store::ConfigStore;
 use crate::cluster_state::ClusterState;
+use crate::configs::store::ConfigStore;
 use crate::ids::NodeId;
 use crate::keys;
 use crate::wire::codec;
@@ -15,7 +15,7 @@ use crate::wire::host_config::{ConfigVersion, HostConfig, SignedConfig};
 use crate::wire::member_info::MemberInfo;
 
 /// The maximum number of buckets in a comparison.
-pub(super) const MAX_BUCKETS: usize = 64;
+pub(crate) const MAX_BUCKETS: usize = 64;
 
 #[derive(Debug)]
 struct KnownDigest {
@@ -25,7 +25,7 @@ struct KnownDigest {
 }
 
 #[derive(Debug)]
-pub(super) struct UsedParts {
+pub(crate) struct UsedParts {
     rule: UsedPart,
     /// The rule decodes sections, and many ships have the same interest.
     known: BTreeMap<ShipInterest, BTreeMap<NodeId, KnownDigest>>,
@@ -38,7 +38,7 @@ impl Default for UsedParts {
 }
 
 impl UsedParts {
-    pub(super) fn new(rule: UsedPart) -> Self {
+    pub(crate) fn new(rule: UsedPart) -> Self {
         UsedParts {
             rule,
             known: BTreeMap::new(),
@@ -47,7 +47,7 @@ impl UsedParts {
 
     /// A config without its unused parts. Its signature covers the whole config, so it must not
     /// leave this node.
-    pub(super) fn reduce(
+    pub(crate) fn reduce(
         &self,
         interest: &ShipInterest,
         host: &MemberInfo,
@@ -65,7 +65,7 @@ impl UsedParts {
 
     /// The digest of the stored config of `host`, for a ship in another site. `None` if that ship
     /// does not use it.
-    pub(super) fn digest(
+    pub(crate) fn digest(
         &mut self,
         interest: &ShipInterest,
         host: &MemberInfo,
@@ -98,13 +98,13 @@ impl UsedParts {
     }
 
     /// The last result of [`digest`](Self::digest), which may belong to a former version.
-    pub(super) fn last_digest(&self, interest: &ShipInterest, host: NodeId) -> Option<u64> {
+    pub(crate) fn last_digest(&self, interest: &ShipInterest, host: NodeId) -> Option<u64> {
         self.known.get(interest)?.get(&host)?.digest
     }
 
     /// The digests that a subscriber aboard and its peer compare. The shore needs the whole configs
     /// of that ship.
-    pub(super) fn digests(
+    pub(crate) fn digests(
         &mut self,
         interest: &ShipInterest,
         follower: &MemberInfo,
@@ -134,16 +134,16 @@ impl UsedParts {
         digests
     }
 
-    pub(super) fn retain(&mut self, is_current: impl Fn(&ShipInterest) -> bool) {
+    pub(crate) fn retain(&mut self, is_current: impl Fn(&ShipInterest) -> bool) {
         self.known.retain(|interest, _| is_current(interest));
     }
 }
 
-pub(super) fn bucket_of(host: NodeId, buckets: usize) -> usize {
+pub(crate) fn bucket_of(host: NodeId, buckets: usize) -> usize {
     (host.counter() % buckets as u64) as usize
 }
 
-pub(super) fn bucket_sums(digests: &BTreeMap<NodeId, u64>, buckets: usize) -> Vec<u64> {
+pub(crate) fn bucket_sums(digests: &BTreeMap<NodeId, u64>, buckets: usize) -> Vec<u64> {
     let mut sums = vec![0_u64; buckets];
     for (host, digest) in digests {
         let sum = &mut sums[bucket_of(*host, buckets)];

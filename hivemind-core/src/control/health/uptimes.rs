@@ -23,13 +23,13 @@ struct Uptime {
 
 /// Empty unless a possible voter has a site.
 #[derive(Debug, Default)]
-pub(super) struct Uptimes {
+pub(crate) struct Uptimes {
     members: BTreeMap<NodeId, Uptime>,
 }
 
 impl Uptimes {
     /// `suspects` are the members with credible failure reports.
-    pub(super) fn update(&mut self, state: &ClusterState, suspects: &BTreeSet<NodeId>, now: Time) {
+    pub(crate) fn update(&mut self, state: &ClusterState, suspects: &BTreeSet<NodeId>, now: Time) {
         let in_regions = state
             .hosts_of_regions()
             .into_values()
@@ -59,13 +59,13 @@ impl Uptimes {
     }
 
     /// Counts the time of a member from the next update on.
-    pub(super) fn restart(&mut self, node: NodeId) {
+    pub(crate) fn restart(&mut self, node: NodeId) {
         self.members.remove(&node);
     }
 
     /// The members that have been up for `limit`. `demoted_at` says when members lost their votes
     /// because they did not follow the log.
-    pub(super) fn steady(
+    pub(crate) fn steady(
         &self,
         limit: Duration,
         demoted_at: &BTreeMap<NodeId, Time>,

@@ -14,24 +14,31 @@
 //! replicated state only through the log. A new leader measures downtimes from zero and plans
 //! again from the committed state, once it has committed an entry in its own term.
 
+mod blocked_proposals;
+mod event_limit;
+mod maintenance;
+mod other_voters;
+mod proposal_checks;
+mod transfer;
+
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::time::Duration;
 
+use self::blocked_proposals::BlockedProposals;
+use self::event_limit::EventLimit;
+use self::maintenance::Maintenance;
+use self::other_voters::OtherVoters;
+use self::proposal_checks::{ended_membership, refusal};
+use self::transfer::{LeaderTransfer, choose_target};
 use super::ControlGroup;
-use super::blocked_proposals::BlockedProposals;
-use super::downtimes::Downtimes;
-use super::event_limit::EventLimit;
-use super::failure_reports::{FailedMember, FailureReports, ProbeRequest};
-use super::follower_health::FollowerHealth;
-use super::leader_transfer::{LeaderTransfer, choose_target};
-use super::maintenance::Maintenance;
-use super::other_voters::OtherVoters;
+use super::health::downtimes::Downtimes;
+use super::health::failure_reports::{FailedMember, FailureReports, ProbeRequest};
+use super::health::follower_health::FollowerHealth;
+use super::health::uptimes::Uptimes;
 use super::output::Output;
-use super::proposal_checks::{ended_membership, refusal};
-use super::region_planner::RegionPlanner;
+use super::planning::region_planner::RegionPlanner;
+use super::planning::voter_planner::{Step, VoterPlanner};
 use super::state::member_updates;
-use super::uptimes::Uptimes;
-use super::voter_planner::{Step, VoterPlanner};
 use crate::context::Context;
 use crate::control_outcome::{ControlOutcome, ControlRefusal};
 use crate::frame::{Channel, LeaderHeartbeat};

@@ -1,8 +1,8 @@
 //! The leader's checks of a command before it is appended to the log.
 
-use super::ControlGroup;
-use super::state::{admission, join, leave, member_updates, state_machines};
 use crate::context::Context;
+use crate::control::ControlGroup;
+use crate::control::state::{admission, join, leave, member_updates, state_machines};
 use crate::control_outcome::ControlRefusal;
 use crate::ids::NodeId;
 use crate::wire::command::{AllowedProposers, Proposal};

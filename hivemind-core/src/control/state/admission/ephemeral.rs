@@ -5,8 +5,8 @@ use std::time::Duration;
 use imbl::OrdMap;
 use serde::{Deserialize, Serialize};
 
-use super::Decision;
 use crate::bounded_map::BoundedMap;
+use crate::control::state::Decision;
 use crate::ids::{NodeName, PublicKey};
 use crate::wire::access::MAX_ENROLLED;
 use crate::wire::imbl_serde;
@@ -33,7 +33,7 @@ pub(crate) struct EphemeralHosts {
     #[serde(with = "imbl_serde::map")]
     pub(crate) vacated_names: OrdMap<NodeName, u64>,
     /// Only with open admission, which would otherwise let a gone host join with its certificate.
-    pub(super) former_keys: BoundedMap<PublicKey, (), MAX_FORMER_KEYS>,
+    pub(crate) former_keys: BoundedMap<PublicKey, (), MAX_FORMER_KEYS>,
     /// The last number of an absence or departure.
     last_number: u64,
 }
@@ -44,19 +44,19 @@ impl EphemeralHosts {
     }
 
     /// Whether a key needs an enrollment even in a cluster with open admission.
-    pub(super) fn needs_enrollment(&self, key: &PublicKey) -> bool {
+    pub(crate) fn needs_enrollment(&self, key: &PublicKey) -> bool {
         self.has_host(key) || self.former_keys.get(key).is_some()
     }
 
     /// Notes that a host is not a member from now on, if it is ephemeral.
-    pub(super) fn begin_absence(&mut self, key: PublicKey) {
+    pub(crate) fn begin_absence(&mut self, key: PublicKey) {
         if self.has_host(&key) {
             self.last_number += 1;
             self.absences.insert(key, self.last_number);
         }
     }
 
-    pub(super) fn confirm_runs_ended(&mut self, through: u64) -> Decision {
+    pub(crate) fn confirm_runs_ended(&mut self, through: u64) -> Decision {
         self.vacated_names = std::mem::take(&mut self.vacated_names)
             .into_iter()
             .filter(|(_, departure)| *departure > through)
@@ -64,7 +64,7 @@ impl EphemeralHosts {
         Ok(None)
     }
 
-    pub(super) fn vacate(&mut self, name: NodeName) {
+    pub(crate) fn vacate(&mut self, name: NodeName) {
         // A cluster without the region `global` has no runs, and never confirms their end.
         if self.vacated_names.len() < MAX_ENROLLED {
             self.last_number += 1;

@@ -21,25 +21,25 @@ use crate::time::Timestamp;
 use crate::wire::region::{RegionInfo, RegionName};
 
 /// The information on which the leader bases its choice.
-pub(super) struct RegionPlanner<'a> {
-    pub(super) cluster_state: &'a ClusterState,
+pub(crate) struct RegionPlanner<'a> {
+    pub(crate) cluster_state: &'a ClusterState,
     /// Members that did not answer, and would be removed.
-    pub(super) failed: &'a BTreeSet<NodeId>,
+    pub(crate) failed: &'a BTreeSet<NodeId>,
     /// Those of them that have been down for so long that their votes may move.
-    pub(super) overdue: BTreeSet<NodeId>,
+    pub(crate) overdue: BTreeSet<NodeId>,
     /// Members with credible failure reports.
-    pub(super) suspects: BTreeSet<NodeId>,
-    /// Members that have been [up in their sites](super::uptimes) for long.
-    pub(super) steady: BTreeSet<NodeId>,
+    pub(crate) suspects: BTreeSet<NodeId>,
+    /// Members that have been [up in their sites](crate::control::health::uptimes) for long.
+    pub(crate) steady: BTreeSet<NodeId>,
     /// Members whose membership is about to end.
-    pub(super) ending: BTreeSet<NodeId>,
+    pub(crate) ending: BTreeSet<NodeId>,
     /// The current time of the log clock.
-    pub(super) time: Timestamp,
+    pub(crate) time: Timestamp,
 }
 
 impl RegionPlanner<'_> {
     /// The regions whose voters must change, with the new voters.
-    pub(super) fn changes(&self) -> Vec<(GroupId, BTreeSet<NodeId>)> {
+    pub(crate) fn changes(&self) -> Vec<(GroupId, BTreeSet<NodeId>)> {
         let mut load: BTreeMap<NodeId, usize> = BTreeMap::new();
         for node in self
             .cluster_state
@@ -65,7 +65,7 @@ impl RegionPlanner<'_> {
 
     /// The regions without a majority, with the voters that failed. A ship that is away still has
     /// its region.
-    pub(super) fn lost(&self) -> Vec<(RegionName, Vec<NodeId>)> {
+    pub(crate) fn lost(&self) -> Vec<(RegionName, Vec<NodeId>)> {
         let is_down = |node: &NodeId| self.failed.contains(node) && !self.is_away(*node);
         let regions = self.cluster_state.regions().values();
         let regions = regions.filter(|region| {
@@ -85,7 +85,7 @@ impl RegionPlanner<'_> {
     /// The voters that are down, and that their region cannot replace, because too many others are
     /// down too. Unlike in [`Self::lost`], a restarting voter counts as down: after a recovery of
     /// the cluster, all members are restarting until they return.
-    pub(super) fn irreplaceable(&self) -> BTreeSet<NodeId> {
+    pub(crate) fn irreplaceable(&self) -> BTreeSet<NodeId> {
         let is_down = |node: &NodeId| {
             self.failed.contains(node) || self.cluster_state.is_restarting(*node, self.time)
         };

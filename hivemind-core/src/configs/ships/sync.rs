@@ -13,8 +13,8 @@ use std::time::Duration;
 use hivemind_types::internal::ShipInterest;
 
 use super::used_parts::{MAX_BUCKETS, bucket_of, bucket_sums};
-use super::{ClusterContext, Configs};
 use crate::cluster_state::ClusterState;
+use crate::configs::{ClusterContext, Configs};
 use crate::context::Context;
 use crate::frame::Channel;
 use crate::ids::{NodeId, Seq};
@@ -32,7 +32,7 @@ const INTERVAL: Duration = Duration::from_secs(120);
 /// The time after which a peer that does not answer is replaced.
 const RESPONSE_TIMEOUT: Duration = Duration::from_secs(8);
 /// A peer sends changes for this time after a comparison.
-pub(super) const FOLLOW_TIME: Duration =
+pub(crate) const FOLLOW_TIME: Duration =
     Duration::from_secs(INTERVAL.as_secs() + 2 * RESPONSE_TIMEOUT.as_secs());
 /// The number of rounds after which a silent follower is replaced.
 const FOLLOWER_ROUNDS: u32 = 4;
@@ -43,9 +43,9 @@ const HOSTS_PER_BUCKET: usize = 8;
 const SAMPLE_SIZE: usize = 8;
 
 #[derive(Debug, Default)]
-pub(super) struct ShipSync {
+pub(crate) struct ShipSync {
     /// The peer ashore, while this node follows it.
-    pub(super) peer: Option<NodeId>,
+    pub(crate) peer: Option<NodeId>,
     /// The subscriber aboard that follows the shore for this node, and when it last said so.
     follower: Option<(NodeId, Time)>,
     /// When the last comparison was due, and the home voter at that time.
@@ -56,17 +56,17 @@ pub(super) struct ShipSync {
     /// Since when subscribers ashore have seemed reachable, although no voter is.
     voterless_since: Option<Time>,
     /// Whether configs wait for events that the ship may have deferred.
-    pub(super) needs_events: bool,
+    pub(crate) needs_events: bool,
 }
 
 impl ShipSync {
     /// The node from which the configs of other sites come.
-    pub(super) fn source(&self) -> Option<NodeId> {
+    pub(crate) fn source(&self) -> Option<NodeId> {
         self.peer.or(self.follower.map(|(node, _)| node))
     }
 
     /// Makes a comparison due as soon as there is a home voter.
-    pub(super) fn compare_soon(&mut self) {
+    pub(crate) fn compare_soon(&mut self) {
         self.compared = None;
     }
 
@@ -92,7 +92,7 @@ impl ShipSync {
 
 impl Configs {
     /// Call this in each round. Returns the peer ashore if a comparison is due.
-    pub(super) fn follow_shore(
+    pub(crate) fn follow_shore(
         &mut self,
         cluster: &ClusterContext<'_>,
         ctx: &mut Context<'_>,
@@ -252,7 +252,7 @@ impl Configs {
     }
 
     /// The message that starts an exchange with a peer ashore.
-    pub(super) fn follow_request(
+    pub(crate) fn follow_request(
         &mut self,
         peer: NodeId,
         state: &ClusterState,

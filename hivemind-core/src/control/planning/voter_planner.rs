@@ -16,8 +16,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::state::ReplicatedState;
 use super::vote_spread::{VoteMove, VoteSpread};
+use crate::control::state::ReplicatedState;
 use crate::ids::NodeId;
 use crate::raft::configuration::{VotingChange, has_majority};
 use crate::time::{Time, Timestamp};
@@ -27,41 +27,41 @@ use crate::wire::region::RegionName;
 
 /// The information on which the leader bases its choice. Only valid while there is no joint
 /// configuration.
-pub(super) struct VoterPlanner<'a> {
-    pub(super) state: &'a ReplicatedState,
-    pub(super) node: NodeId,
+pub(crate) struct VoterPlanner<'a> {
+    pub(crate) state: &'a ReplicatedState,
+    pub(crate) node: NodeId,
     /// The maximum number of voters and learners:
     /// [`ControlSettings::voters`](crate::settings::ControlSettings::voters).
-    pub(super) max_members: usize,
+    pub(crate) max_members: usize,
     /// The maximum number of voters, which is odd.
-    pub(super) max_voters: usize,
+    pub(crate) max_voters: usize,
     /// Voters and learners to demote, because a command waits for it or an operator excluded them.
     /// Never the only holder of the current CA key.
-    pub(super) to_demote: BTreeSet<NodeId>,
-    pub(super) urgent: BTreeSet<NodeId>,
+    pub(crate) to_demote: BTreeSet<NodeId>,
+    pub(crate) urgent: BTreeSet<NodeId>,
     /// Members that have been down for so long that their votes may move.
-    pub(super) overdue: BTreeSet<NodeId>,
+    pub(crate) overdue: BTreeSet<NodeId>,
     /// Voters and learners that have not followed the log for long. They stay until a replacement
     /// is available.
-    pub(super) lagging: BTreeSet<NodeId>,
+    pub(crate) lagging: BTreeSet<NodeId>,
     /// Members that were demoted because they did not follow, with the time. Other members are
     /// preferred.
-    pub(super) demoted_at: &'a BTreeMap<NodeId, Time>,
+    pub(crate) demoted_at: &'a BTreeMap<NodeId, Time>,
     /// Whether the voters and learners have not changed for long.
-    pub(super) is_settled: bool,
+    pub(crate) is_settled: bool,
     /// Members with credible failure reports.
-    pub(super) suspects: BTreeSet<NodeId>,
-    /// Members that have been [up in their sites](super::uptimes) for long.
-    pub(super) steady: BTreeSet<NodeId>,
+    pub(crate) suspects: BTreeSet<NodeId>,
+    /// Members that have been [up in their sites](crate::control::health::uptimes) for long.
+    pub(crate) steady: BTreeSet<NodeId>,
     /// The nodes from which the leader recently received Raft messages, and the leader itself.
-    pub(super) reachable: BTreeSet<NodeId>,
-    pub(super) caught_up: BTreeSet<NodeId>,
+    pub(crate) reachable: BTreeSet<NodeId>,
+    pub(crate) caught_up: BTreeSet<NodeId>,
     /// The current time of the log clock.
-    pub(super) time: Timestamp,
+    pub(crate) time: Timestamp,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(super) enum Step {
+pub(crate) enum Step {
     /// Change the voting status of members. Several changes are one joint change.
     ChangeVoters(Vec<VotingChange>),
     /// Transfer leadership to this voter, because the leader itself must be demoted.
@@ -70,7 +70,7 @@ pub(super) enum Step {
 
 impl VoterPlanner<'_> {
     /// The next step that is needed and preserves a quorum.
-    pub(super) fn next_step(&self) -> Option<Step> {
+    pub(crate) fn next_step(&self) -> Option<Step> {
         let voters: BTreeSet<NodeId> = self.state.cluster_state.voters().collect();
         let learners: BTreeSet<NodeId> = self.state.cluster_state.learners().collect();
         let remaining = voters
@@ -97,7 +97,7 @@ impl VoterPlanner<'_> {
         self.overdue.contains(&node) || self.lagging.contains(&node)
     }
 
-    pub(super) fn has_candidate(&self) -> bool {
+    pub(crate) fn has_candidate(&self) -> bool {
         self.state
             .cluster_state
             .learners()

@@ -7,8 +7,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use super::ControlGroup;
 use crate::context::{Context, Report};
+use crate::control::ControlGroup;
 use crate::frame::Channel;
 use crate::ids::NodeId;
 use crate::injected_bug::InjectedBug;
@@ -37,7 +37,7 @@ struct Follower {
 }
 
 #[derive(Debug, Default)]
-pub(super) struct FollowerHealth {
+pub(crate) struct FollowerHealth {
     followers: BTreeMap<NodeId, Follower>,
     /// The last entry of the leader's log at the last update.
     last_index: u64,
@@ -53,7 +53,7 @@ pub(super) struct FollowerHealth {
 
 impl FollowerHealth {
     /// Checks all voters and learners except the leader. Reports each that stops following.
-    pub(super) fn check(&mut self, group: &ControlGroup, ctx: &mut Context<'_>) {
+    pub(crate) fn check(&mut self, group: &ControlGroup, ctx: &mut Context<'_>) {
         let Some(state) = group
             .state()
             .filter(|_| !ctx.settings.has_bug(InjectedBug::SilentVoterStays))
@@ -124,7 +124,7 @@ impl FollowerHealth {
     }
 
     /// Whether the voters and learners have not changed for at least `limit`.
-    pub(super) fn is_settled(&self, limit: Duration, now: Time) -> bool {
+    pub(crate) fn is_settled(&self, limit: Duration, now: Time) -> bool {
         now.since(self.changed) >= limit
     }
 
@@ -139,7 +139,7 @@ impl FollowerHealth {
 
     /// The followers to replace because they do not follow. Never the only holder of the current CA
     /// key.
-    pub(super) fn to_replace(&self, group: &ControlGroup, ctx: &Context<'_>) -> BTreeSet<NodeId> {
+    pub(crate) fn to_replace(&self, group: &ControlGroup, ctx: &Context<'_>) -> BTreeSet<NodeId> {
         let mut lagging = self.lagging(ctx.settings.control.replace_after, ctx.now.time);
         lagging.retain(|node| {
             group
@@ -150,7 +150,7 @@ impl FollowerHealth {
     }
 
     /// Informs the other voters about nodes that do not follow the log.
-    pub(super) fn send_lagging(&self, group: &ControlGroup, ctx: &mut Context<'_>) {
+    pub(crate) fn send_lagging(&self, group: &ControlGroup, ctx: &mut Context<'_>) {
         let lagging = self.lagging(ctx.settings.control.voter_degraded_after, ctx.now.time);
         let Some(state) = group.state().filter(|_| !lagging.is_empty()) else {
             return;
@@ -170,12 +170,12 @@ impl FollowerHealth {
     }
 
     /// Handles the leader's list of nodes that do not follow the log.
-    pub(super) fn handle_report(&mut self, nodes: Vec<NodeId>, now: Time) {
+    pub(crate) fn handle_report(&mut self, nodes: Vec<NodeId>, now: Time) {
         self.reported = (nodes, now);
     }
 
     /// The current problems of the voters, as far as this node knows.
-    pub(super) fn problems(
+    pub(crate) fn problems(
         &self,
         group: &ControlGroup,
         now: Time,
@@ -203,16 +203,16 @@ impl FollowerHealth {
     }
 
     /// Records that a member is demoted because it does not follow.
-    pub(super) fn record_demotion(&mut self, node: NodeId, now: Time) {
+    pub(crate) fn record_demotion(&mut self, node: NodeId, now: Time) {
         self.demoted_at.insert(node, now);
     }
 
     /// The members that were demoted because they did not follow, with the time.
-    pub(super) fn demoted_at(&self) -> &BTreeMap<NodeId, Time> {
+    pub(crate) fn demoted_at(&self) -> &BTreeMap<NodeId, Time> {
         &self.demoted_at
     }
 
-    pub(super) fn reset(&mut self, now: Time) {
+    pub(crate) fn reset(&mut self, now: Time) {
         *self = FollowerHealth {
             changed: now,
             reported: std::mem::take(&mut self.reported),

@@ -38,12 +38,12 @@
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::time::Duration;
 
-use super::ControlGroup;
 use super::outages::Outages;
-use super::state::ReplicatedState;
-use super::state::leave::MAX_REPORTERS;
 use crate::cluster_state::{ClusterState, Neighborhood};
 use crate::context::Context;
+use crate::control::ControlGroup;
+use crate::control::state::ReplicatedState;
+use crate::control::state::leave::MAX_REPORTERS;
 use crate::control_outcome::ControlOutcome;
 use crate::ids::{NodeId, ProposalId};
 use crate::injected_bug::InjectedBug;
@@ -77,7 +77,7 @@ struct ReceivedReport {
 type Reports = BTreeMap<NodeId, ReceivedReport>;
 
 #[derive(Debug, Default)]
-pub(super) struct FailureReports {
+pub(crate) struct FailureReports {
     reports: BTreeMap<NodeId, Reports>,
     /// The members in the last message of each reporter, and whether it considers them failed.
     latest: BTreeMap<NodeId, BTreeMap<NodeId, bool>>,
@@ -85,7 +85,7 @@ pub(super) struct FailureReports {
     last_frames: BTreeMap<NodeId, Time>,
     /// Pending proposals to remove a failed member.
     proposed: BTreeMap<NodeId, ProposalId>,
-    pub(super) outages: Outages,
+    pub(crate) outages: Outages,
     leaves: VecDeque<(ProposalId, Time)>,
     /// Members that recently returned from an announced restart, with the time.
     restart_finished: BTreeMap<NodeId, Time>,
@@ -97,23 +97,23 @@ pub(super) struct FailureReports {
 
 /// The result of a review.
 #[derive(Debug, Default)]
-pub(super) struct FailureReview {
-    pub(super) failed: Vec<FailedMember>,
-    pub(super) probe_requests: Vec<ProbeRequest>,
+pub(crate) struct FailureReview {
+    pub(crate) failed: Vec<FailedMember>,
+    pub(crate) probe_requests: Vec<ProbeRequest>,
 }
 
 /// A reported member that the leader should probe.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) struct ProbeRequest {
-    pub(super) suspect: NodeId,
+pub(crate) struct ProbeRequest {
+    pub(crate) suspect: NodeId,
     /// Whether all voters should probe it too, because there are too few reports.
-    pub(super) by_all_voters: bool,
+    pub(crate) by_all_voters: bool,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(super) struct FailedMember {
-    pub(super) suspect: NodeId,
-    pub(super) reporters: Vec<NodeId>,
+pub(crate) struct FailedMember {
+    pub(crate) suspect: NodeId,
+    pub(crate) reporters: Vec<NodeId>,
 }
 
 /// What the leader knows besides the reports.
@@ -172,7 +172,7 @@ impl Liveness<'_> {
 impl FailureReports {
     /// Determines the members that have failed, and those to probe because this is uncertain. A
     /// leader that is late with its own work considers no member failed.
-    pub(super) fn review(&mut self, group: &ControlGroup, ctx: &Context<'_>) -> FailureReview {
+    pub(crate) fn review(&mut self, group: &ControlGroup, ctx: &Context<'_>) -> FailureReview {
         let Some(state) = group.state() else {
             return FailureReview::default();
         };
@@ -213,20 +213,20 @@ impl FailureReports {
     }
 
     /// Whether the leader has been late for so long that another voter should lead.
-    pub(super) fn is_leader_always_late(&self, now: Time) -> bool {
+    pub(crate) fn is_leader_always_late(&self, now: Time) -> bool {
         self.late_since
             .is_some_and(|since| now.since(since) >= MAX_LATENESS)
     }
 
     /// Handles a leadership transfer that started because this leader was late.
-    pub(super) fn forget_lateness(&mut self) {
+    pub(crate) fn forget_lateness(&mut self) {
         self.late_since = None;
     }
 
     /// Adds a failure report, which replaces the reporter's previous one. Ignores unknown members,
     /// and members that just returned from a restart, since their reporters do not know yet that
     /// they are back. Returns the members that the reporter newly considers failed.
-    pub(super) fn add(
+    pub(crate) fn add(
         &mut self,
         reporter: NodeId,
         report: &FailureReport,
@@ -290,7 +290,7 @@ impl FailureReports {
     }
 
     /// Handles a frame from a member that others report.
-    pub(super) fn record_frame(&mut self, node: NodeId, now: Time) {
+    pub(crate) fn record_frame(&mut self, node: NodeId, now: Time) {
         if self.reports.contains_key(&node) {
             self.last_frames.insert(node, now);
         }
@@ -298,19 +298,19 @@ impl FailureReports {
 
     /// A member answered a ping of the leader, which removes the leader's own report about it.
     /// Other frames do not show that the member receives anything.
-    pub(super) fn record_ping_response(&mut self, node: NodeId, leader: NodeId) {
+    pub(crate) fn record_ping_response(&mut self, node: NodeId, leader: NodeId) {
         self.remove_report(leader, node);
     }
 
     /// Handles the return of a member from an announced restart. Reports from the time of its
     /// absence no longer count.
-    pub(super) fn restart_finished(&mut self, node: NodeId, now: Time) {
+    pub(crate) fn restart_finished(&mut self, node: NodeId, now: Time) {
         self.reports.remove(&node);
         self.restart_finished.insert(node, now);
     }
 
     /// Removes expired reports, and reports by or about former members.
-    pub(super) fn forget_old(
+    pub(crate) fn forget_old(
         &mut self,
         state: &ReplicatedState,
         settings: &ControlSettings,
@@ -346,7 +346,7 @@ impl FailureReports {
 
     /// The members that a voter reported as failed, or at least two neighbors. A single member may
     /// be malicious.
-    pub(super) fn suspects(&self, state: &ReplicatedState) -> BTreeSet<NodeId> {
+    pub(crate) fn suspects(&self, state: &ReplicatedState) -> BTreeSet<NodeId> {
         let credible = |(&suspect, reports): (&NodeId, &Reports)| {
             is_credible(
                 suspect,
@@ -572,18 +572,18 @@ impl FailureReports {
 
     /// Whether the removal of a member may be proposed now. Limits the rate, and prevents duplicate
     /// proposals.
-    pub(super) fn may_propose(&self, suspect: NodeId, settings: &ControlSettings) -> bool {
+    pub(crate) fn may_propose(&self, suspect: NodeId, settings: &ControlSettings) -> bool {
         self.leaves.len() < settings.max_leaves && !self.proposed.contains_key(&suspect)
     }
 
-    pub(super) fn propose(&mut self, suspect: NodeId, id: ProposalId, now: Time) {
+    pub(crate) fn propose(&mut self, suspect: NodeId, id: ProposalId, now: Time) {
         self.proposed.insert(suspect, id);
         self.leaves.push_back((id, now));
     }
 
     /// Records the outcome of a proposal. The removal may be proposed again. A refused one does not
     /// count toward the rate.
-    pub(super) fn proposal_decided(&mut self, id: ProposalId, outcome: &ControlOutcome) {
+    pub(crate) fn proposal_decided(&mut self, id: ProposalId, outcome: &ControlOutcome) {
         self.proposed.retain(|_, proposed| *proposed != id);
         if matches!(outcome, ControlOutcome::Refused(_)) {
             self.leaves.retain(|(proposed, _)| *proposed != id);
@@ -592,7 +592,7 @@ impl FailureReports {
 
     /// Removes all reports when this node is no longer the leader. The next leader collects its
     /// own.
-    pub(super) fn clear(&mut self) {
+    pub(crate) fn clear(&mut self) {
         let leaves = std::mem::take(&mut self.leaves);
         let restart_finished = std::mem::take(&mut self.restart_finished);
         *self = FailureReports {

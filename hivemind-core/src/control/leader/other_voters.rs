@@ -11,7 +11,7 @@ use crate::wire::control_operation::ControlOperation;
 use crate::wire::event::LeaveReason;
 
 #[derive(Debug, Default)]
-pub(super) struct OtherVoters {
+pub(crate) struct OtherVoters {
     voters: BTreeSet<NodeId>,
     /// The voters for which others were chosen, and since when.
     demoted_at: BTreeMap<NodeId, Time>,
@@ -19,7 +19,7 @@ pub(super) struct OtherVoters {
 
 impl OtherVoters {
     /// Replaces the known voters. `is_wanted` says whether a node should stay one.
-    pub(super) fn update(
+    pub(crate) fn update(
         &mut self,
         voters: &BTreeSet<NodeId>,
         is_wanted: impl Fn(NodeId) -> bool,
@@ -37,7 +37,7 @@ impl OtherVoters {
     /// that failed or wants to leave stays until all groups have replaced it. An eviction, or a new
     /// membership of a node that lost its data, waits only for `max_delay` after the demotion,
     /// because a group without a quorum can never replace it.
-    pub(super) fn must_stay(
+    pub(crate) fn must_stay(
         &self,
         node: NodeId,
         command: &ControlOperation,

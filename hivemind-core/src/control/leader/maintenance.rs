@@ -1,9 +1,9 @@
 //! Proposes to compact the event log, to end restarts that took too long, and to end expired
 //! credentials and the ties of hosts that stay down. It also forgets ephemeral hosts.
 
-use super::ControlGroup;
-use super::downtimes::Downtimes;
 use crate::context::Context;
+use crate::control::ControlGroup;
+use crate::control::health::downtimes::Downtimes;
 use crate::ids::{Index, NodeId, ProposalId};
 use crate::wire::command::Proposal;
 use crate::wire::control_operation::ControlOperation;

@@ -4,8 +4,8 @@
 //! another voter is the leader or the transfer has failed. During a transfer the leader accepts no
 //! proposals.
 
-use super::ControlGroup;
 use crate::context::Context;
+use crate::control::ControlGroup;
 use crate::control_outcome::{ControlOutcome, ControlRefusal};
 use crate::ids::{NodeId, ProposalId};
 use crate::raft::StateMachine;

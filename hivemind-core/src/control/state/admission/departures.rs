@@ -6,7 +6,7 @@
 
 use std::time::Duration;
 
-use super::admission::AdmissionState;
+use super::AdmissionState;
 use crate::cluster_state::ClusterState;
 use crate::ids::{NodeName, PublicKey};
 use crate::time::Timestamp;
@@ -22,7 +22,7 @@ const FIRST_JOIN_TIME: Duration = Duration::from_secs(15);
 impl AdmissionState {
     /// Whether a new host may take the name of `owner`: both have the same ephemeral token, and the
     /// sessions of the owner have ended.
-    pub(super) fn may_take_over(
+    pub(crate) fn may_take_over(
         &self,
         owner: &PublicKey,
         request: &Enrollment,
@@ -51,7 +51,7 @@ impl AdmissionState {
     }
 
     /// Has no effect if the host has returned since the absence with this number began.
-    pub(super) fn forget_absent(
+    pub(crate) fn forget_absent(
         &mut self,
         key: PublicKey,
         absence: u64,
@@ -68,7 +68,7 @@ impl AdmissionState {
 
     /// Call this before the enrollment of a gone host ends. Its runs then end too, or the next host
     /// with its name would take them.
-    pub(super) fn record_departure(&mut self, key: &PublicKey, cluster_state: &ClusterState) {
+    pub(crate) fn record_departure(&mut self, key: &PublicKey, cluster_state: &ClusterState) {
         let Some(enrolled) = self.enrolled_keys.get(key) else {
             return;
         };
@@ -101,14 +101,14 @@ impl AdmissionState {
 
     /// The name of a gone host that can still be evicted. The event of its eviction must not end
     /// the sessions of a successor.
-    pub(super) fn name_of_gone_host(&self, key: &PublicKey) -> Option<&NodeName> {
+    pub(crate) fn name_of_gone_host(&self, key: &PublicKey) -> Option<&NodeName> {
         let name = self.gone_hosts.name_of(key)?;
         (self.enrolled_keys.owner(name).is_none() && !self.revoked_keys.contains(key))
             .then_some(name)
     }
 
     /// Takes a key out of the ephemeral hosts, and gives its use back to its token.
-    pub(super) fn return_use(&mut self, key: &PublicKey) {
+    pub(crate) fn return_use(&mut self, key: &PublicKey) {
         if self.ephemeral.hosts.remove(key).is_none() {
             return;
         }
@@ -123,7 +123,7 @@ impl AdmissionState {
     }
 
     /// Whether the ephemeral hosts are enrolled, and each is either a member or absent.
-    pub(super) fn has_valid_ephemeral_hosts(&self, cluster_state: &ClusterState) -> bool {
+    pub(crate) fn has_valid_ephemeral_hosts(&self, cluster_state: &ClusterState) -> bool {
         let hosts = &self.ephemeral.hosts;
         let absent = hosts
             .keys()
