@@ -1,52 +1,27 @@
 #![doc = include_str!("../README.md")]
 
-mod admission;
-mod batch_verification;
-mod control_outcome;
 mod copies;
 mod node_message;
-mod own_membership;
-mod raft_environment;
 mod released;
-mod sites;
-mod transmit;
 
 // Modules that contain nothing for programs that embed a node are hidden.
 #[doc(hidden)]
-pub mod configs;
-#[doc(hidden)]
-pub mod context;
-#[doc(hidden)]
-pub mod control;
-#[doc(hidden)]
-pub mod events;
-#[cfg(test)]
-mod fixture;
-#[doc(hidden)]
-pub mod frame;
-#[doc(hidden)]
 pub mod groups;
-mod links;
 pub mod machine;
-#[doc(hidden)]
-pub mod membership;
-#[doc(hidden)]
-pub mod message;
 #[doc(hidden)]
 pub mod raft;
 pub mod regions;
-mod rendezvous_hash;
 #[doc(hidden)]
 pub mod runs;
-#[doc(hidden)]
-pub mod storage;
-#[cfg(test)]
-mod test_network;
 #[cfg(test)]
 mod tests;
-#[doc(hidden)]
-pub mod timers;
 
+use hivemind_membership::admission::{self, own_membership};
+use hivemind_membership::context::{links, transmit};
+#[cfg(test)]
+use hivemind_membership::fixture;
+use hivemind_membership::protocol::control_outcome;
+use hivemind_membership::sites;
 use hivemind_types::{bounded_map, caught_panic};
 #[doc(hidden)]
 pub use hivemind_types::{
@@ -55,6 +30,11 @@ pub use hivemind_types::{
 };
 #[doc(inline)]
 pub use hivemind_types::{ids, problem, role, settings, view, wire};
+
+#[doc(hidden)]
+pub use crate::released::paths::{
+    configs, context, control, events, frame, membership, message, storage, timers,
+};
 
 /// What only other crates of hivemind need. It is not offered to programs, and may change with any
 /// version.

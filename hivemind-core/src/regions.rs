@@ -279,3 +279,53 @@ impl ReplicatedData for Region {
         Some(&mut self.0)
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use crate::cluster_state::ClusterState;
+    use crate::fixture::{apply, bootstrap};
+    use crate::groups::{AccessError, AccessRules};
+    use crate::wire::access::{
+        Credential, CredentialChange, CredentialId, Label, PresentedSecret, Right,
+    };
+    use crate::wire::codec;
+    use crate::wire::event::Event;
+    use crate::wire::grants::Grants;
+
+    #[test]
+    fn while_grants_are_off_only_unknown_credentials_are_refused() {
+        let mut state = bootstrap();
+        let known = PresentedSecret::from("known");
+        let unknown = PresentedSecret::from("unknown");
+        let created = CredentialChange::Created {
+            id: CredentialId(4),
+            credential: Credential {
+                label: Label::new("ci").unwrap(),
+                hash: known.hash(),
+                right: None,
+                grants: Grants::default(),
+            },
+        };
+        apply(&mut state, &Event::CredentialsChanged(created));
+        for are_on in [false, true] {
+            apply(&mut state, &Event::GrantsSwitched { are_on });
+            let mut bytes = Vec::new();
+            let mut cursor = Some(Default::default());
+            while let Some(at) = cursor {
+                cursor = state.encode_chunk(at, 1, &mut bytes);
+            }
+            let decoded = codec::decode::<ClusterState, 100_000>(&bytes).unwrap();
+            let node = decoded.voters().next().unwrap();
+            let slice = decoded.slice_for(node).unwrap();
+            let rules = AccessRules::of(&slice).for_region("eu");
+            let check = |secret| {
+                rules
+                    .access(node, Some(secret))
+                    .unwrap()
+                    .check(Right::Admin, "orders")
+            };
+            assert_eq!(check(&known).is_ok(), !are_on);
+            assert_eq!(check(&unknown), Err(AccessError::UnknownCredential));
+        }
+    }
+}

@@ -5,37 +5,22 @@ use serde::{Deserialize, Serialize};
 
 use hivemind_types::testing::{Format, Sampler};
 
-use crate::cluster_state::{ClusterState, NeighborhoodLimits};
+use crate::cluster_state::ClusterState;
 use crate::control::ReplicatedState;
 use crate::control_outcome::ControlOutcome;
-use crate::fixture::member;
+use crate::fixture::cluster_state;
 use crate::frame::{self, Header};
-use crate::ids::{ClusterId, Epoch, NodeId};
+use crate::ids::NodeId;
 use crate::keys::Purpose;
 use crate::message::{ClusterSnapshot, GroupOutcome};
 use crate::node_message::{NodeFrame, NodeMessage};
 use crate::regions::{RegionAnswer, RegionCommand, RegionQuery, RegionResult};
 use crate::storage;
-use crate::wire::codec;
 use crate::wire::command::Proposal;
 use crate::wire::control_operation::ControlOperation;
 use crate::wire::event::{Checkpoint, Event, LogEvent};
 use crate::wire::host_config::{HeldConfig, HostConfig};
 use crate::wire::run::RunRequest;
-
-pub(crate) fn cluster_state() -> Vec<u8> {
-    let epoch = Epoch {
-        generation: 1,
-        number: 1,
-        tag: 9,
-    };
-    codec::encode(&ClusterState::bootstrap(
-        ClusterId(7),
-        epoch,
-        NeighborhoodLimits::default(),
-        member(1, true, 0),
-    ))
-}
 
 fn first_sample<T: serde::de::DeserializeOwned>() -> T {
     Sampler::new(&cluster_state()).samples::<T>().remove(0).1

@@ -91,11 +91,13 @@ fn named_files(text: &str) -> impl Iterator<Item = &str> {
         .filter(|name| name.ends_with(".rs"))
 }
 
-/// Paths without a crate are in `hivemind-core/src`.
+/// Paths without a crate are in `hivemind-core/src` or `hivemind-core/membership/src`.
 fn missing_files(files: &[File]) -> Vec<Finding> {
     let exists = |name: &str| {
         files.iter().any(|file| {
-            file.path == name || file.path.strip_prefix("hivemind-core/src/") == Some(name)
+            ["", "hivemind-core/src/", "hivemind-core/membership/src/"]
+                .iter()
+                .any(|source| file.path.strip_prefix(source) == Some(name))
         })
     };
     let documents = files

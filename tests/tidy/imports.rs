@@ -7,10 +7,12 @@ use super::tracked_files::{File, Finding};
 use super::{assert_no_findings, assert_rule_detects, rust_source};
 
 const CORE: &str = "hivemind-core/src/";
+const MEMBERSHIP: &str = "hivemind-core/membership/src/";
 /// These modules do not import each other. `machine` passes data between them.
-const SUBSYSTEMS: [&str; 8] = [
+const SUBSYSTEMS: [&str; 9] = [
     "admission",
     "membership",
+    "swim",
     "sites",
     "control",
     "copies",
@@ -192,8 +194,15 @@ fn circular_imports_in(files: &[File], source: &str) -> Vec<Finding> {
 /// Finds imports of a subsystem or of `machine` in another subsystem or in a base module of the
 /// core.
 fn find_subsystem_imports(files: &[File]) -> Vec<Finding> {
+    [CORE, MEMBERSHIP]
+        .into_iter()
+        .flat_map(|source| subsystem_imports_in(files, source))
+        .collect()
+}
+
+fn subsystem_imports_in(files: &[File], source: &str) -> Vec<Finding> {
     let check = |file: &File| {
-        let inside = &file.path[CORE.len()..];
+        let inside = &file.path[source.len()..];
         let own = inside.split(['/', '.']).next().unwrap_or(inside).to_owned();
         let is_foreign = move |name: &String| {
             // A Raft group replicates any state, and knows nothing about members.
@@ -201,9 +210,11 @@ fn find_subsystem_imports(files: &[File]) -> Vec<Finding> {
                 || (SUBSYSTEMS.contains(&name.as_str()) && *name != own)
                 || (own == "raft" && name == "cluster_state")
         };
-        let foreign = imported_modules(&rust_source::production_code(file))
-            .into_iter()
-            .filter(is_foreign);
+        // A subsystem is foreign through any crate.
+        let code = rust_source::production_code(file)
+            .replace("hivemind_membership::", "crate::")
+            .replace("hivemind_types::", "crate::");
+        let foreign = imported_modules(&code).into_iter().filter(is_foreign);
         foreign
             .map(|name| {
                 file.finding(
@@ -217,9 +228,9 @@ fn find_subsystem_imports(files: &[File]) -> Vec<Finding> {
     let may_import_all = |file: &&File| {
         ["machine/", "released/", "lib.rs"]
             .iter()
-            .any(|top| file.path[CORE.len()..].starts_with(top))
+            .any(|top| file.path[source.len()..].starts_with(top))
     };
-    rust_files_in(files, CORE)
+    rust_files_in(files, source)
         .filter(|file| !may_import_all(file))
         .flat_map(check)
         .collect()
@@ -245,6 +256,7 @@ fn find_forbidden_dependencies(files: &[File]) -> Vec<Finding> {
     let inner_crates = inner_crates_of_node();
     let mut not_for_roles = vec![
         "hivemind-core",
+        "hivemind-membership",
         "hivemind-raft",
         "hivemind-records",
         "hivemind-node",
@@ -320,6 +332,19 @@ fn find_knowledge_in_raft(files: &[File]) -> Vec<Finding> {
         .collect()
 }
 
+/// Membership builds on Raft and the types. It does not know records, even in its tests.
+fn find_dependencies_of_membership(files: &[File]) -> Vec<Finding> {
+    let allowed = ["hivemind-raft", "hivemind-types"];
+    let is_bad = |line: &str| {
+        line.starts_with("hivemind-") && !allowed.iter().any(|name| line.starts_with(name))
+    };
+    files
+        .iter()
+        .filter(|file| file.path == "hivemind-core/membership/Cargo.toml")
+        .flat_map(|file| file.lines(&file.text, "membership may not use", is_bad))
+        .collect()
+}
+
 fn find_raw_nodes(files: &[File]) -> Vec<Finding> {
     find_outside(files, "RawNode", "hivemind-core/raft/src/raft_node/mod.rs")
 }
@@ -388,15 +413,15 @@ fn subsystems_do_not_import_each_other() {
         find_subsystem_imports,
         &[
             (
-                "hivemind-core/src/events/pull.rs",
+                "hivemind-core/membership/src/events/pull.rs",
                 "use crate::control::Control;\n",
             ),
             (
-                "hivemind-core/src/events/pull.rs",
-                "use crate::{ids::{NodeId, control}, membership::X};\n",
+                "hivemind-core/membership/src/events/pull.rs",
+                "use crate::{ids::{NodeId, control}, swim::X};\n",
             ),
             (
-                "hivemind-core/src/configs/mod.rs",
+                "hivemind-core/membership/src/configs/mod.rs",
                 "fn f(x: &crate::machine::Machine) {}\n",
             ),
             (
@@ -404,11 +429,15 @@ fn subsystems_do_not_import_each_other() {
                 "use crate::admission::Admission;\n",
             ),
             (
+                "hivemind-core/src/copies/repair.rs",
+                "use hivemind_membership::swim::Membership;\n",
+            ),
+            (
                 "hivemind-core/src/groups/mod.rs",
                 "use crate::copies::RegionCopies;\n",
             ),
             (
-                "hivemind-core/src/context.rs",
+                "hivemind-core/membership/src/context/mod.rs",
                 "use crate::events::EventLog;\n",
             ),
             (
@@ -418,7 +447,7 @@ fn subsystems_do_not_import_each_other() {
         ],
         &[
             (
-                "hivemind-core/src/events/pull.rs",
+                "hivemind-core/membership/src/events/pull.rs",
                 "use crate::{events::tail, wire::{events, control}}; // crate::control\n",
             ),
             (
@@ -426,7 +455,7 @@ fn subsystems_do_not_import_each_other() {
                 "use crate::control::Control;\n",
             ),
             (
-                "hivemind-core/src/events/tests.rs",
+                "hivemind-core/membership/src/events/tests.rs",
                 "use crate::control::Control;\n",
             ),
         ],
@@ -543,6 +572,17 @@ fn raft_knows_neither_members_nor_records() {
         &[(manifest, "hivemind-types.workspace = true\n")],
     );
     assert_no_findings(find_knowledge_in_raft);
+}
+
+#[test]
+fn membership_does_not_know_records() {
+    let manifest = "hivemind-core/membership/Cargo.toml";
+    assert_rule_detects(
+        find_dependencies_of_membership,
+        &[(manifest, "hivemind-records.workspace = true\n")],
+        &[(manifest, "hivemind-raft.workspace = true\n")],
+    );
+    assert_no_findings(find_dependencies_of_membership);
 }
 
 #[test]

@@ -16,35 +16,43 @@ struct Crate {
     signatures: &'static [(&'static str, &'static str)],
 }
 
+const PROTOCOL_ITEMS: &[&str] = &[
+    "command::Command",
+    "command::Outcome",
+    "command::Refusal",
+    "context::OutgoingMessage",
+    "control::ControlOutput",
+    "frame::Frame",
+    "later_command::LaterCommand",
+    "machine::Input",
+    "message::ControlMessage",
+    "message::Message",
+];
+const PROTOCOL_DISGUISES: &[&str] = &[
+    "MARKER",
+    "NeighborhoodId(u32::MAX)",
+    "encode_room(",
+    "decode_room(",
+    "site_is_fixed(",
+    ".fixed_site()",
+];
+
 const CRATES: &[Crate] = &[
     Crate {
         source: "hivemind-core/src/",
-        items: &[
-            "command::Command",
-            "command::Outcome",
-            "command::Refusal",
-            "context::OutgoingMessage",
-            "control::ControlOutput",
-            "frame::Frame",
-            "later_command::LaterCommand",
-            "machine::Input",
-            "message::ControlMessage",
-            "message::Message",
-        ],
-        disguises: &[
-            "MARKER",
-            "NeighborhoodId(u32::MAX)",
-            "encode_room(",
-            "decode_room(",
-            "site_is_fixed(",
-            ".fixed_site()",
-        ],
+        items: PROTOCOL_ITEMS,
+        disguises: PROTOCOL_DISGUISES,
         signatures: &[
             ("machine/interface/effect.rs", "command::Outcome"),
             ("machine/interface/effect.rs", "command::Refusal"),
             ("machine/recovery/backup.rs", "command::Refusal"),
-            ("message.rs", "command::Refusal"),
         ],
+    },
+    Crate {
+        source: "hivemind-core/membership/src/",
+        items: PROTOCOL_ITEMS,
+        disguises: PROTOCOL_DISGUISES,
+        signatures: &[("protocol/message.rs", "command::Refusal")],
     },
     Crate {
         source: "hivemind-core/types/src/",

@@ -758,7 +758,7 @@ impl<D: ReplicatedData> Replica for ReplicaSlot<D> {
                         .map(|rule| ReplicaOutput::Invalid(from, rule)),
                 );
             }
-            ReplicaInput::Peer { from, message } => match message.decode() {
+            ReplicaInput::Peer { from, message } => match PeerMessage::decode(&message) {
                 Some(message) => self.handle_peer_message(from, message, ctx),
                 None => self.outputs.push_back(ReplicaOutput::Invalid(
                     from,

@@ -1,9 +1,9 @@
 //! What the voters of a region tell each other about their disks and their copies.
 
-use bytes::Bytes;
 use hivemind_records::repair::{Answer, Question};
 use serde::{Deserialize, Serialize};
 
+use super::EncodedPeerMessage;
 use super::copy_report::CopyReport;
 use crate::ids::{Digest256, NodeId};
 
@@ -67,18 +67,13 @@ pub(crate) enum PeerMessage {
     },
 }
 
-/// An answer can have megabytes of records. So it passes the machine as bytes, and the workers of
-/// the replicas convert it.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct EncodedPeerMessage(pub(crate) Bytes);
-
-impl EncodedPeerMessage {
+impl PeerMessage {
     /// `None` if it is long or malformed.
-    pub(crate) fn decode_if_short(&self) -> Option<PeerMessage> {
-        if self.0.len() > MAX_SHORT_BYTES {
+    pub(crate) fn decode_if_short(encoded: &EncodedPeerMessage) -> Option<PeerMessage> {
+        if encoded.0.len() > MAX_SHORT_BYTES {
             return None;
         }
-        self.decode()
+        PeerMessage::decode(encoded)
     }
 }
 

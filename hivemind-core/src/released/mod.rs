@@ -1,24 +1,13 @@
-//! The types that releases have frozen, and the data that these releases send in the shape of other
-//! data.
+//! The types, paths and bytes that releases have frozen. The rest of the crate works on open enums.
 //!
-//! The rest of the crate works on open enums. It only exports these types under their released
-//! paths, and converts to them with `From`.
+//! | file | content |
+//! |---|---|
+//! | `input` | `Input`, the released form of `MachineInput` |
+//! | `paths` | the released paths of what `hivemind-membership` defines |
+//! | `peer_message` | the released encoding of `PeerMessage` |
 //!
-//! | open | released | file |
-//! |---|---|---|
-//! | `NodeMessage` | `Message`, and four disguises | `message`, `disguises`, `outbox` |
-//! | `ControlRefusal`, `ControlOutcome` | `Refusal`, `Outcome`, and one disguise | `refusal` |
-//! | `control::Output` | `ControlOutput` | `control_plane` |
-//! | `MachineInput` | `Input` | `input` |
+//! `hivemind-membership` has such a module too, for messages and refusals.
 
-pub(crate) mod control_plane;
-mod disguises;
 pub(crate) mod input;
-pub(crate) mod message;
-pub(crate) mod outbox;
-mod refusal;
-#[cfg(test)]
-mod tests;
-
-/// The decoder counts each integer with its full width.
-const MAX_DECODED_BYTES: usize = 4 * crate::frame::STREAM_LIMIT;
+pub(crate) mod paths;
+mod peer_message;

@@ -1,5 +1,5 @@
 //! Formats frames and effects for the scripts. SWIM packets, pings and Raft heartbeats are left
-//! out, because they are frequent; the scripts in `testdata/membership` and `testdata/control` show
+//! out, because they are frequent; the scripts in the `testdata` of `hivemind-membership` show
 //! them.
 
 use hivemind_core::frame::{Channel, Frame};

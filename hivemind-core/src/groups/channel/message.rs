@@ -1,7 +1,6 @@
 //! Addresses the messages of the channel, and checks those that arrive.
 
-use bytes::Bytes;
-use hivemind_raft::{NotApplied, channel_for_size, map_message};
+use hivemind_raft::{channel_for_size, map_message};
 use hivemind_records::internal::wire;
 use serde::Serialize;
 
@@ -9,9 +8,8 @@ use crate::context::Context;
 use crate::frame::Channel;
 use crate::ids::{GroupId, NodeId, ProposalId};
 use crate::message::{GroupMessage, GroupOutcome, GroupRequest};
-use crate::node_message::batch::{Batch, BatchOutcome, Form, MAX_COMMAND_BYTES};
+use crate::node_message::batch::{Batch, BatchOutcome, Form};
 use crate::node_message::channel::{BatchInquiry, Lane, Query, Request, Response};
-use crate::node_message::items::ITEM_OVERHEAD;
 use crate::node_message::{EncodedPeerMessage, Interest, NodeMessage};
 use crate::time::Timestamp;
 use crate::wire::codec;
@@ -50,50 +48,6 @@ pub(crate) trait ChannelMessage: Serialize + Sized {
     fn send(self, group: GroupId, asker: ProposalId, to: NodeId, ctx: &mut Context<'_>) {
         let (channel, message) = self.into_message(group, asker);
         ctx.transmit(to, channel, message);
-    }
-}
-
-impl Request {
-    /// `None` if that saves little. Several commands are never compressed together: the size would
-    /// tell one caller about the data of another.
-    pub(super) fn compressed(number: u64, batch: &Batch) -> Option<Request> {
-        let bytes = batch.commands.len();
-        if !matches!(batch.form, Form::Many(_)) || batch.items().nth(1).is_some() {
-            return None;
-        }
-        let commands = Bytes::from(lz4_flex::block::compress(&batch.commands));
-        (commands.len() < bytes / 8 * 7).then(|| Request::Compressed {
-            number,
-            batch: Batch {
-                commands,
-                form: batch.form.clone(),
-            },
-            bytes,
-        })
-    }
-
-    /// `None` if it is malformed.
-    fn decompressed(self) -> Option<Request> {
-        let Request::Compressed {
-            number,
-            batch,
-            bytes,
-        } = self
-        else {
-            return Some(self);
-        };
-        if bytes > MAX_COMMAND_BYTES + ITEM_OVERHEAD {
-            return None;
-        }
-        let mut commands = vec![0; bytes];
-        let written = lz4_flex::block::decompress_into(&batch.commands, &mut commands).ok()?;
-        (written == bytes).then(|| Request::Batch {
-            number,
-            batch: Batch {
-                commands: commands.into(),
-                ..batch
-            },
-        })
     }
 }
 
@@ -299,19 +253,5 @@ impl Incoming {
             }
             other => Ok(other),
         }
-    }
-}
-
-impl From<NotApplied> for BatchOutcome {
-    fn from(reason: NotApplied) -> Self {
-        BatchOutcome::Whole(match reason {
-            NotApplied::NoLeader => GroupOutcome::NoLeader,
-            NotApplied::Busy => GroupOutcome::Busy,
-            NotApplied::TooLarge { bytes, limit } => GroupOutcome::TooLarge {
-                bytes: bytes as u64,
-                limit: limit as u64,
-            },
-            NotApplied::Unknown => GroupOutcome::Unknown,
-        })
     }
 }

@@ -235,7 +235,7 @@ impl Surveys {
         let NodeMessage::Peer { group, message, .. } = message else {
             return false;
         };
-        match message.decode_if_short() {
+        match PeerMessage::decode_if_short(message) {
             Some(PeerMessage::Leading { survey }) => {
                 if let Some(survey) = self.running.get_mut(&SurveyId(survey))
                     && survey.pending_reports.contains(&(*group, from))

@@ -130,7 +130,8 @@ impl Machine {
     ) -> Result<(), DropReason> {
         let state = self.event_log.as_ref().map(|log| log.cluster_state());
         if let Incoming::Peer(message) = &message
-            && let Some(PeerMessage::LeaderWanted { target }) = message.decode_if_short()
+            && let Some(PeerMessage::LeaderWanted { target }) =
+                PeerMessage::decode_if_short(message)
             && let Some(state) = state
         {
             self.groups

@@ -5,7 +5,6 @@ mod backups;
 pub(crate) mod comparisons;
 mod copies;
 mod durable_writes;
-mod event_source;
 mod messages;
 pub(super) mod outputs;
 mod roles;

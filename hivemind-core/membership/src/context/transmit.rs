@@ -1,0 +1,60 @@
+//! The messages that subsystems want to send, until the machine adds their headers.
+
+use std::collections::VecDeque;
+use std::net::SocketAddr;
+
+use hivemind_types::ids::{NodeId, PublicKey};
+
+use crate::protocol::frame::Channel;
+use crate::protocol::node_message::NodeMessage;
+
+/// The recipient of a message.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Recipient {
+    /// A member, by id.
+    Node(NodeId),
+    /// The connected peer with this key. It need not be a member.
+    Key(PublicKey),
+    /// Any node of the cluster that listens there: a seed.
+    Address(SocketAddr),
+    /// The peer with this key at this address. It need not be a member.
+    Peer {
+        /// The key that the peer must prove.
+        key: PublicKey,
+        /// The address at which it listens.
+        address: SocketAddr,
+    },
+}
+
+/// A message to send.
+#[derive(Debug)]
+pub struct Transmit {
+    /// The node that gets it.
+    pub to: Recipient,
+    /// Datagram or stream.
+    pub channel: Channel,
+    /// The message without its header.
+    pub message: NodeMessage,
+}
+
+/// Where the outgoing messages of subsystems go.
+#[derive(Debug, Default)]
+pub enum Transmits {
+    /// A program drives a subsystem without a machine, and expects the messages in its
+    /// [`Outbox`](crate::context::Outbox).
+    #[default]
+    InOutbox,
+    /// They wait here until the machine takes them.
+    Queued(VecDeque<Transmit>),
+}
+
+impl Transmits {
+    /// Removes the queued messages, and returns them in their order.
+    #[inline]
+    pub fn take(&mut self) -> VecDeque<Transmit> {
+        match self {
+            Transmits::InOutbox => VecDeque::new(),
+            Transmits::Queued(queue) => std::mem::take(queue),
+        }
+    }
+}

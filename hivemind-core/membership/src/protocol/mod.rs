@@ -1,0 +1,8 @@
+//! What nodes send to each other. A [frame] has a header and one
+//! [`NodeMessage`](node_message::NodeMessage), whose variant selects the subsystem.
+
+pub(crate) mod batch_verification;
+pub mod control_outcome;
+pub mod frame;
+pub mod message;
+pub mod node_message;

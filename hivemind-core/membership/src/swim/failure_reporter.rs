@@ -1,0 +1,115 @@
+//! Sends failure reports: each voter gets a list of the members that this node cannot reach.
+//!
+//! A report replaces the one before, so an empty report withdraws it. The node sends one when the
+//! list changes, at most twice per `failure_report_interval`, and repeats a list that is not empty
+//! once per interval. So a voter gets at most four small frames a second from each member, even if
+//! no member reaches another. A node that is late sends nothing, and its last report expires.
+//!
+//! After a mass failure, the repetitions would occupy all connections of the voters for as long as
+//! the removals take. So in a large cluster, the neighborhoods take turns with reports that name no
+//! new member.
+
+use std::time::Duration;
+
+use hivemind_types::cluster_state::ClusterState;
+use hivemind_types::ids::NodeId;
+use hivemind_types::time::Time;
+
+use super::direct_probe::{DirectProbe, ProbeState};
+use crate::context::Context;
+use crate::context::timers::Timer;
+use crate::protocol::message::{FailureReport, MAX_REPORTED_MEMBERS};
+
+/// A report is repeated for this time after it has named a new member, and in each turn.
+const TURN: Duration = Duration::from_secs(4);
+
+/// Decides when the next failure report is due.
+#[derive(Debug, Default)]
+pub(super) struct FailureReporter {
+    last_sent: Time,
+    /// The members in the last report.
+    named: Vec<NodeId>,
+    /// When a report last named a new member.
+    news_at: Time,
+    /// The round of the timer that counts, and the time when it is due.
+    timer: Option<(u64, Time)>,
+}
+
+impl FailureReporter {
+    /// Schedules a report, because the list changed. No timer has used `round` yet.
+    pub(super) fn schedule(&mut self, round: u64, ctx: &mut Context<'_>) {
+        self.set_timer(
+            round,
+            self.last_sent + ctx.settings.membership.failure_report_interval / 2,
+            ctx,
+        );
+    }
+
+    fn set_timer(&mut self, round: u64, at: Time, ctx: &mut Context<'_>) {
+        let at = at.max(ctx.now.time);
+        if self.timer.is_none_or(|(_, due)| due > at) {
+            self.timer = Some((round, at));
+            ctx.set_timer(at.since(ctx.now.time), Timer::FailureReport { round });
+        }
+    }
+
+    /// Returns the report to send, if there is anything to report or to withdraw.
+    pub(super) fn handle_timer<'a>(
+        &mut self,
+        round: u64,
+        probes: impl Iterator<Item = (&'a NodeId, &'a DirectProbe)>,
+        state: &ClusterState,
+        ctx: &mut Context<'_>,
+    ) -> Option<FailureReport> {
+        self.timer.take_if(|(timer, _)| *timer == round)?;
+        let again = ctx.now.time + ctx.settings.membership.failure_report_interval;
+        if ctx.is_late() {
+            self.set_timer(round, again, ctx);
+            return None;
+        }
+        let report = current_report(probes, ctx);
+        let former = std::mem::replace(
+            &mut self.named,
+            [&report.failed[..], &report.suspected].concat(),
+        );
+        if self.named.iter().any(|node| !former.contains(node)) {
+            self.news_at = ctx.now.time;
+        }
+        if !self.named.is_empty() {
+            self.set_timer(round, again, ctx);
+        }
+        self.last_sent = ctx.now.time;
+        let turn = ctx.now.wall.0 / TURN.as_millis() as u64
+            + state
+                .neighborhood_of(ctx.node)
+                .map_or(0, |(id, _)| u64::from(id.0));
+        let is_due = ctx.now.time.since(self.news_at) < TURN
+            || turn.is_multiple_of(state.turns_at_voters())
+            || state.is_voter(ctx.node);
+        (is_due && !(former.is_empty() && self.named.is_empty())).then_some(report)
+    }
+}
+
+/// All members to report. If they do not fit in one frame, failed members come first.
+pub(super) fn current_report<'a>(
+    probes: impl Iterator<Item = (&'a NodeId, &'a DirectProbe)>,
+    ctx: &Context<'_>,
+) -> FailureReport {
+    let to_report = probes.filter(|(_, probe)| probe.should_report(&ctx.settings.membership));
+    let (failed, suspected): (Vec<_>, Vec<_>) =
+        to_report.partition(|(_, probe)| probe.state() == ProbeState::Failed);
+    let failed: Vec<NodeId> = failed
+        .into_iter()
+        .map(|(&node, _)| node)
+        .take(MAX_REPORTED_MEMBERS)
+        .collect();
+    let capacity = MAX_REPORTED_MEMBERS - failed.len();
+    FailureReport {
+        failed,
+        suspected: suspected
+            .into_iter()
+            .map(|(&node, _)| node)
+            .take(capacity)
+            .collect(),
+    }
+}

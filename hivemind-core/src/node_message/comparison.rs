@@ -1,4 +1,0 @@
-//! What the voters of a Raft group exchange to compare their replicas.
-
-pub(crate) use hivemind_raft::ComparisonMessage;
-pub use hivemind_raft::{ComparisonFinding, ComparisonStatus, CopyChoice, Verdict, VersionStatus};
