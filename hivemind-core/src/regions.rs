@@ -2,7 +2,7 @@
 //! consumers that read them.
 //!
 //! The crate `hivemind-records` has the rules. [`RegionCommand`] lists all changes, and
-//! [`RegionQuery`] all questions.
+//! [`RegionQuery`] all queries.
 
 use bytes::Bytes;
 use hivemind_records::RegionState;

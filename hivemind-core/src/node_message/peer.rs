@@ -7,16 +7,16 @@ use super::EncodedPeerMessage;
 use super::copy_report::CopyReport;
 use crate::ids::{Digest256, NodeId};
 
-/// The machine handles no longer message itself. Only the worker of a replica decodes those.
+/// The machine decodes messages up to this size. The worker of a replica decodes longer ones.
 const MAX_SHORT_BYTES: usize = 128;
 
 /// All but the first variant need the feature `records-3`.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) enum PeerMessage {
-    /// To the leader, or from one that is short of room: the
-    /// [room](hivemind_records::store::Files::room) on the disk of the sender.
+    /// To the leader, or from one that is short of disk space: the
+    /// [free space](hivemind_records::store::Files::room) on the disk of the sender.
     Room(i64),
-    /// A question about the present state of the receiver.
+    /// A request about the present state of the receiver.
     Question {
         number: u64,
         question: Question,
@@ -27,7 +27,7 @@ pub(crate) enum PeerMessage {
         position: u64,
         answer: Answer,
     },
-    /// A question about the snapshot that the receiver is sending. Without one, the sender only
+    /// A request about the snapshot that the receiver is sending. Without one, the sender only
     /// says that it still needs the snapshot.
     SnapshotQuestion {
         snapshot: Digest256,
@@ -47,7 +47,7 @@ pub(crate) enum PeerMessage {
     EntryWanted {
         after: u64,
     },
-    /// From any member: the question of its survey with this number.
+    /// From any member: the request of its survey with this number.
     ReportWanted {
         survey: u64,
     },

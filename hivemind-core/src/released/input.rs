@@ -166,7 +166,7 @@ pub enum Input {
         request: RequestId,
         /// What the caller wants to know about runs.
         question: RunQuestion,
-        /// `None`: the question has the rights of the node.
+        /// `None`: the request has the permissions of the node.
         credential: Option<PresentedSecret>,
     },
     /// The executor answers an [`Effect::Order`](crate::machine::Effect::Order), or its command has

@@ -38,10 +38,10 @@ pub(crate) fn response_limit(
     }
 }
 
-/// Whether a piece of `later` bytes can arrive before an earlier one, because only that takes the
+/// Whether a chunk of `later` bytes can arrive before an earlier one, because only that takes the
 /// channel for large frames.
 pub fn may_overtake(later: u64, earlier: u64) -> bool {
-    // The request around a piece is smaller than the smallest piece.
+    // The request around a chunk is smaller than the smallest chunk.
     later <= BULK_BYTES as u64 && earlier + Piece::MIN_BYTES > BULK_BYTES as u64
 }
 
@@ -71,7 +71,7 @@ pub fn voters_for_ship(state: &ClusterState, own: NodeId) -> Vec<NodeId> {
 
 /// A neighborhood of a site ashore is cut off after three missing keepalives, one review, and the
 /// time for which each host may pause.
-pub(crate) fn neighborhood_patience(settings: &Settings) -> Duration {
+pub(crate) fn neighborhood_timeout(settings: &Settings) -> Duration {
     settings.membership.keepalive_interval * 3
         + review_interval(settings)
         + Timing::of(settings).down_after

@@ -78,7 +78,7 @@ pub enum Report {
         node: NodeId,
         /// The address of the process that keeps the id.
         original: SocketAddr,
-        /// The address of the process on a copy of the data folder.
+        /// The address of the process on a copy of the data directory.
         copy: SocketAddr,
     },
     /// The cluster was recovered after it lost the majority of its voters, and this node follows

@@ -112,9 +112,10 @@ pub enum Timer {
     RunSteps,
     /// A relay sends the reports that it has collected.
     RunReports,
-    /// Gives up a question about runs.
+    /// Gives up a request about runs.
+    #[doc(alias = "RunRequestTimeout")]
     RunQuestion {
-        /// Identifies the question.
+        /// Identifies the request.
         number: u64,
     },
 }

@@ -27,7 +27,7 @@ pub enum ControlOutcome {
 /// Why an operation was refused. [`Refusal`](hivemind_types::wire::command::Refusal) describes the
 /// variants that it has too, and has their texts.
 ///
-/// The place of a variant is its number in the encoding. With `remote`, serde derives plain
+/// The position of a variant is its number in the encoding. With `remote`, serde derives plain
 /// functions. The module `released` adds its disguise to them, and implements the traits.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(remote = "Self", rename = "Refusal")]

@@ -45,6 +45,7 @@ pub enum RunsMessage {
         reports: Vec<SignedReport>,
     },
     /// Asks a voter.
+    #[doc(alias = "Request")]
     Question {
         /// A random number that the response repeats.
         number: u64,
@@ -56,19 +57,21 @@ pub enum RunsMessage {
     /// A voter asks a target for output.
     ReadOutput {
         /// The member that has asked the voter.
+        #[doc(alias = "requester")]
         asker: NodeId,
-        /// The number of its question.
+        /// The number of its request.
         number: u64,
         /// The nonce of the run.
         nonce: u128,
         /// The number of bytes to skip.
         offset: u64,
     },
-    /// The answer to a question.
+    /// The answer to a request.
     Response {
         /// The member that has asked. A voter passes output on to it.
+        #[doc(alias = "requester")]
         asker: NodeId,
-        /// The number of its question.
+        /// The number of its request.
         number: u64,
         /// The answer of the voter or of the target.
         response: RunResponse,
@@ -160,7 +163,7 @@ pub enum ResumeResponse {
     MustResync,
     /// Its membership has ended. It must join again.
     NotAMember,
-    /// The process with this start runs on a copy of the data folder of another running process,
+    /// The process with this start runs on a copy of the data directory of another running process,
     /// which keeps the id.
     DuplicateId {
         /// The nonce of the start. Another process with the same key ignores the message.

@@ -18,7 +18,7 @@ use imbl::OrdMap;
 
 use super::event_notices::EventNotices;
 use crate::context::Context;
-use crate::context::links::{neighborhood_patience, review_interval, ship_keepalive_interval};
+use crate::context::links::{neighborhood_timeout, review_interval, ship_keepalive_interval};
 use crate::protocol::node_message::SiteMessage;
 
 /// The maximum number of members that are marked in one review, so that the marks do not crowd out
@@ -218,9 +218,10 @@ impl Contacts {
                     .filter(|node| silence(node) > ship_timeout(ctx.settings)),
             );
             // One member is enough, because it reports its neighbors.
-            if ashore.iter().all(|node| {
-                *node != ctx.node && silence(node) > neighborhood_patience(ctx.settings)
-            }) {
+            if ashore
+                .iter()
+                .all(|node| *node != ctx.node && silence(node) > neighborhood_timeout(ctx.settings))
+            {
                 silent.extend(ashore);
             }
         }
@@ -229,7 +230,7 @@ impl Contacts {
         debug_assert!(
             silent.is_empty()
                 || ctx.now.time.since(since)
-                    > neighborhood_patience(ctx.settings).min(ship_timeout(ctx.settings)),
+                    > neighborhood_timeout(ctx.settings).min(ship_timeout(ctx.settings)),
             "a new leader listens before it marks"
         );
         silent

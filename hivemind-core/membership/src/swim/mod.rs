@@ -81,6 +81,7 @@ pub enum Output {
 
 /// Failure detection of one node.
 #[derive(Default)]
+#[doc(alias = "Swim", alias = "FailureDetector")]
 pub struct Membership {
     /// SWIM in the current neighborhood. `None` if the node is not a member.
     instance: Option<SwimInstance>,

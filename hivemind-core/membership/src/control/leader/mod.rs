@@ -49,7 +49,7 @@ use super::planning::region_planner::RegionPlanner;
 use super::planning::voter_planner::{Step, VoterPlanner};
 use super::state::member_updates;
 use crate::context::Context;
-use crate::context::links::neighborhood_patience;
+use crate::context::links::neighborhood_timeout;
 use crate::context::timers::Timer;
 use crate::protocol::control_outcome::{ControlOutcome, ControlRefusal};
 use crate::protocol::frame::{Channel, LeaderHeartbeat};
@@ -457,7 +457,7 @@ impl Leader {
                             .record_demotion(change.node, ctx.now.time);
                         // Its site may be cut off without a mark yet. It then counts as down, and
                         // not as too slow.
-                        if ctx.settings.control.replace_after <= neighborhood_patience(ctx.settings)
+                        if ctx.settings.control.replace_after <= neighborhood_timeout(ctx.settings)
                         {
                             self.uptimes.restart(change.node);
                         }
@@ -531,7 +531,7 @@ impl Leader {
 
     fn steady_members(&self, ctx: &Context<'_>) -> BTreeSet<NodeId> {
         // A site may have been cut off for some time before it is marked.
-        let limit = ctx.settings.control.replace_after + neighborhood_patience(ctx.settings);
+        let limit = ctx.settings.control.replace_after + neighborhood_timeout(ctx.settings);
         self.uptimes
             .steady(limit, self.follower_health.demoted_at(), ctx.now.time)
     }

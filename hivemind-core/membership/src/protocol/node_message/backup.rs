@@ -1,4 +1,4 @@
-//! How a voter of the cluster fetches the backup of one region from a host, in pieces. It needs the
+//! How a voter of the cluster fetches the backup of one region from a host, in chunks. It needs the
 //! feature `v0-1-3`.
 
 use hivemind_types::ids::{GroupId, NodeId};
@@ -29,9 +29,9 @@ pub enum BackupStep {
     },
     /// The host has begun to prepare it.
     Opened,
-    /// Asks for a piece, and confirms all bytes before it.
+    /// Asks for a chunk, and confirms all bytes before it.
     Wanted {
-        /// The first byte of the piece. The size of the backup ends the transfer.
+        /// The first byte of the chunk. The size of the backup ends the transfer.
         offset: u64,
         /// Its maximum size in bytes. With 0, the answer only shows that the host is ready.
         max: u64,

@@ -50,8 +50,8 @@ pub struct Head {
     pub sender: SenderId,
     /// The numbers of the earlier batches that the sender may still repeat.
     pub open: Vec<u64>,
-    /// From the command in each of these places on, this credential counts. The first commands have
-    /// the rights of the node. Empty in the log.
+    /// From the command at each of these indexes on, this credential counts. The first commands
+    /// have the rights of the node. Empty in the log.
     pub credentials: Vec<(usize, Option<PresentedSecret>)>,
 }
 
@@ -90,25 +90,25 @@ impl Batch {
             && is_within_limits
     }
 
-    /// The credential of the command in a place. `None`: it has the rights of the node.
-    pub fn credential(&self, place: usize) -> Option<&PresentedSecret> {
+    /// The credential of the command at `index`. `None`: it has the rights of the node.
+    pub fn credential(&self, index: usize) -> Option<&PresentedSecret> {
         match &self.form {
             Form::Single => None,
             Form::SingleWithCredential(secret) => Some(secret),
             Form::Many(Head { credentials, .. }) => {
-                let begun = credentials.partition_point(|(first, _)| *first <= place);
+                let begun = credentials.partition_point(|(first, _)| *first <= index);
                 credentials[..begun].last()?.1.as_ref()
             }
         }
     }
 
-    /// The same batch with other commands in their places. A single command cannot become a
+    /// The same batch with each command converted. A single command cannot become a
     /// refusal.
     pub fn map_commands(self, mut convert: impl FnMut(usize, Bytes) -> Item) -> Batch {
         let mut writer = ItemWriter::default();
-        for (place, item) in self.items().enumerate() {
+        for (index, item) in self.items().enumerate() {
             let item = if let Item::Body(command) = item {
-                convert(place, command)
+                convert(index, command)
             } else {
                 item
             };
@@ -170,7 +170,7 @@ pub enum BatchOutcome {
 /// in several parts.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Outcomes {
-    /// The place of the first of these commands in the batch.
+    /// The index of the first of these commands in the batch.
     pub first: usize,
     /// The number of commands that the group had applied before it.
     pub position: Index,
@@ -185,10 +185,10 @@ impl Outcomes {
         Items(self.results.clone())
     }
 
-    /// Drops the outcomes before a place.
+    /// Drops the outcomes before `index`.
     #[inline]
-    pub fn skip_to(&mut self, place: usize) {
-        while self.first < place && self.pop().is_some() {}
+    pub fn skip_to(&mut self, index: usize) {
+        while self.first < index && self.pop().is_some() {}
     }
 
     /// Removes the first outcome.

@@ -73,7 +73,7 @@ pub enum Response {
         /// The lane of the request, which the response takes too.
         lane: Lane,
     },
-    /// An answer is `None` if the voter cannot answer now. It may want a receipt for these answers
+    /// An answer is `None` if the voter cannot answer now. It may want an ack for these answers
     /// and earlier ones.
     Answers {
         /// Each answer with the number of its query.
@@ -88,8 +88,8 @@ pub enum Response {
         /// The lane of the request, which the response takes too.
         lane: Lane,
     },
-    /// The voter does not lead, so waiters belong in the lines of this one. `None`: it knows no
-    /// leader. Needs the feature `v0-1-3`.
+    /// The voter does not lead, so waiters belong in the wait queues of this one. `None`: it knows
+    /// no leader. Needs the feature `v0-1-3`.
     Leader(Option<NodeId>),
 }
 
@@ -111,12 +111,12 @@ pub struct BatchInquiry {
     pub sender: SenderId,
     /// The lane of this request and of its response.
     pub lane: Lane,
-    /// If the batch is applied, the sender wants its outcomes from this place on, instead of the
+    /// If the batch is applied, the sender wants its outcomes from this index on, instead of the
     /// status.
     pub outcomes_from: Option<usize>,
 }
 
-/// The way of an inquiry, and of its response.
+/// The stream that a status request and its response take.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Lane {
     /// Overtakes large frames. The response shows that the voter is alive.

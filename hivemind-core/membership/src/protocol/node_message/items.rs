@@ -18,7 +18,7 @@ const REFUSAL: u32 = 1 << 31;
 pub enum Item {
     /// A command, or its result.
     Body(Bytes),
-    /// The leader has refused the command in this place.
+    /// The leader has refused the command at this index.
     Refusal(GroupOutcome),
 }
 

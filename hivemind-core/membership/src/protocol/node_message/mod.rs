@@ -37,7 +37,7 @@ use super::message::{
 /// Messages of the control plane's Raft group.
 pub type ControlGroupMessage = GroupMessage<ControlOperation, ControlOutcome>;
 
-/// The content of a frame. The place of a variant is its number in the encoding.
+/// The content of a frame. The position of a variant is its number in the encoding.
 ///
 /// With `remote`, serde derives plain functions. The module `released` adds its disguises to them,
 /// and implements the traits.
