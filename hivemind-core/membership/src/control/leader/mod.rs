@@ -420,6 +420,10 @@ impl Leader {
             && let Ok(target) = choose_target(None, group, ctx)
         {
             self.failure_reports.forget_lateness();
+            tracing::debug!(
+                to = %target,
+                "transferring leadership of the control plane: this node reads its input too late"
+            );
             group.transfer_leadership(target);
         }
     }
@@ -450,6 +454,12 @@ impl Leader {
                 let lagging = self.follower_health.to_replace(group, ctx);
                 let is_proposed = group.change_voters(&changes, ctx);
                 if is_proposed {
+                    tracing::debug!(
+                        ?changes,
+                        failed_members = failed.len(),
+                        ?lagging,
+                        "proposed to change the voters of the control plane"
+                    );
                     for change in changes.iter().filter(|change| {
                         change.status == VotingStatus::None && lagging.contains(&change.node)
                     }) {
@@ -467,6 +477,10 @@ impl Leader {
                 is_proposed
             }
             Some(Step::TransferLeadership(target)) => {
+                tracing::debug!(
+                    to = %target,
+                    "transferring leadership of the control plane: this node must give up its vote"
+                );
                 group.transfer_leadership(target);
                 true
             }
@@ -511,6 +525,7 @@ impl Leader {
         changes.retain(|(region, _)| !self.region_changes.contains_key(region));
         let has_changes = !changes.is_empty();
         for (region, voters) in changes {
+            tracing::debug!(group = ?region, ?voters, "proposing new voters for a region");
             let id = group.next_internal_id(ctx);
             self.region_changes.insert(region, id);
             self.propose(

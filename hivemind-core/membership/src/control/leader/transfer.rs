@@ -99,6 +99,11 @@ impl TransferRequest {
         }
         match choose_target(self.target, group, ctx) {
             Ok(target) => {
+                tracing::debug!(
+                    to = %target,
+                    requester = %self.id.node,
+                    "transferring leadership of the control plane on request"
+                );
                 group.transfer_leadership(target);
                 self.started = Some(StartedTransfer {
                     target,
