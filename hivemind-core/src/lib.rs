@@ -75,7 +75,7 @@ pub mod internal {
         OfflineBackup, OfflineChoice, OfflineError, SavedGroup,
     };
     pub use crate::machine::routing::comparisons::{
-        comparison, continues_outvoted_copy, requested_verifications,
+        comparison, continues_outvoted_copy, requested_scrubs,
     };
     pub use crate::machine::routing::ships::set_used_parts;
     pub use crate::node_message::backup::{BackupMessage, BackupStep, BackupTransfer};

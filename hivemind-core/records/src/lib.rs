@@ -65,7 +65,7 @@ pub mod internal {
     pub use crate::model::clock_jumps::{KnownDate, MAX_CLOCK_STEP_MS};
     pub use crate::model::instance_filter::InstanceFilter;
     pub use crate::model::{
-        ALL_KEYS, EXCEPTION, Piece, PieceSize, mark_of, marked_path, reads_in_pieces,
+        ALL_KEYS, ChunkSize, EXCEPTION, Piece, mark_of, marked_path, reads_in_chunks,
     };
     pub use crate::region::ages::Ages;
     pub use crate::region::checksums::{
@@ -75,7 +75,7 @@ pub mod internal {
     pub use crate::region::file_backed::name_limiting_voters;
     pub use crate::region::state::effects_of;
     pub use crate::region::stopped_copy::{
-        leave_out_damaged_streams, mark_missing_as_lost, verify_and_mend,
+        leave_out_damaged_streams, mark_missing_as_lost, scrub_and_repair,
     };
     pub use crate::region::table_copy::answer_from_copy;
     pub use crate::region::wait_queue::CALL_TIME;

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use bytes::Bytes;
-use hivemind_types::internal::{PortTrials, set_revived};
+use hivemind_types::internal::{PortProbes, set_revived};
 use imbl::ordmap::DiffItem;
 use imbl::{OrdMap, OrdSet};
 
@@ -31,7 +31,7 @@ pub(super) struct ViewBuilder {
     home_voters: OrdMap<NodeId, NodeId>,
     overdue_restarts: OrdSet<NodeId>,
     revived: OrdSet<NodeId>,
-    port_trials: Option<Arc<PortTrials>>,
+    port_trials: Option<Arc<PortProbes>>,
     returning_hosts: ReturningHosts,
     /// On a limited ship: the used part of each config from another site.
     used_parts: BTreeMap<NodeId, Option<Arc<SignedConfig>>>,
@@ -59,7 +59,7 @@ impl ViewBuilder {
         }
     }
 
-    pub(super) fn set_port_probes(&mut self, probes: Arc<PortTrials>, settings: &Settings) {
+    pub(super) fn set_port_probes(&mut self, probes: Arc<PortProbes>, settings: &Settings) {
         if let Some(view) = &self.current
             && !settings.has_bug(InjectedBug::PortResultsIgnored)
         {
@@ -170,7 +170,7 @@ impl ViewBuilder {
             self.returning_hosts.find(before, &view);
         }
         self.returning_hosts.complete(&mut view, &mut changed);
-        PortTrials::set(&mut view, self.port_trials.clone());
+        PortProbes::set(&mut view, self.port_trials.clone());
         view.set_nearest_sites(Arc::clone(&self.nearest_sites));
         view.set_home_voters(self.home_voters.clone());
         view.set_overdue_restarts(self.overdue_restarts.clone());

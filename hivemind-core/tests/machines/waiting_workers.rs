@@ -301,7 +301,7 @@ fn a_worker_that_has_gone_delays_the_next_only_briefly() {
     workers.open.remove(&0);
     workers.ask(
         node_of(0),
-        wire::encode_query(&Query::LeaveLine {
+        wire::encode_query(&Query::LeaveWaitQueue {
             wanted: wanted(),
             waiter: 0,
         })

@@ -6,7 +6,7 @@ pub use crate::diagnosis::{
     Diagnosis, MAX_EXPLANATIONS, MORE_PROBLEMS, Outage, ProblemList, ProblemSeverity,
     ProblemSubject, QUORUM_PROBLEM, Symptom, SymptomReport, problem_tolerance,
 };
-pub use crate::port_probes::{HostTrials, PortState, PortTrials};
+pub use crate::port_probes::{HostProbes, PortProbes, PortState};
 pub use crate::released::free_space::{decode_room, encode_room};
 pub use crate::released::operations::check_encoding;
 pub use crate::replication::chunk::Piece;

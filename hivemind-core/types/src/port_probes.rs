@@ -9,19 +9,19 @@ use crate::ids::NodeName;
 
 /// All results of a node.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct PortTrials {
+pub struct PortProbes {
     /// Whether the node has not yet tried the hosts that were silent at its start. These may have
     /// been dead for weeks.
     pub is_starting: bool,
     /// The services that any host has an HTTP route for.
     pub routed_services: Arc<BTreeSet<String>>,
     /// The results by the name of the host, which stays the same if the host returns with a new id.
-    pub hosts: BTreeMap<NodeName, HostTrials>,
+    pub hosts: BTreeMap<NodeName, HostProbes>,
 }
 
 /// The results for one host.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct HostTrials {
+pub struct HostProbes {
     /// Whether its daemon announced a restart a few seconds ago.
     pub has_just_stopped: bool,
     /// A port is missing for less than a second after the host has fallen silent.

@@ -7,7 +7,7 @@ use imbl::{OrdMap, OrdSet};
 
 use crate::cluster_state::ClusterState;
 use crate::ids::{NodeId, NodeName};
-use crate::port_probes::PortTrials;
+use crate::port_probes::PortProbes;
 use crate::wire::host_config::SignedConfig;
 use crate::wire::member_info::MemberInfo;
 use crate::wire::site::SiteName;
@@ -186,7 +186,7 @@ impl View {
 }
 
 // These are not methods of the view, because programs are not offered them.
-impl PortTrials {
+impl PortProbes {
     /// The results in a view. `None` if its node tries no ports.
     pub fn of(view: &View) -> Option<&Self> {
         view.cluster_state.local.port_probes.as_deref()

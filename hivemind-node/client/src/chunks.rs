@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use hivemind_records::Revision;
-use hivemind_records::internal::{Page, PageStart, PieceSize, Query, Reply, requests, wire};
+use hivemind_records::internal::{ChunkSize, Page, PageStart, Query, Reply, requests, wire};
 use tokio::time::Instant;
 
 use crate::sending::Requests as _;
@@ -25,8 +25,8 @@ pub fn count_within(sizes: impl Iterator<Item = usize>, max_bytes: u64) -> usize
 ///
 /// # Errors
 /// Returns the error of the transfer.
-pub async fn cross<T, E>(
-    size: &mut PieceSize,
+pub async fn transfer_chunk<T, E>(
+    size: &mut ChunkSize,
     bytes: u64,
     transfer: impl Future<Output = Result<T, E>>,
 ) -> Result<T, E> {
@@ -35,7 +35,7 @@ pub async fn cross<T, E>(
 
 /// Like [`cross`], if only the result tells the number of bytes.
 async fn measure<T, E>(
-    size: &mut PieceSize,
+    size: &mut ChunkSize,
     bytes: impl FnOnce(&T) -> u64,
     transfer: impl Future<Output = Result<T, E>>,
 ) -> Result<T, E> {
@@ -52,7 +52,7 @@ async fn measure<T, E>(
 /// record takes several.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct PageReader {
-    size: PieceSize,
+    size: ChunkSize,
     /// The page that has begun to arrive. It outlasts errors.
     unfinished: Option<UnfinishedPage>,
     /// Whether further records follow the last page, so that a wait for them would only cost a
@@ -79,7 +79,7 @@ impl PageReader {
         let (_, link) = client.sender();
         let stream = match query {
             Query::Newest { stream, .. } | Query::Records { stream, .. }
-                if self.unfinished.is_some() || link.reads_in_pieces(&client.region) =>
+                if self.unfinished.is_some() || link.reads_in_chunks(&client.region) =>
             {
                 stream
             }
@@ -111,13 +111,14 @@ impl PageReader {
             };
             let last = Arc::make_mut(page.records.last_mut().ok_or(ClientError::Unsupported)?);
             let max = self.size.bytes().min(*missing);
-            let request = requests::BodyPiece {
+            let request = requests::BodyChunk {
                 stream: stream.clone(),
                 revision: last.revision,
                 offset: last.body.len() as u64,
                 max,
             };
-            let bytes = cross(&mut self.size, max, client.read(request, consistency)).await?;
+            let bytes =
+                transfer_chunk(&mut self.size, max, client.read(request, consistency)).await?;
             if bytes.len() as u64 == max {
                 last.body = [&last.body[..], &bytes[..]].concat().into();
                 *missing -= max;
@@ -139,7 +140,7 @@ impl PageReader {
             let mut missing = 0;
             let reply = if matches!(query, Query::Records { wait: true, .. }) && !self.is_behind {
                 // The link may have another speed after the wait.
-                self.size = PieceSize::default();
+                self.size = ChunkSize::default();
                 // Instead of many changes, the voter returns a query that does not wait.
                 let (_, link) = client.sender();
                 link.send_query(client, &query, consistency).await?.reply

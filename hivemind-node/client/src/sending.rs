@@ -54,7 +54,7 @@ pub trait Link: Sync {
     ) -> BoxFuture<'a, Result<DatedReply, ClientError>>;
 
     /// Whether copies of the tables of a region cross this link in chunks.
-    fn reads_in_pieces(&self, _region: &str) -> bool {
+    fn reads_in_chunks(&self, _region: &str) -> bool {
         false
     }
 

@@ -107,7 +107,7 @@ impl Drop for Waiter {
             && let Ok(runtime) = Handle::try_current()
         {
             let client = self.client.clone();
-            let leave = requests::LeaveLine {
+            let leave = requests::LeaveWaitQueue {
                 wanted: self.wanted.clone(),
                 waiter: self.id,
             };

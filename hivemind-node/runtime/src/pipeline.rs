@@ -8,7 +8,7 @@ use std::pin::Pin;
 use std::task::{Context, Poll};
 
 use hivemind_core::internal::may_overtake;
-use hivemind_records::internal::{Piece, PieceSize};
+use hivemind_records::internal::{ChunkSize, Piece};
 use tokio::time::{Instant, sleep_until};
 
 use crate::NodeHandle;
@@ -18,7 +18,7 @@ use crate::NodeHandle;
 const MAX_BYTES_ABOARD: u64 = 64 << 10;
 
 /// The size of the largest chunk for this node.
-pub fn max_piece(node: &NodeHandle) -> u64 {
+pub fn max_chunk_size(node: &NodeHandle) -> u64 {
     let is_aboard = node
         .view()
         .is_some_and(|view| view.cluster_state.is_aboard(view.node));
@@ -41,15 +41,15 @@ struct SentPiece<'a, R> {
 /// Dropping it abandons the chunks under way.
 pub(crate) struct Pipeline<'a, T, E> {
     unsent: Range<u64>,
-    max_piece: u64,
+    max_chunk_size: u64,
     under_way: VecDeque<SentPiece<'a, Result<T, E>>>,
 }
 
 impl<'a, T, E> Pipeline<'a, T, E> {
-    pub(crate) fn new(unsent: Range<u64>, max_piece: u64) -> Self {
+    pub(crate) fn new(unsent: Range<u64>, max_chunk_size: u64) -> Self {
         Pipeline {
             unsent,
-            max_piece,
+            max_chunk_size,
             under_way: VecDeque::new(),
         }
     }
@@ -63,7 +63,7 @@ impl<'a, T, E> Pipeline<'a, T, E> {
     /// its reply, or `None` after the last one.
     pub(crate) async fn next<F>(
         &mut self,
-        size: &mut PieceSize,
+        size: &mut ChunkSize,
         send: impl Fn(u64, u64) -> F,
     ) -> Result<Option<(Range<u64>, T)>, E>
     where
@@ -100,7 +100,7 @@ impl<'a, T, E> Pipeline<'a, T, E> {
             .map_or(0, |oldest| self.unsent.start - oldest.range.start)
     }
 
-    fn next_length(&self, size: &PieceSize) -> u64 {
+    fn next_length(&self, size: &ChunkSize) -> u64 {
         // A large first chunk would hide the round trip.
         let wanted = if size.round_trip().is_some() {
             size.bytes() / 2
@@ -108,12 +108,12 @@ impl<'a, T, E> Pipeline<'a, T, E> {
             0
         };
         wanted
-            .clamp(Piece::MIN_BYTES, self.max_piece)
+            .clamp(Piece::MIN_BYTES, self.max_chunk_size)
             .min(self.unsent.end.saturating_sub(self.unsent.start))
     }
 
     /// When a further chunk may start. `None`: it must wait for a reply.
-    fn due_at(&self, length: u64, size: &PieceSize) -> Option<Instant> {
+    fn due_at(&self, length: u64, size: &ChunkSize) -> Option<Instant> {
         let last = self.under_way.back()?;
         let last_length = last.range.end - last.range.start;
         // Half of it must fit, because the size varies a little with each reply.
@@ -151,7 +151,7 @@ impl<'a, T, E> Pipeline<'a, T, E> {
     fn finish_oldest(
         &mut self,
         reply: Result<T, E>,
-        size: &mut PieceSize,
+        size: &mut ChunkSize,
     ) -> Result<(Range<u64>, T), E> {
         let chunk = self
             .under_way
@@ -174,7 +174,7 @@ mod tests {
 
     /// The bytes that are confirmed in a contact of 20 virtual seconds, with a round trip of 600
     /// ms.
-    async fn contact(size: &mut PieceSize, bytes_per_ms: u64) -> u64 {
+    async fn contact(size: &mut ChunkSize, bytes_per_ms: u64) -> u64 {
         let cut_at = Instant::now() + Duration::from_secs(20);
         let free_at = Cell::new(Instant::now());
         let send = |_offset: u64, length: u64| {
@@ -197,7 +197,7 @@ mod tests {
 
     #[tokio::test(start_paused = true)]
     async fn chunks_use_most_of_each_contact_also_if_the_link_has_just_been_fast() {
-        let mut size = PieceSize::default();
+        let mut size = ChunkSize::default();
         assert!(contact(&mut size, 16).await > 240_000);
         assert!(contact(&mut size, 1_000).await > 8_000_000);
         while size.bytes() < Piece::MAX_BYTES {

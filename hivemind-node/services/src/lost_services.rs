@@ -12,7 +12,7 @@ use hivemind_core::view::View;
 use hivemind_runtime::NodeHandle;
 use hivemind_sections::Section as _;
 use hivemind_sections::catalog::HostServices;
-use hivemind_sections::internal::{HostTrials, PortState, PortTrials};
+use hivemind_sections::internal::{HostProbes, PortProbes, PortState};
 use tokio::time::sleep;
 
 use crate::catalog::{Catalog, SharedCatalog};
@@ -158,10 +158,10 @@ fn down_hosts<'a>(
 
 /// A proxy or DNS server has no catalog otherwise, and should not build one without need.
 fn has_open_silent_port(view: &View) -> bool {
-    let has_one = |host: &HostTrials| {
+    let has_one = |host: &HostProbes| {
         !host.has_just_stopped && host.ports.values().any(|port| *port == PortState::Open)
     };
-    PortTrials::of(view).is_some_and(|probes| probes.hosts.values().any(has_one))
+    PortProbes::of(view).is_some_and(|probes| probes.hosts.values().any(has_one))
 }
 
 fn silence_problems(catalog: &Catalog, view: &View) -> Vec<Symptom> {

@@ -57,7 +57,7 @@ pub mod internal {
     pub use crate::data_folder::start_reserve::keep_start_reserve;
     pub use crate::data_folder::stopped::{StoppedFolder, StoppedFolderError};
     pub use crate::disk_budget::{DiskBudget, DiskUse, Space};
-    pub use crate::raft_log::scrub::LogCheck;
+    pub use crate::raft_log::scrub::LogScrubber;
     pub use crate::raft_store::group_logs::SnapshotWriter;
 
     /// The budget of the data folder. It has no limit without one.
@@ -209,7 +209,7 @@ impl Storage {
 
     /// The checks of the Raft logs. Not offered to programs.
     #[doc(hidden)]
-    pub fn log_checks(&self) -> Vec<internal::LogCheck> {
+    pub fn log_checks(&self) -> Vec<internal::LogScrubber> {
         match &self.backend {
             Backend::Disk(disk) => vec![
                 disk.control.check.clone(),

@@ -9,7 +9,7 @@ use domain::base::iana::Rtype;
 use hivemind_dns_processor::role::DnsProcessor;
 use hivemind_dns_processor::zone::{Zone, ZoneSettings};
 use hivemind_sections::catalog::{CheckSpec, CheckState, HostServices, RegistryHost, ServiceEntry};
-use hivemind_sections::internal::{HostTrials, PortState, PortTrials, TrialPlanner};
+use hivemind_sections::internal::{HostProbes, PortProbes, PortState, ProbePlanner};
 use hivemind_sections::{
     DnsSection, Health, HealthStatus, HostSection, HttpSection, IntoSections as _, Section as _,
     ServiceInstances, WhenAllFail,
@@ -35,7 +35,7 @@ struct Cluster {
     view: View,
     role: DnsProcessor,
     zone: Zone,
-    planner: TrialPlanner,
+    planner: ProbePlanner,
     changed: ViewChanges,
 }
 
@@ -69,13 +69,13 @@ impl Cluster {
             };
             site.map_or(member.clone(), |site| in_site(member, site, false))
         }));
-        PortTrials::set(&mut view, Some(Arc::default()));
+        PortProbes::set(&mut view, Some(Arc::default()));
         let role = DnsProcessor::new(ZoneSettings::new(&["hive.", "consul."]).expect("zones"));
         let mut cluster = Cluster {
             zone: role.desired(&view),
             view,
             role,
-            planner: TrialPlanner::default(),
+            planner: ProbePlanner::default(),
             changed: ViewChanges::default(),
         };
         let mut services = HostServices::new(vec![ServiceEntry::new("web", 80)]);
@@ -148,12 +148,12 @@ impl Cluster {
     /// Tries the planned ports, long after any restart. Those of these hosts are closed.
     fn try_ports(&mut self, closed: &[u8]) {
         let plan = self.planner.plan(&Arc::new(self.view.clone()));
-        let mut probes = PortTrials {
+        let mut probes = PortProbes {
             routed_services: plan.routed_services,
-            ..PortTrials::default()
+            ..PortProbes::default()
         };
         for (name, host) in plan.hosts {
-            let mut results = HostTrials::default();
+            let mut results = HostProbes::default();
             for port in host.ports.union(&host.lost_ports) {
                 let is_closed = host.lost_ports.contains(port)
                     || closed.iter().any(|number| address(*number) == port.ip());
@@ -171,11 +171,11 @@ impl Cluster {
         self.set_probes(probes);
     }
 
-    fn set_probes(&mut self, probes: PortTrials) {
+    fn set_probes(&mut self, probes: PortProbes) {
         self.changed
             .reachability
-            .extend(probes.changed_hosts(PortTrials::of(&self.view), &self.view));
-        PortTrials::set(&mut self.view, Some(Arc::new(probes)));
+            .extend(probes.changed_hosts(PortProbes::of(&self.view), &self.view));
+        PortProbes::set(&mut self.view, Some(Arc::new(probes)));
     }
 
     /// The last byte of each address at a name.
@@ -307,9 +307,9 @@ fn the_route_of_any_host_keeps_an_instance_of_the_registry() {
 #[test]
 fn a_node_that_starts_serves_an_untried_port_only_without_another_instance() {
     let mut cluster = Cluster::new(None, |_| ());
-    cluster.set_probes(PortTrials {
+    cluster.set_probes(PortProbes {
         is_starting: true,
-        ..PortTrials::default()
+        ..PortProbes::default()
     });
     cluster.fail(&[2, 3]);
     assert_eq!(cluster.served(), [4]);

@@ -14,7 +14,7 @@ use hivemind_core::view::View;
 use hivemind_core::wire::command::{Command, Outcome};
 use hivemind_core::wire::event::LeaveReason;
 use hivemind_core::wire::host_config::Section;
-use hivemind_sections::internal::PortTrials;
+use hivemind_sections::internal::PortProbes;
 
 use crate::checkers::{RegionReply, RegionRequest, Violation};
 use crate::fault_profile::FaultProfile;
@@ -194,7 +194,7 @@ impl SimCluster {
     ///
     /// # Errors
     /// [`SimClusterError::NoSuchNode`], or a violation.
-    pub fn report_ports(&mut self, name: &str, probes: PortTrials) -> Result<(), SimClusterError> {
+    pub fn report_ports(&mut self, name: &str, probes: PortProbes) -> Result<(), SimClusterError> {
         let slot = self.slot(name)?;
         Ok(self.world.report_ports(slot, probes)?)
     }

@@ -58,17 +58,17 @@ fn disguise(message: &NodeMessage) -> Option<NodeMessage> {
         } => query(*group, *sender, message.0.clone()),
         NodeMessage::Request {
             group,
-            asker,
+            requester,
             request,
-        } => query(*group, *asker, channel_body(request)),
+        } => query(*group, *requester, channel_body(request)),
         NodeMessage::Response {
             group,
-            asker,
+            requester,
             response,
         } => {
             let id = ProposalId {
                 counter: 0,
-                ..*asker
+                ..*requester
             };
             NodeMessage::Group {
                 group: *group,
@@ -122,7 +122,7 @@ fn reveal(message: NodeMessage) -> Result<NodeMessage, WireError> {
             message: GroupMessage::Query { id, query, .. },
         } if is_of_channel(id, &query.body) => NodeMessage::Request {
             group,
-            asker: id,
+            requester: id,
             request: codec::decode::<_, MAX_DECODED_BYTES>(&query.body[1..])?,
         },
         NodeMessage::Group {
@@ -134,7 +134,7 @@ fn reveal(message: NodeMessage) -> Result<NodeMessage, WireError> {
                 },
         } if is_of_channel(id, &body) => NodeMessage::Response {
             group,
-            asker: id,
+            requester: id,
             response: codec::decode::<_, MAX_DECODED_BYTES>(&body[1..])?,
         },
         plain => plain,

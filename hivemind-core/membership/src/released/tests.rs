@@ -84,14 +84,14 @@ fn an_open_enum_grows_between_its_released_and_its_disguised_variants() {
 #[test]
 fn each_disguised_message_keeps_its_released_bytes() {
     let group = GroupId(5);
-    let asker = ProposalId {
+    let requester = ProposalId {
         node: NodeId::from_u64(7),
         boot: BootNonce::new(0, 3),
         counter: 0,
     };
     let peer = |body: &'static [u8]| NodeMessage::Peer {
         group,
-        sender: asker,
+        sender: requester,
         message: EncodedPeerMessage(body.into()),
     };
     let response = Response::Answers {
@@ -108,7 +108,7 @@ fn each_disguised_message_keeps_its_released_bytes() {
         (
             NodeMessage::Request {
                 group,
-                asker,
+                requester,
                 request: Request::Receipt(9),
             },
             &[6, 5, 8, 7, 3, 0, 3, 204, 4, 9, 0, 0],
@@ -116,7 +116,7 @@ fn each_disguised_message_keeps_its_released_bytes() {
         (
             NodeMessage::Response {
                 group,
-                asker,
+                requester,
                 response,
             },
             &[6, 5, 9, 7, 3, 0, 1, 5, 204, 2, 0, 1, 9],

@@ -16,7 +16,7 @@ use crate::model::{
 };
 use crate::request::error::Fault;
 use crate::request::operations::{
-    ConfirmDate, CreateConsumer, Fetch, KeepOutput, UploadRunFile, WriteQueuedPiece,
+    ConfirmDate, CreateConsumer, Fetch, KeepOutput, UploadRunFile, WriteQueuedChunk,
 };
 use crate::request::retry::RequestStep;
 use crate::request::runs::RunCommand;
@@ -231,9 +231,9 @@ impl Applier<'_> {
                     queued_writes::apply(self.data, *batch, now)?,
                 ));
             }
-            Operation::WriteQueuedPiece { batch, piece } => {
+            Operation::WriteQueuedChunk { batch, piece } => {
                 let arrived = queued_writes::apply_chunk(self.data, *batch, piece, now)?;
-                return Ok(wire::encode_result(Ok(Reply::to::<WriteQueuedPiece>(
+                return Ok(wire::encode_result(Ok(Reply::to::<WriteQueuedChunk>(
                     &arrived,
                 ))));
             }

@@ -16,7 +16,7 @@ use crate::request::access::Access;
 use crate::request::error::Fault;
 use crate::request::key_rights::{KeyRights, asks_for_marks};
 use crate::request::queries::{
-    BodyPiece, IsFetchUseful, IsRunOpen, KeptOutput, QueueCredentials, ReadRunFile, ReceivedBytes,
+    BodyChunk, IsFetchUseful, IsRunOpen, KeptOutput, QueueCredentials, ReadRunFile, ReceivedBytes,
     StartPage,
 };
 use crate::request::reply_parts::PageStart;
@@ -389,12 +389,12 @@ impl<'a> Reader<'a> {
             Query::StartPage { query, max } => {
                 Reply::to::<StartPage>(&self.start_page(query, *max)?)
             }
-            Query::BodyPiece {
+            Query::BodyChunk {
                 stream,
                 revision,
                 offset,
                 max,
-            } => Reply::to::<BodyPiece>(&self.body_chunk(stream, *revision, *offset, *max)?),
+            } => Reply::to::<BodyChunk>(&self.body_chunk(stream, *revision, *offset, *max)?),
             Query::ConsumerReady {
                 stream,
                 consumer,
@@ -402,7 +402,7 @@ impl<'a> Reader<'a> {
             } => return self.consumer_readiness(stream, consumer, scan, may_wait),
             // The wait queues of a replica take these before they get here. The data alone cannot
             // answer them.
-            Query::AwaitTurn { .. } | Query::LeaveLine { .. } => return Ok(None),
+            Query::AwaitTurn { .. } | Query::LeaveWaitQueue { .. } => return Ok(None),
             Query::IsFetchUseful {
                 stream,
                 consumer,

@@ -33,14 +33,14 @@ const MAX_FACTOR: u64 = 4;
 
 /// Whether a node fetches its copies of a region's tables in chunks, because they cross the link of
 /// its ship.
-pub fn reads_in_pieces(node: NodeId, region: &str, state: &ClusterState) -> bool {
+pub fn reads_in_chunks(node: NodeId, region: &str, state: &ClusterState) -> bool {
     state.is_aboard(node) && state.has_feature(V0_1_3) && state.local_region(region, node).is_none()
 }
 
 /// Fits the bytes that a transfer has under way to its link. It measures time, so transfers that
 /// share a link get smaller chunks.
 #[derive(Clone, Copy, Debug)]
-pub struct PieceSize {
+pub struct ChunkSize {
     bytes: u64,
     /// The time of the quickest confirmation.
     round_trip: Option<Duration>,
@@ -51,9 +51,9 @@ pub struct PieceSize {
     has_failed: bool,
 }
 
-impl Default for PieceSize {
+impl Default for ChunkSize {
     fn default() -> Self {
-        PieceSize {
+        ChunkSize {
             bytes: Piece::DEFAULT_BYTES,
             round_trip: None,
             working_for: Duration::ZERO,
@@ -62,7 +62,7 @@ impl Default for PieceSize {
     }
 }
 
-impl PieceSize {
+impl ChunkSize {
     /// The maximum size of the next chunk, or of all chunks that overlap.
     pub fn bytes(&self) -> u64 {
         if self.has_failed {
@@ -135,7 +135,7 @@ mod tests {
     use super::*;
 
     /// The size after some chunks on a link with a round trip of 600 ms.
-    fn settled(size: &mut PieceSize, chunks: usize, bytes_per_ms: u64) -> u64 {
+    fn settled(size: &mut ChunkSize, chunks: usize, bytes_per_ms: u64) -> u64 {
         for _ in 0..chunks {
             size.confirmed(
                 size.bytes(),
@@ -147,7 +147,7 @@ mod tests {
 
     #[test]
     fn pieces_follow_the_speed_of_their_link_and_grow_when_it_is_steady() {
-        let mut size = PieceSize::default();
+        let mut size = ChunkSize::default();
         assert_eq!(settled(&mut size, 10, 10_000), Piece::MAX_BYTES);
         size.failed();
         assert!(
@@ -166,7 +166,7 @@ mod tests {
 
     #[test]
     fn pieces_are_tiny_while_the_link_is_down_and_shrink_until_one_fits_in_a_contact() {
-        let mut size = PieceSize::default();
+        let mut size = ChunkSize::default();
         for expected in [8 << 10, 4 << 10, 2 << 10] {
             size.failed();
             size.failed();

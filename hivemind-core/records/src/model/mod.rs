@@ -15,7 +15,7 @@ mod status;
 mod topic;
 
 pub use attributes::{Attributes, Entry, SessionId, SessionIdError};
-pub use chunk_size::{PieceSize, reads_in_pieces};
+pub use chunk_size::{ChunkSize, reads_in_chunks};
 pub use config::{ConsumerConfig, ReaderSecret, StreamConfig};
 pub use delivery::{Delivery, FailedRecord, Settlement};
 pub(crate) use hivemind_types::internal::{

@@ -12,7 +12,7 @@ use hivemind_types::wire::codec;
 pub use super::query_context::{Answering, Asker, AskerAnswer, MAX_WAITING, QUERY_WAIT};
 use super::replicated_data::ReplicatedData;
 use super::wait_queues::{Origin, WaitQueues};
-use crate::request::queries::{AwaitTurn, LeaveLine};
+use crate::request::queries::{AwaitTurn, LeaveWaitQueue};
 use crate::request::{Query, wire};
 use crate::state::data::RegionData;
 
@@ -105,7 +105,7 @@ impl<D: ReplicatedData> QueryQueue<D> {
         query: &[u8],
         from: &Answering<'_, D>,
     ) -> Result<Option<AskerAnswer>, &'static str> {
-        if wire::is_about_line(query)
+        if wire::is_about_wait_queue(query)
             && query.len() <= MAX_QUERY_BYTES
             && let Some(from) = in_region(from)
         {
@@ -159,9 +159,9 @@ impl<D: ReplicatedData> QueryQueue<D> {
                 },
                 from,
             ),
-            Some(Query::LeaveLine { wanted, waiter }) => {
+            Some(Query::LeaveWaitQueue { wanted, waiter }) => {
                 self.wait_queues
-                    .leave(&origin, LeaveLine { wanted, waiter }, from)
+                    .leave(&origin, LeaveWaitQueue { wanted, waiter }, from)
             }
             _ => return Err("a query that does not decode"),
         }

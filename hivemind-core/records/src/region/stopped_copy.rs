@@ -9,7 +9,7 @@ use crate::storage::{FileReader, Files};
 
 /// Opens and reads all files of a region, and replaces the damaged ones. Records that cannot be
 /// read count as lost.
-pub fn verify_and_mend(region: &mut RegionState, files: &Arc<dyn Files>) {
+pub fn scrub_and_repair(region: &mut RegionState, files: &Arc<dyn Files>) {
     region.open(files);
     region.allow_repairs();
     for file in region.file_ids().iter().filter_map(|id| files.get(id)) {

@@ -11,7 +11,7 @@ use super::wait_queue::WaitQueue;
 use crate::handlers::permits;
 use crate::model::RegionTopic;
 use crate::request::error::Fault;
-use crate::request::queries::{AwaitTurn, LeaveLine};
+use crate::request::queries::{AwaitTurn, LeaveWaitQueue};
 use crate::request::wait_queue::{Ticket, Wanted};
 use crate::request::{Refusal, Reply, wire};
 use crate::state::data::RegionData;
@@ -93,7 +93,7 @@ impl WaitQueues {
     pub(super) fn leave(
         &mut self,
         origin: &Origin,
-        query: LeaveLine,
+        query: LeaveWaitQueue,
         from: &Answering<'_, RegionData>,
     ) {
         if let Some(denial) = origin.denial(&query.wanted, from) {
@@ -103,7 +103,7 @@ impl WaitQueues {
         queue.leave(query.waiter, from.now);
         self.advance(query.wanted, queue, from);
         self.answers
-            .push(origin.answer(Ok(Reply::to::<LeaveLine>(&()))));
+            .push(origin.answer(Ok(Reply::to::<LeaveWaitQueue>(&()))));
     }
 
     /// Advances the wait queues that these changes concern, and those whose time has come.

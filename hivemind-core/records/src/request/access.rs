@@ -32,7 +32,7 @@ use imbl::{OrdMap, OrdSet};
 use serde::{Deserialize, Serialize};
 use thiserror::Error;
 
-use crate::model::{SESSIONS_TABLE, reads_in_pieces};
+use crate::model::{SESSIONS_TABLE, reads_in_chunks};
 
 /// The author of clients that have neither a credential nor access to the socket of their node.
 pub const ANONYMOUS: &str = "anonymous";
@@ -330,7 +330,7 @@ impl<'a> Access<'a> {
         })
     }
 
-    /// Whether the sender reads this region in chunks. See [`reads_in_pieces`].
+    /// Whether the sender reads this region in chunks. See [`reads_in_chunks`].
     pub(crate) fn takes_chunks(&self) -> bool {
         let Some((rules, node)) = self.origin else {
             return false;
@@ -338,7 +338,7 @@ impl<'a> Access<'a> {
         rules
             .cluster_state
             .as_ref()
-            .is_some_and(|state| reads_in_pieces(node, self.region, state))
+            .is_some_and(|state| reads_in_chunks(node, self.region, state))
     }
 
     /// Whether the request has the rights of the host of a tie.

@@ -211,7 +211,7 @@ requests! {
 
     /// Like [`WriteQueued`], for one event whose body comes in chunks. The reply counts the bytes
     /// that the region has.
-    WriteQueuedPiece { batch: Box<QueuedBatch>, piece: Piece } -> u64 {
+    WriteQueuedChunk { batch: Box<QueuedBatch>, piece: Piece } -> u64 {
         wire: 11, features: CHUNKS, right: OwnRules, retry: Idempotent
     }
 

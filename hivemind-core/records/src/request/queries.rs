@@ -74,7 +74,7 @@ requests! {
     }
 
     /// Up to `max` bytes of the body of a record. There are none if the record is gone.
-    BodyPiece { stream: StreamName, revision: Revision, offset: u64, max: u64 } -> Bytes {
+    BodyChunk { stream: StreamName, revision: Revision, offset: u64, max: u64 } -> Bytes {
         wire: 4, features: CHUNKS, right: OwnRules, retry: WithQuorum
     }
 
@@ -141,7 +141,7 @@ requests! {
     }
 
     /// Says that a waiter has gone, so that its turn delays no other.
-    LeaveLine { wanted: Wanted, waiter: u128 } -> () {
+    LeaveWaitQueue { wanted: Wanted, waiter: u128 } -> () {
         wire: 1, features: WAIT_QUEUES, right: OwnRules, retry: Never
     }
 

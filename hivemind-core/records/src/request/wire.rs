@@ -78,8 +78,8 @@ pub fn decode_query(bytes: &[u8]) -> Option<Query> {
     }
 }
 
-/// Whether an encoded query is [`Query::AwaitTurn`] or [`Query::LeaveLine`].
-pub fn is_about_line(query: &[u8]) -> bool {
+/// Whether an encoded query is [`Query::AwaitTurn`] or [`Query::LeaveWaitQueue`].
+pub fn is_about_wait_queue(query: &[u8]) -> bool {
     matches!(query, [NUMBERED, 0 | 1, ..])
 }
 

@@ -36,7 +36,7 @@ fn command(id: u128, piece: Piece) -> Vec<u8> {
     batch
         .events
         .push(QueuedEvent::new(subject("a"), Bytes::new(), Timestamp(1)));
-    wire::encode_operation(&Operation::WriteQueuedPiece { batch, piece })
+    wire::encode_operation(&Operation::WriteQueuedChunk { batch, piece })
 }
 
 /// Returns how many bytes the region has.
@@ -165,7 +165,7 @@ fn no_right_opens_the_table_of_pieces() {
             .statuses()
             .all(|status| status.name != stream)
     );
-    let read = Query::BodyPiece {
+    let read = Query::BodyChunk {
         stream: stream.clone(),
         revision: test.region.revision(),
         offset: 0,
@@ -226,7 +226,7 @@ fn a_page_ends_within_a_large_record_whose_rest_follows_in_pieces() {
         panic!("{page:?}")
     };
 
-    let rest = Query::BodyPiece {
+    let rest = Query::BodyChunk {
         stream: name("kv"),
         revision: cut.revision,
         offset: cut.body.len() as u64,
@@ -251,7 +251,7 @@ fn the_encoding_of_pieces_is_as_released() {
         )
         .with_bytes(
             "body",
-            wire::encode_query(&Query::BodyPiece {
+            wire::encode_query(&Query::BodyChunk {
                 stream: name("kv"),
                 revision: Revision(7),
                 offset: 8,

@@ -94,14 +94,14 @@ fn the_encoding_of_queries_about_lines_is_as_released() {
         ticket: Some(Ticket(9)),
         wait: true,
     });
-    let leave = wire::encode_query(&Query::LeaveLine { wanted, waiter: 7 });
+    let leave = wire::encode_query(&Query::LeaveWaitQueue { wanted, waiter: 7 });
     let check = wire::encode_query(&Query::IsFetchUseful {
         stream: name("log"),
         consumer: name("billing"),
         step: None,
     });
     assert_eq!(
-        [&wait, &leave, &check].map(|query| wire::is_about_line(query)),
+        [&wait, &leave, &check].map(|query| wire::is_about_wait_queue(query)),
         [true, true, false]
     );
     let format = Format::new("lines", 1_u8)

@@ -24,10 +24,10 @@ pub(crate) type BatchMessage = GroupMessage<Batch, BatchOutcome>;
 pub(crate) trait ChannelMessage: Serialize + Sized {
     fn lane(&self) -> Lane;
 
-    fn envelope(self, group: GroupId, asker: ProposalId) -> NodeMessage;
+    fn envelope(self, group: GroupId, requester: ProposalId) -> NodeMessage;
 
-    /// `asker` is the id of any request of the node that asks.
-    fn into_message(self, group: GroupId, asker: ProposalId) -> (Channel, NodeMessage) {
+    /// `requester` is the id of any request of the node that asks.
+    fn into_message(self, group: GroupId, requester: ProposalId) -> (Channel, NodeMessage) {
         let channel = match self.lane() {
             // One more byte names the kind of the message.
             Lane::Fast => channel_for_size(1 + codec::size(&self)),
@@ -39,14 +39,14 @@ pub(crate) trait ChannelMessage: Serialize + Sized {
                 group,
                 ProposalId {
                     counter: 0,
-                    ..asker
+                    ..requester
                 },
             ),
         )
     }
 
-    fn send(self, group: GroupId, asker: ProposalId, to: NodeId, ctx: &mut Context<'_>) {
-        let (channel, message) = self.into_message(group, asker);
+    fn send(self, group: GroupId, requester: ProposalId, to: NodeId, ctx: &mut Context<'_>) {
+        let (channel, message) = self.into_message(group, requester);
         ctx.transmit(to, channel, message);
     }
 }
@@ -66,10 +66,10 @@ impl ChannelMessage for Request {
         }
     }
 
-    fn envelope(self, group: GroupId, asker: ProposalId) -> NodeMessage {
+    fn envelope(self, group: GroupId, requester: ProposalId) -> NodeMessage {
         NodeMessage::Request {
             group,
-            asker,
+            requester,
             request: self,
         }
     }
@@ -85,10 +85,10 @@ impl ChannelMessage for Response {
         }
     }
 
-    fn envelope(self, group: GroupId, asker: ProposalId) -> NodeMessage {
+    fn envelope(self, group: GroupId, requester: ProposalId) -> NodeMessage {
         NodeMessage::Response {
             group,
-            asker,
+            requester,
             response: self,
         }
     }
@@ -115,7 +115,7 @@ pub(super) fn take_frame<T>(
 /// Whether a query should go to the leader. Each voter has its own wait queues, so waiters at
 /// several voters would wake together.
 pub(crate) fn is_about_wait_queue(group: GroupId, query: &Query) -> bool {
-    !query.is_linearizable && wire::is_about_line(&query.request.body) && group.has_records()
+    !query.is_linearizable && wire::is_about_wait_queue(&query.request.body) && group.has_records()
 }
 
 /// The id of a request of this node.

@@ -90,13 +90,13 @@ fn a_compressed_batch_arrives_whole_or_is_invalid() {
         panic!("it repeats")
     };
     let decode = |bytes| {
-        let asker = message::own_id(0, &TestContext::new(1).ctx());
+        let requester = message::own_id(0, &TestContext::new(1).ctx());
         let request = Request::Compressed {
             number,
             batch: compressed.clone(),
             bytes,
         };
-        Incoming::Request(asker, request).checked()
+        Incoming::Request(requester, request).checked()
     };
     assert!(
         matches!(decode(bytes), Ok(Incoming::Replica(GroupMessage::Forward(proposal))) if proposal.command == batch)

@@ -165,7 +165,7 @@ pub enum MachineInput {
     /// their instances.
     #[doc(hidden)]
     #[doc(alias = "probe")]
-    PortsTried(std::sync::Arc<hivemind_types::internal::PortTrials>),
+    PortsTried(std::sync::Arc<hivemind_types::internal::PortProbes>),
     /// Replaces the host's sections of these kinds. A section with an empty body is removed.
     Publish {
         /// Identifies the [`Reply`](crate::machine::Reply).

@@ -34,7 +34,7 @@ pub fn comparison(machine: &Machine, group: GroupId) -> Option<ComparisonStatus>
 
 /// How often operators have asked a node to compare a copy. Its driver then checks the logs on disk
 /// too.
-pub fn requested_verifications(machine: &Machine) -> u64 {
+pub fn requested_scrubs(machine: &Machine) -> u64 {
     machine.log_scrubs.requested
 }
 

@@ -82,17 +82,21 @@ impl Machine {
             }
             NodeMessage::Request {
                 group,
-                asker,
+                requester,
                 request,
             } => {
-                return self.dispatch_to_group(from, group, Incoming::Request(asker, request));
+                return self.dispatch_to_group(from, group, Incoming::Request(requester, request));
             }
             NodeMessage::Response {
                 group,
-                asker,
+                requester,
                 response,
             } => {
-                return self.dispatch_to_group(from, group, Incoming::Response(asker, response));
+                return self.dispatch_to_group(
+                    from,
+                    group,
+                    Incoming::Response(requester, response),
+                );
             }
             NodeMessage::Interest { group, interest } => {
                 return self.dispatch_to_group(from, group, Incoming::Interest(interest));

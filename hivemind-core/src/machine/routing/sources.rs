@@ -2,7 +2,7 @@
 //! of each source of its view.
 
 use bytes::Bytes;
-use hivemind_types::internal::PortTrials;
+use hivemind_types::internal::PortProbes;
 
 use crate::cluster_state::ClusterState;
 use crate::machine::interface::source::{Source, SourceState};
@@ -146,11 +146,11 @@ impl Machine {
         let Some(view) = self
             .views
             .current()
-            .filter(|view| PortTrials::of(view).is_some())
+            .filter(|view| PortProbes::of(view).is_some())
         else {
             return false;
         };
-        PortTrials::unheard_hosts(view)
+        PortProbes::unheard_hosts(view)
             .any(|host| changed.everything || changed.configs.contains(&host))
     }
 

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use imbl::{OrdMap, OrdSet};
 
 use crate::ids::NodeId;
-use crate::port_probes::PortTrials;
+use crate::port_probes::PortProbes;
 use crate::wire::host_config::SignedConfig;
 use crate::wire::site::SiteName;
 
@@ -14,7 +14,7 @@ use crate::wire::site::SiteName;
 #[derive(Clone, Debug, Default)]
 pub(crate) struct LocalKnowledge {
     pub(crate) last_configs: OrdMap<NodeId, Arc<SignedConfig>>,
-    pub(crate) port_probes: Option<Arc<PortTrials>>,
+    pub(crate) port_probes: Option<Arc<PortProbes>>,
     pub(crate) nearest_sites: Arc<[Option<SiteName>]>,
     pub(crate) home_voters: OrdMap<NodeId, NodeId>,
     pub(crate) overdue_restarts: OrdSet<NodeId>,

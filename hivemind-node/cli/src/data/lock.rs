@@ -12,7 +12,7 @@ use clap::Args;
 use hivemind_api::internal::LockName;
 use hivemind_api::model::Status;
 use hivemind_api::registry::EntryName;
-use hivemind_client::internal::{resume_lock_request, with_one_place};
+use hivemind_client::internal::{resume_lock_request, with_shared_queue_entry};
 use hivemind_client::{ClientError, Lock, LockRequest, Lost, routes};
 use hivemind_core::duration_text::parse as parse_duration;
 use hivemind_core::printable::Printable;
@@ -99,7 +99,7 @@ pub(crate) async fn lock(
         request = request.holder(&holder);
     }
     if args.wait != Some(Duration::ZERO) {
-        request = with_one_place(request);
+        request = with_shared_queue_entry(request);
     }
     let lock = acquire(&request, deadline, printer).await?;
     let result = run(&lock, args).await;

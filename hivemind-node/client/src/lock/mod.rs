@@ -84,7 +84,7 @@ pub struct LockRequest {
     holder: Option<String>,
     ttl: Duration,
     wait: Duration,
-    /// See [`with_one_place`].
+    /// See [`with_shared_queue_entry`].
     waiter: Option<u128>,
 }
 
@@ -281,7 +281,7 @@ async fn release_or_let_expire(lock: Lock) {
 
 /// Over HTTP, all clones of the result share one position in the wait queue. So a first attempt
 /// that does not wait overtakes no other contender.
-pub fn with_one_place(request: LockRequest) -> LockRequest {
+pub fn with_shared_queue_entry(request: LockRequest) -> LockRequest {
     LockRequest {
         waiter: Some(request.client.batches.next()),
         ..request

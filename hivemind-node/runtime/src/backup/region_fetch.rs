@@ -12,7 +12,7 @@ use hivemind_core::internal::{BackupMessage, BackupStep, BackupTransfer};
 use hivemind_core::machine::MachineInput;
 use hivemind_core::storage::FileError;
 use hivemind_core::view::View;
-use hivemind_records::internal::{Piece, PieceSize};
+use hivemind_records::internal::{ChunkSize, Piece};
 use thiserror::Error;
 use tokio::sync::broadcast;
 use tokio::time::{Instant, timeout};
@@ -50,7 +50,7 @@ pub(super) struct RegionFetch {
     node: NodeHandle,
     transfer: BackupTransfer,
     messages: broadcast::Receiver<BackupMessage>,
-    chunk_size: PieceSize,
+    chunk_size: ChunkSize,
     received: u64,
     size: u64,
 }
@@ -68,7 +68,7 @@ impl RegionFetch {
             node: node.clone(),
             transfer,
             messages,
-            chunk_size: PieceSize::default(),
+            chunk_size: ChunkSize::default(),
             received: 0,
             size: 0,
         };

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use hivemind_core::ids::GroupId;
 use hivemind_core::machine::MachineInput;
-use hivemind_storage::internal::LogCheck;
+use hivemind_storage::internal::LogScrubber;
 use hivemind_supervisor::Backoff;
 use tokio::task::{JoinHandle, spawn_blocking};
 use tokio::time::Instant;
@@ -17,7 +17,7 @@ const INTERVAL: Duration = Duration::from_hours(24);
 const DELAYS_AFTER_DAMAGE: Backoff = Backoff::new(Duration::from_secs(2), Duration::from_secs(300));
 
 pub(super) struct LogChecker {
-    checks: Vec<LogCheck>,
+    checks: Vec<LogScrubber>,
     running: Option<JoinHandle<BTreeSet<GroupId>>>,
     due: Instant,
     /// Set while the last check has found damage.
@@ -27,7 +27,7 @@ pub(super) struct LogChecker {
 }
 
 impl LogChecker {
-    pub(super) fn new(checks: Vec<LogCheck>) -> Self {
+    pub(super) fn new(checks: Vec<LogScrubber>) -> Self {
         LogChecker {
             checks,
             running: None,
@@ -40,13 +40,16 @@ impl LogChecker {
     /// Starts a check if one is due. A node with a log has frequent timers, so this needs none.
     pub(super) fn review(&mut self, requests: u64) {
         let is_newly_suspect =
-            self.delays.is_none() && self.checks.iter().any(LogCheck::is_suspect);
+            self.delays.is_none() && self.checks.iter().any(LogScrubber::is_suspect);
         let is_due = is_newly_suspect || requests != self.requests || Instant::now() >= self.due;
         if is_due && self.running.is_none() {
             self.requests = requests;
             let checks = self.checks.clone();
             self.running = Some(spawn_blocking(move || {
-                checks.iter().flat_map(LogCheck::damaged_groups).collect()
+                checks
+                    .iter()
+                    .flat_map(LogScrubber::damaged_groups)
+                    .collect()
             }));
         }
     }

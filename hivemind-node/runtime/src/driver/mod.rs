@@ -28,7 +28,7 @@ use bytes::Bytes;
 use hivemind_core::frame::Channel;
 use hivemind_core::ids::{NodeName, PublicKey, SectionKind};
 use hivemind_core::internal::{
-    Source, SourceState, is_ready_to_stop, requested_verifications, unsaved_state_machines,
+    Source, SourceState, is_ready_to_stop, requested_scrubs, unsaved_state_machines,
 };
 use hivemind_core::machine::{
     Effect, HaltReason, InputAnswer, Machine, MachineInput, StartError, Startup,
@@ -579,8 +579,7 @@ impl DriverTask {
         // Timers fire often enough, so no request has to wait for this.
         if has_timeout || self.machine.awaits_group_logs() {
             self.leader_probes.review(&self.machine);
-            self.log_checker
-                .review(requested_verifications(&self.machine));
+            self.log_checker.review(requested_scrubs(&self.machine));
             if let Some(reopener) = &mut self.reopener {
                 reopener.review(&mut self.machine, &mut self.disk).await;
             }

@@ -12,7 +12,7 @@ use std::time::Duration;
 
 use hivemind_client::ClientError;
 use hivemind_client::internal::{
-    Piece, PieceSize, Refusal, Reply, Request as _, count_within, cross, requests, wire,
+    ChunkSize, Piece, Refusal, Reply, Request as _, count_within, requests, transfer_chunk, wire,
 };
 use hivemind_client::later::QueuedBatch;
 use hivemind_core::groups::AccessError;
@@ -34,7 +34,7 @@ use super::store::Store;
 use crate::NodeHandle;
 use crate::driver::Request;
 use crate::group_calls::{group_of, result_of};
-use crate::pipeline::{Pipeline, max_piece};
+use crate::pipeline::{Pipeline, max_chunk_size};
 
 const RETRY_DELAYS: Backoff = Backoff::new(Duration::from_millis(250), Duration::from_secs(4));
 /// The approximate size of an event in a command, without its subject and body.
@@ -56,7 +56,7 @@ pub(super) struct Sender {
     /// The maximum number of events in the next round.
     round: usize,
     /// The maximum size of the next round.
-    size: PieceSize,
+    size: ChunkSize,
     /// The id of the event that travels in chunks, and the number of its bytes that the region has
     /// confirmed.
     confirmed: Option<(u128, u64)>,
@@ -71,7 +71,7 @@ impl Sender {
             host: node.status().machine.name,
             queue,
             round: FIRST_ROUND,
-            size: PieceSize::default(),
+            size: ChunkSize::default(),
             confirmed: None,
             progress: Arc::default(),
         }
@@ -118,7 +118,7 @@ impl Sender {
                 let _ = self.queue.run(Store::erase_delivered).await;
                 self.queue.until_events_wait().await;
                 // The link may have another speed by now.
-                self.size = PieceSize::default();
+                self.size = ChunkSize::default();
             }
         }
     }
@@ -168,7 +168,7 @@ impl Sender {
     }
 
     fn chunk_bytes(&self) -> u64 {
-        self.size.bytes().min(max_piece(&self.node))
+        self.size.bytes().min(max_chunk_size(&self.node))
     }
 
     fn needs_chunks(&self, entry: &Entry) -> bool {
@@ -198,7 +198,7 @@ impl Sender {
         let node = &self.node;
         let queue = &self.queue;
         let send = |offset: u64, length: u64| {
-            let request = requests::WriteQueuedPiece {
+            let request = requests::WriteQueuedChunk {
                 batch: batch.clone(),
                 piece: Piece::of(&body, offset, length),
             };
@@ -208,9 +208,9 @@ impl Sender {
             };
             async move { reply_to(propose(node, queue, command).await?).await }
         };
-        let mut chunks = Pipeline::new(start..total, max_piece(node));
+        let mut chunks = Pipeline::new(start..total, max_chunk_size(node));
         while let Some((range, reply)) = chunks.next(&mut self.size, &send).await? {
-            let arrived = requests::WriteQueuedPiece::typed_reply(reply?)
+            let arrived = requests::WriteQueuedChunk::typed_reply(reply?)
                 .ok_or(ClientError::OutcomeUnknown)?;
             // This chunk has overtaken the one before it, so its reply is out of date.
             if range.start > start && arrived < range.start {
@@ -259,7 +259,7 @@ impl Sender {
             }
             Ok(Ok(count))
         };
-        cross(&mut self.size, bytes, outcomes).await?
+        transfer_chunk(&mut self.size, bytes, outcomes).await?
     }
 
     fn empty_batch(&self, first: &Entry) -> QueuedBatch {

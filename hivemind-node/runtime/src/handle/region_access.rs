@@ -17,7 +17,7 @@ use hivemind_core::wire::access::PresentedSecret;
 use hivemind_core::wire::codec;
 use hivemind_core::wire::feature::RECORDS_3;
 use hivemind_core::wire::region::RegionName;
-use hivemind_records::internal::reads_in_pieces;
+use hivemind_records::internal::reads_in_chunks;
 use tokio::time::{Instant, sleep};
 
 use crate::NodeHandle;
@@ -79,9 +79,9 @@ impl Link for NodeHandle {
         })
     }
 
-    fn reads_in_pieces(&self, region: &str) -> bool {
+    fn reads_in_chunks(&self, region: &str) -> bool {
         self.view()
-            .is_some_and(|view| reads_in_pieces(view.node, region, &view.cluster_state))
+            .is_some_and(|view| reads_in_chunks(view.node, region, &view.cluster_state))
     }
 
     fn change_instance<'a>(

@@ -14,7 +14,7 @@ use hivemind_core::internal::{Source, SourceState};
 use hivemind_core::machine::MachineInput;
 use hivemind_core::view::View;
 use hivemind_net::is_local_address;
-use hivemind_sections::internal::{PortState, PortTrials, TrialPlanner, is_on_loopback};
+use hivemind_sections::internal::{PortProbes, PortState, ProbePlanner, is_on_loopback};
 use tokio::net::TcpSocket;
 use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep, sleep_until, timeout};
@@ -34,9 +34,9 @@ const CONNECT_TIMEOUT: Duration = Duration::from_secs(2);
 /// The task that tries ports.
 pub(crate) struct PortProber {
     node: NodeHandle,
-    planner: TrialPlanner,
+    planner: ProbePlanner,
     schedule: Schedule,
-    sent: Option<Arc<PortTrials>>,
+    sent: Option<Arc<PortProbes>>,
 }
 
 impl PortProber {
@@ -45,7 +45,7 @@ impl PortProber {
     pub(crate) async fn start(node: NodeHandle) -> Self {
         let mut prober = PortProber {
             node,
-            planner: TrialPlanner::default(),
+            planner: ProbePlanner::default(),
             schedule: Schedule::default(),
             sent: None,
         };
@@ -59,7 +59,7 @@ impl PortProber {
     /// Runs until the node stops.
     pub(crate) async fn run(&mut self) {
         // The probes of a run that has failed will never end.
-        self.planner = TrialPlanner::default();
+        self.planner = ProbePlanner::default();
         self.schedule = Schedule::default();
         let mut running = JoinSet::new();
         let mut planned: Option<Arc<View>> = None;

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use hivemind_core::ids::NodeName;
-use hivemind_sections::internal::{HostTrials, PlannedHost, PortState, PortTrials, TrialPlan};
+use hivemind_sections::internal::{HostProbes, PlannedHost, PortProbes, PortState, ProbePlan};
 use hivemind_supervisor::Backoff;
 use tokio::time::Instant;
 
@@ -55,7 +55,7 @@ struct Port {
 
 impl Schedule {
     /// Continues with a new plan. The ports that stay in it keep their results.
-    pub(super) fn follow(&mut self, plan: TrialPlan, knows_all_hosts: bool, now: Instant) {
+    pub(super) fn follow(&mut self, plan: ProbePlan, knows_all_hosts: bool, now: Instant) {
         self.routed_services = plan.routed_services;
         self.knows_all_hosts = knows_all_hosts;
         self.hosts.retain(|name, _| plan.hosts.contains_key(name));
@@ -157,7 +157,7 @@ impl Schedule {
             .all(|port| port.state.is_some())
     }
 
-    pub(super) fn results(&self) -> PortTrials {
+    pub(super) fn results(&self) -> PortProbes {
         let of_host = |host: &Host| {
             let tried = host
                 .ports
@@ -168,12 +168,12 @@ impl Schedule {
                 .lost_ports
                 .iter()
                 .map(|address| (*address, PortState::Closed));
-            HostTrials {
+            HostProbes {
                 has_just_stopped: host.just_stopped_until.is_some(),
                 ports: tried.chain(lost).collect(),
             }
         };
-        PortTrials {
+        PortProbes {
             is_starting: !self.has_started,
             routed_services: Arc::clone(&self.routed_services),
             hosts: self
@@ -191,7 +191,7 @@ mod tests {
 
     use super::*;
 
-    fn plan(ports: u16, restart: Option<Timestamp>) -> TrialPlan {
+    fn plan(ports: u16, restart: Option<Timestamp>) -> ProbePlan {
         let ports = (1..=ports)
             .map(|port| SocketAddr::from(([192, 0, 2, 1], port)))
             .collect();
@@ -200,13 +200,13 @@ mod tests {
             ports,
             ..PlannedHost::default()
         };
-        TrialPlan {
+        ProbePlan {
             hosts: [(NodeName::new("web1").unwrap(), host)].into(),
-            ..TrialPlan::default()
+            ..ProbePlan::default()
         }
     }
 
-    fn results(schedule: &Schedule) -> HostTrials {
+    fn results(schedule: &Schedule) -> HostProbes {
         schedule.results().hosts.pop_first().unwrap().1
     }
 
@@ -245,7 +245,7 @@ mod tests {
         let mut schedule = Schedule::default();
         schedule.follow(plan(1, None), true, start);
         let probes = schedule.advance(start, 1);
-        schedule.follow(TrialPlan::default(), true, start);
+        schedule.follow(ProbePlan::default(), true, start);
         assert_eq!(schedule.next_due(), None);
         schedule.follow(plan(1, None), true, start + FIRST_RESULT);
         schedule.finish(&probes[0], PortState::Closed, start + FIRST_RESULT);

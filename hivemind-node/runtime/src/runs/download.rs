@@ -17,7 +17,7 @@ use hivemind_client::{ClientError, Consistency};
 use hivemind_core::ids::NodeName;
 use hivemind_core::view::View;
 use hivemind_core::wire::region::RegionName;
-use hivemind_records::internal::PieceSize;
+use hivemind_records::internal::ChunkSize;
 use hivemind_supervisor::Backoff;
 use thiserror::Error;
 use tokio::sync::watch;
@@ -26,7 +26,7 @@ use tokio::time::{Instant, sleep, timeout};
 use super::file_sharing::{FilePeers, Share};
 use super::local_files::LocalFile;
 use crate::NodeHandle;
-use crate::pipeline::{Pipeline, max_piece};
+use crate::pipeline::{Pipeline, max_chunk_size};
 
 /// The pause while another host fetches, or the link is down. It is random, so that two hosts do
 /// not give way to each other for ever.
@@ -90,7 +90,7 @@ pub(super) async fn fetch(node: &NodeHandle, file: &Arc<LocalFile>) -> Result<()
         node,
         file,
         length,
-        size: PieceSize::default(),
+        size: ChunkSize::default(),
     };
     tokio::select! {
         result = download.run() => result,
@@ -102,7 +102,7 @@ struct Download<'a> {
     node: &'a NodeHandle,
     file: &'a Arc<LocalFile>,
     length: watch::Sender<u64>,
-    size: PieceSize,
+    size: ChunkSize,
 }
 
 impl Download<'_> {
@@ -163,7 +163,7 @@ impl Download<'_> {
         };
         let mut chunks = Pipeline::new(
             self.length()..self.file.signed.bytes(),
-            max_piece(self.node),
+            max_chunk_size(self.node),
         );
         loop {
             if start.elapsed() >= TURN_TIME {

@@ -19,12 +19,12 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use hivemind_client::ClientError;
-use hivemind_client::internal::{Requests as _, cross, requests};
+use hivemind_client::internal::{Requests as _, requests, transfer_chunk};
 use hivemind_core::wire::codec;
 use hivemind_core::wire::region::RegionName;
 use hivemind_core::wire::run::{End, Progress, RunId, RunReport, TargetResult, TargetState};
 use hivemind_core::wire::run_order::{Order, OutputChunk, Step};
-use hivemind_records::internal::{Piece, PieceSize};
+use hivemind_records::internal::{ChunkSize, Piece};
 use hivemind_types::bounded_map::BoundedMap;
 use tokio::task::{JoinError, JoinSet};
 use tokio::time::sleep;
@@ -275,13 +275,13 @@ async fn send_output(node: &NodeHandle, id: RunId, end: &OutputChunk) -> Result<
     let region = node.region(RegionName::GLOBAL);
     let host = node.status().machine.name;
     let whole = Bytes::from(codec::encode(end));
-    let mut size = PieceSize::default();
+    let mut size = ChunkSize::default();
     let mut confirmed = 0;
     while confirmed < whole.len() as u64 {
         node.wait_for_view(has_link).await;
         let chunk = Piece::of(&whole, confirmed, size.bytes());
         let bytes = chunk.bytes.len() as u64;
-        match cross(
+        match transfer_chunk(
             &mut size,
             bytes,
             region.propose(requests::KeepOutput {

@@ -6,11 +6,11 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use hivemind_client::ClientError;
-use hivemind_client::internal::{AttemptError, RetryPolicy, cross, invalid_argument};
+use hivemind_client::internal::{AttemptError, RetryPolicy, invalid_argument, transfer_chunk};
 use hivemind_core::ids::Digest256;
 use hivemind_core::keys::Hasher;
 use hivemind_core::wire::run::RunFile;
-use hivemind_records::internal::{FileRefusal, Piece, PieceSize, Refusal};
+use hivemind_records::internal::{ChunkSize, FileRefusal, Piece, Refusal};
 use tokio::fs::{self, File};
 use tokio::io::AsyncReadExt as _;
 
@@ -86,7 +86,7 @@ impl Upload {
         F: Future<Output = Result<u64, E>>,
     {
         let size = self.described.bytes();
-        let mut chunk_size = PieceSize::default();
+        let mut chunk_size = ChunkSize::default();
         let mut hasher = Hasher::default();
         let mut offset = 0;
         while offset < size {
@@ -97,7 +97,8 @@ impl Upload {
                 bytes: self.read(length).await?.into(),
             };
             hasher.update(&chunk.bytes);
-            offset = cross(&mut chunk_size, length, RETRIES.run(|| put(chunk.clone()))).await?;
+            offset =
+                transfer_chunk(&mut chunk_size, length, RETRIES.run(|| put(chunk.clone()))).await?;
             if offset != chunk.end() {
                 return Err(ClientError::from(Refusal::RunFile(FileRefusal::Incomplete)).into());
             }

@@ -15,7 +15,7 @@ use hivemind_sections::HealthStatus;
 use hivemind_sections::catalog::{
     CatalogHost, CatalogInstance, Readiness, Registration, Viewpoint, is_absent,
 };
-use hivemind_sections::internal::{SilentHost, Standing};
+use hivemind_sections::internal::{HealthRank, SilentHost};
 
 use super::members::{labels_of, state};
 
@@ -31,7 +31,7 @@ pub(super) struct Candidate {
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Rank {
     /// `None` if clients never get it.
-    pub(super) health: Option<Standing>,
+    pub(super) health: Option<HealthRank>,
     pub(super) has_ip: bool,
     /// Whether its port has decided its health rank.
     pub(super) is_kept: bool,
@@ -53,7 +53,7 @@ pub(super) fn of_host(
     }
     if let Some(silent) = SilentHost::of(viewpoint, node) {
         for (health, mut instance) in silent.kept(view) {
-            if health >= Standing::Silent && !view.is_restarting(node) {
+            if health >= HealthRank::Silent && !view.is_restarting(node) {
                 instance.readiness = Some(Readiness::Down);
             }
             let mut kept = candidate(view, node, &silent.last_heard, instance);
@@ -109,7 +109,7 @@ fn candidate(
     // Without an address, clients cannot reach it.
     let has_address = !found.addresses.is_empty() || found.host_name.is_some();
     let health = if has_address {
-        Standing::of(&found)
+        HealthRank::of(&found)
     } else {
         None
     };

@@ -16,7 +16,7 @@ use hivemind_core::view::View;
 use hivemind_core::wire::site::SiteName;
 use hivemind_runtime::NodeHandle;
 use hivemind_sections::catalog::{CatalogHost, Viewpoint};
-use hivemind_sections::internal::{PortTrials, Standing, Tally};
+use hivemind_sections::internal::{HealthRank, PortProbes, Tally};
 use imbl::ordmap::DiffItem;
 use imbl::{OrdMap, OrdSet};
 
@@ -284,7 +284,7 @@ impl Catalog {
                 continue;
             };
             listed.only_in_dns = only_in_dns;
-            listed.kept = is_served && rank.is_kept && rank.health.is_some_and(Standing::passes);
+            listed.kept = is_served && rank.is_kept && rank.health.is_some_and(HealthRank::passes);
             Arc::make_mut(&mut listed.detail).instance.served = is_served;
             Arc::make_mut(&mut listed.detail).reason = listed.reason();
             let listed = Arc::new(listed);
@@ -324,7 +324,7 @@ impl Catalog {
         let silent = self
             .ranks
             .iter()
-            .filter(|(_, rank)| rank.health == Some(Standing::Silent));
+            .filter(|(_, rank)| rank.health == Some(HealthRank::Silent));
         let mut tags_by_service = BTreeMap::<&str, BTreeSet<&String>>::new();
         let mut services = BTreeSet::new();
         for listed in silent.filter_map(|(key, _)| self.with_down.get(key)) {
@@ -340,7 +340,7 @@ impl Catalog {
         }
         tags_by_service.retain(|service, tags| {
             tags.iter()
-                .any(|tag| self.tally_of_tag(service, tag).serves(Standing::Silent))
+                .any(|tag| self.tally_of_tag(service, tag).serves(HealthRank::Silent))
         });
         services.extend(tags_by_service.into_keys());
         services
@@ -437,8 +437,8 @@ fn changed_nodes(old: &View, new: &View) -> BTreeSet<NodeId> {
             .failed()
             .filter(|node| old.has_failed(*node) != new.has_failed(*node)),
     );
-    if let Some(probes) = PortTrials::of(new) {
-        nodes.extend(probes.changed_hosts(PortTrials::of(old), new));
+    if let Some(probes) = PortProbes::of(new) {
+        nodes.extend(probes.changed_hosts(PortProbes::of(old), new));
     }
     for (_, _, neighborhood) in differences(before.neighborhoods(), after.neighborhoods()) {
         nodes.extend(

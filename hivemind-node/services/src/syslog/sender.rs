@@ -13,7 +13,7 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use hivemind_client::internal::{
-    PieceSize, Refusal, Refused as _, Requests as _, count_within, cross, requests,
+    ChunkSize, Refusal, Refused as _, Requests as _, count_within, requests, transfer_chunk,
 };
 use hivemind_client::{ClientError, Consistency, NodeSide as _, RegionClient};
 use hivemind_core::problem::ProblemKind;
@@ -21,7 +21,7 @@ use hivemind_core::regions::{NewRecord, Record, Revision, Subject};
 use hivemind_core::wire::feature::RECORDS_3;
 use hivemind_core::wire::region::RegionName;
 use hivemind_runtime::NodeHandle;
-use hivemind_runtime::internal::max_piece;
+use hivemind_runtime::internal::max_chunk_size;
 use serde::Deserialize;
 use thiserror::Error;
 use tokio::time::{Instant, sleep, sleep_until, timeout_at};
@@ -45,7 +45,7 @@ pub(super) struct Sender {
     /// The revision of the newest event of the subject. `None` if an answer was lost.
     newest: Option<Revision>,
     /// The maximum size of the next batch.
-    size: PieceSize,
+    size: ChunkSize,
 }
 
 #[derive(Debug, Error)]
@@ -84,7 +84,7 @@ impl Sender {
             outbox,
             counters,
             newest: None,
-            size: PieceSize::default(),
+            size: ChunkSize::default(),
         }
     }
 
@@ -125,7 +125,7 @@ impl Sender {
         events.truncate(self.max_rate.map_or(usize::MAX, |rate| rate.get() as usize));
         events.truncate(count_within(
             events.iter().map(Vec::len),
-            self.size.bytes().min(max_piece(&self.node)),
+            self.size.bytes().min(max_chunk_size(&self.node)),
         ));
         let bytes: usize = events.iter().map(Vec::len).sum();
         let count = events.len();
@@ -156,7 +156,7 @@ impl Sender {
                 answer => Ok(answer),
             }
         };
-        match cross(&mut self.size, bytes as u64, answer).await? {
+        match transfer_chunk(&mut self.size, bytes as u64, answer).await? {
             Ok(written) => {
                 self.newest = written.last();
                 Counters::add(&self.counters.written, events.len());

@@ -21,15 +21,15 @@ use crate::snapshot_files::{self, SnapshotFiles};
 
 /// Checks one log and its snapshots from any thread. Clones are the same.
 #[derive(Clone, Debug)]
-pub struct LogCheck {
+pub struct LogScrubber {
     folders: RaftFolders,
     /// The receipt of the log while that is open.
     receipt: Arc<Mutex<Weak<OpenReceipt>>>,
 }
 
-impl LogCheck {
+impl LogScrubber {
     pub(crate) fn new(folders: RaftFolders) -> Self {
-        LogCheck {
+        LogScrubber {
             folders,
             receipt: Arc::default(),
         }

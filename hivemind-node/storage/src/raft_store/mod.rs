@@ -17,7 +17,7 @@ use self::recovery::RecoveryError;
 use crate::data_folder::damaged_files::set_aside;
 use crate::error::{LogError, OpenError, WriteError};
 use crate::raft_log::rebuild::open_or_rebuild;
-use crate::raft_log::scrub::LogCheck;
+use crate::raft_log::scrub::LogScrubber;
 use crate::raft_log::{self, FILE_BYTES, RaftLog};
 use crate::record_files::lock;
 use crate::snapshot_files::early::EarlySnapshot;
@@ -30,7 +30,7 @@ pub(super) struct RaftStore {
     folders: RaftFolders,
     /// `None` if this node is neither a voter nor a learner of a group in this store.
     log: Option<RaftLog>,
-    pub(super) check: LogCheck,
+    pub(super) check: LogScrubber,
     /// The file of the next snapshot of each group, if that is written already.
     early: BTreeMap<GroupId, EarlySnapshot>,
 }
@@ -125,7 +125,7 @@ impl RaftStore {
     /// Returns a store that ignores what the folders contain.
     pub(super) fn without_log(folders: RaftFolders) -> Self {
         RaftStore {
-            check: LogCheck::new(folders.clone()),
+            check: LogScrubber::new(folders.clone()),
             folders,
             log: None,
             early: BTreeMap::new(),

@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use domain::base::iana::Rtype;
 use hivemind_sections::catalog::Distance;
-use hivemind_sections::internal::{Standing, Tally};
+use hivemind_sections::internal::{HealthRank, Tally};
 use hivemind_types::ids::NodeId;
 use imbl::OrdMap;
 
@@ -69,7 +69,7 @@ impl TypeSet {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Contribution {
     pub(crate) contributor: Contributor,
-    pub(crate) health_rank: Standing,
+    pub(crate) health_rank: HealthRank,
     pub(crate) distance: Distance,
     pub(crate) types: TypeSet,
     pub(crate) records: Arc<[Record]>,
@@ -78,7 +78,7 @@ pub(crate) struct Contribution {
 impl Contribution {
     pub(crate) fn new(
         contributor: Contributor,
-        health_rank: Standing,
+        health_rank: HealthRank,
         records: Arc<[Record]>,
     ) -> Self {
         let types = records.iter().fold(TypeSet::default(), |types, record| {
@@ -226,7 +226,7 @@ impl Contributions {
     }
 
     /// Whether answers have the service instances with this health rank.
-    pub(crate) fn serves(&self, health_rank: Standing) -> bool {
+    pub(crate) fn serves(&self, health_rank: HealthRank) -> bool {
         self.instances.serves(health_rank)
     }
 
@@ -262,7 +262,7 @@ mod tests {
 
     fn contribution(number: u64, kind: u8, health_rank: u8) -> Contribution {
         let health_rank =
-            [Standing::Healthy, Standing::Doubtful, Standing::Down][usize::from(health_rank)];
+            [HealthRank::Healthy, HealthRank::Doubtful, HealthRank::Down][usize::from(health_rank)];
         let contributor = Contributor {
             source: [
                 RecordSource::Host,

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use hivemind_sections::catalog::{Distance, Readiness};
-use hivemind_sections::internal::Standing;
+use hivemind_sections::internal::HealthRank;
 use hivemind_types::ids::NodeId;
 use hivemind_types::view::View;
 
@@ -323,14 +323,14 @@ impl<'a> MemberRecords<'a> {
 
     /// The health rank of records from this source. The names of the host itself do not depend on
     /// its state.
-    fn health_rank(&self, source: RecordSource) -> Standing {
+    fn health_rank(&self, source: RecordSource) -> HealthRank {
         match source {
             RecordSource::Service(health_rank) => health_rank.on_host(self.readiness),
             RecordSource::KeptService(health_rank) => health_rank,
             RecordSource::Dns | RecordSource::SilentHost => {
-                Standing::Healthy.on_host(self.readiness)
+                HealthRank::Healthy.on_host(self.readiness)
             }
-            RecordSource::NameServer | RecordSource::Host => Standing::Healthy,
+            RecordSource::NameServer | RecordSource::Host => HealthRank::Healthy,
         }
     }
 

@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use domain::base::iana::Rtype;
 use hivemind_sections::catalog::{OutsideNode, Placement, names};
-use hivemind_sections::internal::Standing;
+use hivemind_sections::internal::HealthRank;
 use hivemind_sections::{DnsRecord, DnsSection, HostSection, RecordData, dns_names};
 use hivemind_types::ids::{NodeId, NodeName};
 
@@ -26,9 +26,9 @@ pub(crate) enum RecordSource {
     /// The addresses of the member.
     Host,
     /// A service instance, with the health rank that it has while its host is up.
-    Service(Standing),
+    Service(HealthRank),
     /// An instance that is kept on a silent host.
-    KeptService(Standing),
+    KeptService(HealthRank),
     /// A record in the `dns` section.
     Dns,
     /// A name that leads to the instances of a silent host.

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use domain::base::iana::Rtype;
 use hivemind_sections::catalog::names::ServiceNames;
 use hivemind_sections::catalog::{CatalogHost, CatalogInstance, name_of_address};
-use hivemind_sections::internal::Standing;
+use hivemind_sections::internal::HealthRank;
 
 use super::member_records::{RecordSource, RecordsByName, outside_name};
 use super::rrset::{Record, address_record};
@@ -20,19 +20,19 @@ pub(super) fn service_records(
 ) -> RecordsByName {
     let instances = host
         .instances()
-        .filter_map(|instance| Some((RecordSource::Service(Standing::of(&instance)?), instance)));
+        .filter_map(|instance| Some((RecordSource::Service(HealthRank::of(&instance)?), instance)));
     let mut records = instance_records(settings, host_name, host, instances);
     // Another instance on this host passes its checks. That is the better one, also while the host
     // restarts.
-    let healthy = RecordSource::Service(Standing::Healthy);
+    let healthy = RecordSource::Service(HealthRank::Healthy);
     let passing: Vec<NameKey> = records
         .keys()
         .filter(|(_, source)| *source == healthy)
         .map(|(key, _)| key.clone())
         .collect();
     for key in passing {
-        records.remove(&(key.clone(), RecordSource::Service(Standing::Unconfirmed)));
-        records.remove(&(key, RecordSource::Service(Standing::Doubtful)));
+        records.remove(&(key.clone(), RecordSource::Service(HealthRank::Unconfirmed)));
+        records.remove(&(key, RecordSource::Service(HealthRank::Doubtful)));
     }
     records
 }

@@ -11,7 +11,7 @@ use imbl::OrdMap;
 use serde::Serialize;
 
 use crate::catalog::{CatalogHost, CatalogInstance, Distance, Viewpoint, names, nearest};
-use crate::internal::{SilentHost, Standing, Tally};
+use crate::internal::{HealthRank, SilentHost, Tally};
 
 /// One instance of a service.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize)]
@@ -45,7 +45,7 @@ pub struct ServiceInstance {
 }
 
 /// The instances on one host, with their health ranks.
-type HostInstances = Arc<[(Standing, ServiceInstance)]>;
+type HostInstances = Arc<[(HealthRank, ServiceInstance)]>;
 
 /// The service instances of the whole cluster. Cheap to clone; an update only reads the hosts that
 /// changed.
@@ -185,7 +185,7 @@ fn host_instances(view: &View, node: NodeId) -> HostInstances {
             .instances()
             .filter(|instance| instance.entry.port != 0 && !kept.contains(&instance.id));
         instances.extend(others.filter_map(|instance| {
-            Some((Standing::of(&instance)?, with_address(&host, instance)?))
+            Some((HealthRank::of(&instance)?, with_address(&host, instance)?))
         }));
     }
     instances.into()

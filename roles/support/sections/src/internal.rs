@@ -1,11 +1,11 @@
 //! What only other crates of hivemind need. It is not offered to programs, and may change with any
 //! version.
 
-pub use hivemind_types::internal::{HostTrials, PortState, PortTrials};
+pub use hivemind_types::internal::{HostProbes, PortProbes, PortState};
 
-pub use crate::catalog::choice::{Standing, Tally};
+pub use crate::catalog::choice::{HealthRank, Tally};
 pub use crate::catalog::datacenters::{CONSUL_ROLE, Datacenter, Datacenters};
-pub use crate::catalog::probe_plan::{PlannedHost, TrialPlan, TrialPlanner};
+pub use crate::catalog::probe_plan::{PlannedHost, ProbePlan, ProbePlanner};
 pub use crate::catalog::registry_host::{keep_own_node, own_node};
 pub use crate::catalog::remote_services::{RemoteServices, used_part};
 pub use crate::catalog::silent_host::{ON_EPHEMERAL_HOST, SilentHost, is_on_loopback};

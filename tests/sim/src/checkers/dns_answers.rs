@@ -5,7 +5,7 @@ use hivemind_core::ids::{Index, NodeId, NodeName};
 use hivemind_core::view::View;
 use hivemind_core::wire::event::LogEvent;
 use hivemind_core::wire::host_config::SignedConfig;
-use hivemind_sections::internal::{PortState, PortTrials};
+use hivemind_sections::internal::{PortProbes, PortState};
 use hivemind_sections::{Section as _, ServiceSection};
 use imbl::ordmap::DiffItem;
 
@@ -123,7 +123,7 @@ impl DnsAnswerChecker {
 
 /// The last result for the only port of a host that is down, or has just returned.
 fn port_state(view: &View, node: NodeId) -> Option<PortState> {
-    let probes = PortTrials::of(view)?;
+    let probes = PortProbes::of(view)?;
     view.last_configs().get(&node)?;
     probes
         .hosts

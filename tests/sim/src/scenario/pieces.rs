@@ -9,7 +9,7 @@ use hivemind_core::machine::Reply;
 use hivemind_core::message::GroupOutcome;
 use hivemind_core::regions::{RegionCommand, Revision, StreamConfig, StreamName, Subject};
 use hivemind_core::time::{Time, Timestamp};
-use hivemind_records::internal::{Piece, PieceSize, Request as _, requests, wire};
+use hivemind_records::internal::{ChunkSize, Piece, Request as _, requests, wire};
 use hivemind_records::later::{QueuedBatch, QueuedEvent};
 
 use super::{POLL_INTERVAL, ScenarioRun};
@@ -37,7 +37,7 @@ struct SentPiece {
 #[derive(Default)]
 struct Transfer {
     offset: u64,
-    size: PieceSize,
+    size: ChunkSize,
     sent: Option<SentPiece>,
 }
 
@@ -110,7 +110,7 @@ impl Queue {
         let bytes = piece.bytes.len() as u64;
         let request = world.send_unchecked_request(
             self.host,
-            RegionRequest::Operation(requests::WriteQueuedPiece { batch, piece }.into()),
+            RegionRequest::Operation(requests::WriteQueuedChunk { batch, piece }.into()),
         )?;
         self.transfer.sent = request.map(|request| SentPiece {
             request,
@@ -125,7 +125,7 @@ fn length_in(reply: &Reply) -> Option<u64> {
     let Reply::GroupOutcome(GroupOutcome::Applied { result, .. }) = reply else {
         return None;
     };
-    requests::WriteQueuedPiece::typed_reply(wire::decode_result(result)?.ok()?)
+    requests::WriteQueuedChunk::typed_reply(wire::decode_result(result)?.ok()?)
 }
 
 impl ScenarioRun<'_> {

@@ -454,7 +454,7 @@ impl World {
     pub fn report_ports(
         &mut self,
         slot: Slot,
-        probes: hivemind_sections::internal::PortTrials,
+        probes: hivemind_sections::internal::PortProbes,
     ) -> Result<(), Violation> {
         self.handle_input(slot, MachineInput::PortsTried(Arc::new(probes)), None)
     }

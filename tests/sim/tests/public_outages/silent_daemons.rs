@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use hivemind_core::injected_bug::InjectedBug;
 use hivemind_core::settings::Settings;
-use hivemind_sections::internal::{HostTrials, PortState, PortTrials};
+use hivemind_sections::internal::{HostProbes, PortProbes, PortState};
 use hivemind_sim::checkers::Invariant;
 use hivemind_sim::cluster::{SimCluster, SimClusterError};
 
@@ -18,11 +18,11 @@ use super::{
 /// Lets both DNS servers find the same at the ports of all hosts. Each host has a service of its
 /// own.
 fn report_ports(cluster: &mut SimCluster, state: PortState) -> Result<(), SimClusterError> {
-    let results = |number| HostTrials {
+    let results = |number| HostProbes {
         has_just_stopped: false,
         ports: [(SocketAddr::from(([10, 0, 0, number], 1024)), state)].into(),
     };
-    let probes = PortTrials {
+    let probes = PortProbes {
         is_starting: false,
         routed_services: Arc::new(
             (1..=HOSTS.len())

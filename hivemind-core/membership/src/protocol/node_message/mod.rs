@@ -115,7 +115,7 @@ pub enum NodeMessage {
         /// The Raft group that the message concerns.
         group: GroupId,
         /// Identifies the process that sends the request. Its counter is 0.
-        asker: ProposalId,
+        requester: ProposalId,
         /// Commands, queries, or a request for their status.
         request: Request,
     },
@@ -125,7 +125,7 @@ pub enum NodeMessage {
         /// The Raft group that the message concerns.
         group: GroupId,
         /// Identifies the process that sends the request. Its counter is 0.
-        asker: ProposalId,
+        requester: ProposalId,
         /// Outcomes, answers, or statuses.
         response: Response,
     },

@@ -277,7 +277,7 @@ impl<'a> Admission<'a> {
             Operation::RestoreLost { stream, .. } | Operation::GiveUpLost { stream, .. } => {
                 losses::check_salvage(streams, self.jobs, stream).map_err(denied)
             }
-            Operation::WriteQueuedPiece { .. }
+            Operation::WriteQueuedChunk { .. }
             | Operation::WriteQueued { .. }
             | Operation::ReportQueue { .. }
             | Operation::ReportQueueCredential { .. } => self.check_queue_rules(operation),
@@ -366,7 +366,7 @@ impl<'a> Admission<'a> {
     fn check_queue_rules(&self, operation: &Operation) -> Result<(), GroupOutcome> {
         let access = self.access;
         match operation {
-            Operation::WriteQueuedPiece { batch, piece } => {
+            Operation::WriteQueuedChunk { batch, piece } => {
                 if !matches!(&batch.events[..], [event] if event.body.is_empty())
                     || !piece.is_valid(MAX_BODY_BYTES as u64)
                 {

@@ -7,7 +7,7 @@ use std::sync::Arc;
 use hivemind_raft::{ReplayError, StoredLog};
 use hivemind_records::RegionState;
 use hivemind_records::internal::{
-    leave_out_damaged_streams, mark_missing_as_lost, verify_and_mend,
+    leave_out_damaged_streams, mark_missing_as_lost, scrub_and_repair,
 };
 use hivemind_records::store::Files;
 
@@ -34,7 +34,7 @@ impl Replay for RegionLog {
         keys: &dyn Keys,
     ) -> Result<Replayed, ReplayError> {
         let mut state = self.0.first_state().clone();
-        verify_and_mend(&mut state.data, files);
+        scrub_and_repair(&mut state.data, files);
         // Each entry may replace the marks of lost records.
         self.0.apply_to(&mut state, last, keys, |state| {
             mark_missing_as_lost(&mut state.data);

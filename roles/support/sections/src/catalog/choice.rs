@@ -9,7 +9,7 @@ use crate::{HealthStatus, Service, WhenAllFail};
 
 /// What is known about an instance that clients may get. Better ones sort first.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Standing {
+pub enum HealthRank {
     /// It has no check, or a fresh result that does not fail. Its host is up, or has just announced
     /// a restart and the port is open.
     Healthy,
@@ -25,20 +25,20 @@ pub enum Standing {
     Down,
 }
 
-impl Standing {
+impl HealthRank {
     /// The health rank of an instance on a host that is up.
     pub(super) fn of_entry(services: &HostServices, entry: &ServiceEntry) -> Option<Self> {
         let health_rank = if services.awaits_check(entry) {
-            Standing::Unconfirmed
+            HealthRank::Unconfirmed
         } else if services
             .checks_of(entry)
             .any(|(_, check)| check.health.status == HealthStatus::Failing)
         {
-            Standing::Doubtful
+            HealthRank::Doubtful
         } else if services.is_flapping(entry) {
-            Standing::Flapping
+            HealthRank::Flapping
         } else {
-            Standing::Healthy
+            HealthRank::Healthy
         };
         if entry.drain.is_some()
             || (!health_rank.passes() && entry.when_all_fail == WhenAllFail::Empty)
@@ -47,7 +47,7 @@ impl Standing {
         }
         // This also covers the time after the reboot, until the new config arrives.
         Some(if services.is_shutting_down {
-            health_rank.max(Standing::Doubtful)
+            health_rank.max(HealthRank::Doubtful)
         } else {
             health_rank
         })
@@ -55,7 +55,7 @@ impl Standing {
 
     /// Whether the instance is known to work.
     pub fn passes(self) -> bool {
-        self <= Standing::Silent
+        self <= HealthRank::Silent
     }
 
     /// The health rank of the same instance on a host with this readiness.
@@ -63,16 +63,16 @@ impl Standing {
     pub fn on_host(self, host: Readiness) -> Self {
         match host {
             Readiness::Ready => self,
-            Readiness::Doubtful => self.max(Standing::Doubtful),
-            Readiness::Down => Standing::Down,
+            Readiness::Doubtful => self.max(HealthRank::Doubtful),
+            Readiness::Down => HealthRank::Down,
         }
     }
 
     pub(super) fn readiness(self) -> Readiness {
         match self {
-            Standing::Healthy | Standing::Flapping => Readiness::Ready,
-            Standing::Unconfirmed | Standing::Doubtful => Readiness::Doubtful,
-            Standing::Silent | Standing::Down => Readiness::Down,
+            HealthRank::Healthy | HealthRank::Flapping => Readiness::Ready,
+            HealthRank::Unconfirmed | HealthRank::Doubtful => Readiness::Doubtful,
+            HealthRank::Silent | HealthRank::Down => Readiness::Down,
         }
     }
 }
@@ -105,7 +105,7 @@ impl Readiness {
 
     /// The readiness of a service on a host with this readiness. `None` if clients never get it.
     pub fn of_service(self, service: &Service) -> Option<Self> {
-        let health_rank = Standing::of_entry(&HostServices::default(), &service.clone().into())?;
+        let health_rank = HealthRank::of_entry(&HostServices::default(), &service.clone().into())?;
         Some(health_rank.on_host(self).readiness())
     }
 }
@@ -116,28 +116,28 @@ pub struct Tally([u32; 6]);
 
 impl Tally {
     /// Counts more instances.
-    pub fn add(&mut self, health_rank: Standing, count: u32) {
+    pub fn add(&mut self, health_rank: HealthRank, count: u32) {
         self.0[health_rank as usize] += count;
     }
 
     /// Undoes an [`add`](Self::add).
-    pub fn remove(&mut self, health_rank: Standing, count: u32) {
+    pub fn remove(&mut self, health_rank: HealthRank, count: u32) {
         self.0[health_rank as usize] -= count;
     }
 
     /// Whether clients get the instances with this health rank.
-    pub fn serves(&self, health_rank: Standing) -> bool {
+    pub fn serves(&self, health_rank: HealthRank) -> bool {
         let [healthy, flapping, silent, ..] = self.0;
         match health_rank {
-            Standing::Healthy => true,
+            HealthRank::Healthy => true,
             // The others take over their load only if that at most doubles their own.
-            Standing::Flapping => flapping > healthy,
+            HealthRank::Flapping => flapping > healthy,
             // One silent host among many has probably a fault of its own. If half of them are
             // silent, the fault is probably ours.
-            Standing::Silent => silent >= healthy,
+            HealthRank::Silent => silent >= healthy,
             // A service must not disappear because its check is wrong, or because its last host is
             // not reachable from here.
-            Standing::Unconfirmed | Standing::Doubtful | Standing::Down => self.0
+            HealthRank::Unconfirmed | HealthRank::Doubtful | HealthRank::Down => self.0
                 [..health_rank as usize]
                 .iter()
                 .all(|better| *better == 0),
@@ -145,8 +145,8 @@ impl Tally {
     }
 }
 
-impl FromIterator<Standing> for Tally {
-    fn from_iter<I: IntoIterator<Item = Standing>>(health_ranks: I) -> Self {
+impl FromIterator<HealthRank> for Tally {
+    fn from_iter<I: IntoIterator<Item = HealthRank>>(health_ranks: I) -> Self {
         let mut tally = Tally::default();
         for health_rank in health_ranks {
             tally.add(health_rank, 1);
@@ -157,10 +157,10 @@ impl FromIterator<Standing> for Tally {
 
 #[cfg(test)]
 mod tests {
-    use super::Standing::{Doubtful, Down, Flapping, Healthy, Silent, Unconfirmed};
+    use super::HealthRank::{Doubtful, Down, Flapping, Healthy, Silent, Unconfirmed};
     use super::*;
 
-    fn served<const N: usize>(all: [Standing; N]) -> Vec<Standing> {
+    fn served<const N: usize>(all: [HealthRank; N]) -> Vec<HealthRank> {
         let tally = Tally::from_iter(all);
         all.into_iter()
             .filter(|health_rank| tally.serves(*health_rank))

@@ -10,7 +10,7 @@ use hivemind_types::view::View;
 use hivemind_types::wire::host_config::SignedConfig;
 use hivemind_types::wire::member_info::MemberInfo;
 
-use super::choice::{Readiness, Standing};
+use super::choice::{HealthRank, Readiness};
 use super::entry::ServiceEntry;
 use super::host_services::HostServices;
 use super::placement::{Placement, Viewpoint, is_absent};
@@ -58,7 +58,7 @@ pub struct CatalogInstance<'a> {
     pub health: Option<Health>,
     /// `None` if clients never get it.
     pub readiness: Option<Readiness>,
-    health_rank: Option<Standing>,
+    health_rank: Option<HealthRank>,
 }
 
 impl CatalogHost {
@@ -296,9 +296,9 @@ impl CatalogHost {
                 && !instance.is_withheld()
                 && !self.placement.is_out_of_reach
             {
-                instance.health_rank = Standing::of_entry(&self.services, entry)
+                instance.health_rank = HealthRank::of_entry(&self.services, entry)
                     .map(|health_rank| health_rank.on_host(host));
-                instance.readiness = instance.health_rank.map(Standing::readiness);
+                instance.readiness = instance.health_rank.map(HealthRank::readiness);
             }
             instance
         })
@@ -312,7 +312,7 @@ impl CatalogInstance<'_> {
     }
 }
 
-impl Standing {
+impl HealthRank {
     /// `None` if clients never get the instance.
     pub fn of(instance: &CatalogInstance<'_>) -> Option<Self> {
         instance.health_rank

@@ -6,7 +6,7 @@ use std::net::{IpAddr, SocketAddr};
 use std::sync::Arc;
 
 use hivemind_types::ids::{NodeId, NodeName};
-use hivemind_types::internal::PortTrials;
+use hivemind_types::internal::PortProbes;
 use hivemind_types::time::Timestamp;
 use hivemind_types::view::View;
 use imbl::OrdMap;
@@ -19,8 +19,8 @@ use crate::{HostSection, HttpSection, Section as _};
 
 /// The ports of one view.
 #[derive(Clone, Debug, Default)]
-pub struct TrialPlan {
-    /// See [`PortTrials::routed_services`].
+pub struct ProbePlan {
+    /// See [`PortProbes::routed_services`].
     pub routed_services: Arc<BTreeSet<String>>,
     /// The silent hosts that have such ports.
     pub hosts: BTreeMap<NodeName, PlannedHost>,
@@ -41,7 +41,7 @@ pub struct PlannedHost {
 
 /// Makes the plans for successive views. It decodes only the configs that have changed.
 #[derive(Debug, Default)]
-pub struct TrialPlanner {
+pub struct ProbePlanner {
     view: Option<Arc<View>>,
     published: BTreeMap<NodeId, Published>,
     routed_services: Arc<BTreeSet<String>>,
@@ -78,9 +78,9 @@ impl Claim {
     }
 }
 
-impl TrialPlanner {
+impl ProbePlanner {
     /// The plan for the next view.
-    pub fn plan(&mut self, view: &Arc<View>) -> TrialPlan {
+    pub fn plan(&mut self, view: &Arc<View>) -> ProbePlan {
         self.follow(view);
         let mut candidates = Vec::new();
         for (&node, host) in &self.silent {
@@ -117,7 +117,7 @@ impl TrialPlanner {
                 planned.ports.insert(port);
             }
         }
-        TrialPlan {
+        ProbePlan {
             routed_services: Arc::clone(&self.routed_services),
             hosts,
         }
@@ -217,7 +217,7 @@ fn changed_hosts(before: &View, view: &View) -> BTreeSet<NodeId> {
         view.cluster_state.absent_by_id(),
     ));
     let has_moved = before.node != view.node || before.site() != view.site();
-    for node in PortTrials::unheard_hosts(before).chain(PortTrials::unheard_hosts(view)) {
+    for node in PortProbes::unheard_hosts(before).chain(PortProbes::unheard_hosts(view)) {
         if has_moved || before.availability(node) != view.availability(node) {
             hosts.insert(node);
         }

@@ -8,12 +8,12 @@ use std::net::{IpAddr, SocketAddr};
 use std::sync::Arc;
 
 use hivemind_types::ids::NodeId;
-use hivemind_types::internal::{PortState, PortTrials};
+use hivemind_types::internal::{PortProbes, PortState};
 use hivemind_types::view::View;
 use hivemind_types::wire::host_config::SignedConfig;
 use hivemind_types::wire::member_info::MemberInfo;
 
-use super::choice::Standing;
+use super::choice::HealthRank;
 use super::host::{CatalogHost, CatalogInstance};
 use super::placement::Viewpoint;
 use crate::WhenAllFail;
@@ -37,7 +37,7 @@ impl SilentHost {
     /// `None` if the host is up, drained or gone, if its machine shuts down, or if this node tries
     /// no ports.
     pub fn of(viewpoint: Viewpoint<'_>, node: NodeId) -> Option<Self> {
-        PortTrials::of(viewpoint.view())?;
+        PortProbes::of(viewpoint.view())?;
         Self::find(viewpoint, node)
     }
 
@@ -62,8 +62,8 @@ impl SilentHost {
     }
 
     /// The instances that are kept, each with the health rank that its port gives it.
-    pub fn kept(&self, view: &View) -> Vec<(Standing, CatalogInstance<'_>)> {
-        let Some(probes) = PortTrials::of(view) else {
+    pub fn kept(&self, view: &View) -> Vec<(HealthRank, CatalogInstance<'_>)> {
+        let Some(probes) = PortProbes::of(view) else {
             return Vec::new();
         };
         let results = probes.hosts.get(&self.last_heard.name);
@@ -82,11 +82,11 @@ impl SilentHost {
                 .unwrap_or(untried)
             {
                 PortState::Closed => return None,
-                PortState::Open if has_just_stopped => Standing::of(&instance)?,
+                PortState::Open if has_just_stopped => HealthRank::of(&instance)?,
                 _ if self.is_ephemeral(&instance) => return None,
-                PortState::Open => Standing::Silent,
-                PortState::Unknown if self.is_restarting => Standing::Doubtful,
-                PortState::Unknown => Standing::Down,
+                PortState::Open => HealthRank::Silent,
+                PortState::Unknown if self.is_restarting => HealthRank::Doubtful,
+                PortState::Unknown => HealthRank::Down,
             };
             Some((health_rank, instance))
         };
@@ -105,7 +105,7 @@ impl SilentHost {
             let port = SocketAddr::new(*instance.addresses.first()?, entry.port);
             // A former primary accepts connections too.
             let may_stay =
-                Standing::of(&instance)?.passes() && entry.when_all_fail != WhenAllFail::Empty;
+                HealthRank::of(&instance)?.passes() && entry.when_all_fail != WhenAllFail::Empty;
             // Another port may use UDP, or its server may count an empty connection as an attack.
             let expects_connections =
                 self.last_heard.services.checks_port_of(entry) || routed.contains(&entry.label());
