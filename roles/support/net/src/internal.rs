@@ -45,23 +45,26 @@ pub fn open_tcp_tables() -> io::Result<impl BufRead> {
 #[cfg(feature = "http")]
 pub async fn http_over(
     stream: impl AsyncRead + AsyncWrite + Send + Unpin + 'static,
-) -> Option<Connection> {
+) -> io::Result<Connection> {
     HttpSender::default()
         .start_http(Box::new(stream))
         .await
-        .ok()
+        .map_err(io::Error::other)
 }
 
-/// The first `limit` bytes of the answer to a request. `None` unless it succeeds.
+/// The first `limit` bytes of the response to a request.
+///
+/// # Errors
+/// The connection fails, or the status is not a success.
 #[cfg(feature = "http")]
 pub async fn fetch(
     connection: &mut Connection,
     request: Request<String>,
     limit: usize,
-) -> Option<Vec<u8>> {
-    let answer = connection.send(request).await.ok()?;
-    if !answer.status.is_success() {
-        return None;
+) -> io::Result<Vec<u8>> {
+    let response = connection.send(request).await.map_err(io::Error::other)?;
+    if !response.status.is_success() {
+        return Err(io::Error::other(format!("HTTP status {}", response.status)));
     }
-    answer.read_body(limit).await.ok()
+    response.read_body(limit).await.map_err(io::Error::other)
 }

@@ -2,6 +2,7 @@
 //! does not know the other instances.
 
 use std::collections::BTreeMap;
+use std::io;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
@@ -66,15 +67,15 @@ impl Readers {
             answers.spawn(async move {
                 let result = timeout(ANSWER_TIMEOUT, answer).await;
                 match &result {
-                    Ok(Some(_)) => {}
-                    Ok(None) => tracing::debug!(%peer, "a reader sent no complete service list"),
+                    Ok(Ok(_)) => {}
+                    Ok(Err(error)) => tracing::debug!(%peer, %error, "cannot read a service list"),
                     Err(_elapsed) => tracing::debug!(%peer, "the request to a reader timed out"),
                 }
                 result
             });
         }
         while let Some(ended) = answers.join_next().await {
-            if let Ok(Ok(Some(reader))) = ended {
+            if let Ok(Ok(Ok(reader))) = ended {
                 // A plain host does not know the DNS servers that have failed.
                 state
                     .silent_readers
@@ -89,14 +90,16 @@ impl Readers {
         state.silent_readers.dedup();
     }
 
-    async fn ask(self, reader: MemberInfo, query: Arc<ServiceQuery>) -> Option<ReaderState> {
+    async fn ask(self, reader: MemberInfo, query: Arc<ServiceQuery>) -> io::Result<ReaderState> {
         let idle = self.idle().remove(&reader.node);
         if let Some(connection) = idle
-            && let Some(state) = self.ask_over(connection, &reader, &query).await
+            && let Ok(state) = self.ask_over(connection, &reader, &query).await
         {
-            return Some(state);
+            return Ok(state);
         }
-        let tunnel = self.node.open_single_tunnel(&reader).await?;
+        // A failed attempt logs its own cause.
+        let tunnel = self.node.open_single_tunnel(&reader).await;
+        let tunnel = tunnel.ok_or(io::ErrorKind::NotConnected)?;
         self.ask_over(http_over(tunnel.stream).await?, &reader, &query)
             .await
     }
@@ -106,11 +109,11 @@ impl Readers {
         mut connection: Connection,
         reader: &MemberInfo,
         query: &ServiceQuery,
-    ) -> Option<ReaderState> {
+    ) -> io::Result<ReaderState> {
         let state = read_state(&mut connection, reader, query).await?;
         connection.close_if_idle(IDLE_TIME, ());
         self.idle().insert(reader.node, connection);
-        Some(state)
+        Ok(state)
     }
 
     fn idle(&self) -> MutexGuard<'_, BTreeMap<NodeId, Connection>> {
@@ -151,12 +154,12 @@ fn choose_readers(view: &View) -> Vec<&MemberInfo> {
     readers
 }
 
-/// `None` if the reader does not answer, or lacks the data of some hosts.
+/// Fails if the reader does not answer, or lacks the data of some hosts.
 async fn read_state(
     connection: &mut Connection,
     reader: &MemberInfo,
     query: &ServiceQuery,
-) -> Option<ReaderState> {
+) -> io::Result<ReaderState> {
     let ServiceQuery {
         service,
         host,
@@ -212,13 +215,15 @@ async fn read_state(
             .find(|proxy| proxy.affects(service))
             .map(|proxy| proxy.host);
     }
-    Some(state)
+    Ok(state)
 }
 
-async fn read_listeners(connection: &mut Connection) -> Option<Listeners> {
-    let request = Request::get("/api/v1/listeners").body(String::new()).ok()?;
+async fn read_listeners(connection: &mut Connection) -> io::Result<Listeners> {
+    let request = Request::get("/api/v1/listeners")
+        .body(String::new())
+        .map_err(io::Error::other)?;
     let body = fetch(connection, request, MAX_PAGE_BYTES).await?;
-    serde_json::from_slice(&body).ok()
+    Ok(serde_json::from_slice(&body)?)
 }
 
 fn is_reachable(listed: &ListedInstance) -> bool {
@@ -264,10 +269,10 @@ impl Pages {
         &mut self,
         connection: &mut Connection,
         reader: &MemberInfo,
-    ) -> Option<Vec<ListedInstance>> {
+    ) -> io::Result<Vec<ListedInstance>> {
         let path = format!(
             "/api/v1/services?limit={PAGE_LENGTH}&after={}",
-            percent_encoded(self.after.as_ref()?)
+            percent_encoded(self.after.as_ref().expect("there is a next page"))
         );
         let mut request = Request::get(path);
         // The list must be the one for the reader's own clients.
@@ -276,19 +281,19 @@ impl Pages {
         }
         let body = fetch(
             connection,
-            request.body(String::new()).ok()?,
+            request.body(String::new()).map_err(io::Error::other)?,
             MAX_PAGE_BYTES,
         )
         .await?;
-        let mut page: ServicePage<ListedInstance> = serde_json::from_slice(&body).ok()?;
+        let mut page: ServicePage<ListedInstance> = serde_json::from_slice(&body)?;
         if !page.complete {
-            return None;
+            return Err(io::Error::other("the reader lacks the data of some hosts"));
         }
         self.after = page.next;
         page.services.retain(|listed| {
             let instance = &listed.detail.instance;
             format!("{}/{}/", instance.name, instance.host).starts_with(&self.prefix)
         });
-        Some(page.services)
+        Ok(page.services)
     }
 }
