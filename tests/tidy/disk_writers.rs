@@ -81,7 +81,7 @@ const WRITERS: &[(&str, Decision)] = &[
     ("services/src/syslog/outbox.rs", AskedBy("outbox/files.rs")),
     ("services/src/web_hooks/problems/store.rs", Small),
     ("storage/src/cache.rs", Asks),
-    ("storage/src/data_folder/damaged_files.rs", Moves),
+    ("storage/src/damaged_files.rs", Moves),
     ("storage/src/data_folder/mod.rs", Small),
     (
         "storage/src/snapshot_files/early.rs",
@@ -104,7 +104,7 @@ const WRITERS: &[(&str, Decision)] = &[
         AskedBy("raft_log/budget.rs"),
     ),
     ("storage/src/data_folder/start_reserve.rs", Asks),
-    ("storage/src/data_folder/stopped.rs", Outside),
+    ("storage/src/stopped_folder.rs", Outside),
     ("roles/dns_processor/src/last_valid_store.rs", Small),
     ("roles/host/src/services/journal.rs", Small),
     ("roles/host/src/services/store.rs", Small),

@@ -4,17 +4,20 @@
 
 mod cache;
 pub mod checksummed_file;
+mod damaged_files;
 mod data_folder;
 mod disk_budget;
 mod error;
 mod identity_file;
 pub mod legacy;
 mod own_config_file;
+mod raft_folders;
 mod raft_log;
 mod raft_store;
 mod record_files;
 mod slot_files;
 mod snapshot_files;
+mod stopped_folder;
 mod sync_pacer;
 #[cfg(test)]
 mod tests;
@@ -39,13 +42,13 @@ pub use record_files::RecordFiles;
 
 pub use cache::read_cache;
 use cache::{Cache, Change as CacheChange};
+pub use damaged_files::damaged_files_problem;
 use data_folder::DataFolder;
-pub use data_folder::damaged_files::damaged_files_problem;
 use disk_budget::DiskBudget;
 use identity_file::IdentityFile;
 use own_config_file::OwnConfigFile;
+use raft_folders::RaftFolders;
 use raft_store::RaftStore;
-use raft_store::folders::RaftFolders;
 use raft_store::group_logs::Logs;
 use record_files::in_memory::FilesInMemory;
 use snapshot_files::LogOwner;
@@ -55,10 +58,10 @@ use snapshot_files::LogOwner;
 #[doc(hidden)]
 pub mod internal {
     pub use crate::data_folder::start_reserve::keep_start_reserve;
-    pub use crate::data_folder::stopped::{StoppedFolder, StoppedFolderError};
     pub use crate::disk_budget::{DiskBudget, DiskUse, Space};
     pub use crate::raft_log::scrub::LogScrubber;
     pub use crate::raft_store::group_logs::SnapshotWriter;
+    pub use crate::stopped_folder::{StoppedFolder, StoppedFolderError};
 
     /// The budget of the data folder. It has no limit without one.
     pub fn disk_budget(storage: &crate::Storage) -> DiskBudget {

@@ -4,7 +4,6 @@
 pub(crate) mod admission;
 pub(crate) mod apply;
 pub(crate) mod apply_batch;
-mod audit;
 pub(crate) mod browse;
 pub(crate) mod capacity;
 pub(crate) mod entries;

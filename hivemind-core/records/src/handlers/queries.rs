@@ -5,8 +5,9 @@ use std::sync::Arc;
 use bytes::Bytes;
 use hivemind_types::wire::grants::Right;
 
+use super::admission::audit;
 use super::admission::problem_hooks;
-use super::{audit, browse, entries, host_events, run_blobs, transaction};
+use super::{browse, entries, host_events, run_blobs, transaction};
 use crate::model::instance_filter::InstanceFilter;
 use crate::model::{
     ConsumerScan, MAX_ANSWER_BYTES, Piece, REGISTRY, ReadStart, Record, RegionTopic, Revision,

@@ -1,11 +1,9 @@
 //! The data folder: created if missing, locked by one process, with a format version.
 
-pub(crate) mod damaged_files;
 pub(crate) mod file_lock;
 pub(crate) mod newer_data;
 pub(crate) mod setup_marker;
 pub(crate) mod start_reserve;
-pub(crate) mod stopped;
 
 use std::fs::{self, DirBuilder, File, OpenOptions, Permissions, TryLockError};
 use std::io::{self, Read as _, Seek as _, Write as _};

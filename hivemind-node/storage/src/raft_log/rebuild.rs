@@ -14,11 +14,11 @@ use raft_engine::env::DefaultFileSystem;
 
 use super::salvage::{SalvagedGroup, owner_of, salvage};
 use super::{ENTRY_OVERHEAD, FILE_BYTES, OpenedLog, RaftLog};
-use crate::data_folder::damaged_files::set_log_aside;
+use crate::damaged_files::set_log_aside;
 use crate::data_folder::has_space;
 use crate::error::{LogError, WriteError};
+use crate::raft_folders::RaftFolders;
 use crate::raft_log::{self};
-use crate::raft_store::folders::RaftFolders;
 use crate::snapshot_files::{self, LogOwner, SnapshotFiles};
 
 /// Limits the memory for one record of the new log.

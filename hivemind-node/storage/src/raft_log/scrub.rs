@@ -14,7 +14,7 @@ use rustix::fs::{Advice, fadvise};
 
 use super::files::{Extent, LogFile};
 use super::receipt::OpenReceipt;
-use crate::raft_store::folders::RaftFolders;
+use crate::raft_folders::RaftFolders;
 use crate::record_files::lock;
 use crate::snapshot_files::parity::{BLOCK, Parity};
 use crate::snapshot_files::{self, SnapshotFiles};

@@ -8,10 +8,10 @@ use hivemind_core::ids::GroupId;
 use hivemind_core::storage::{RaftSnapshot, RecoveredRaftLog, Write};
 
 use super::RaftStore;
-use super::folders::RaftFolders;
 use crate::data_folder::{DataFolder, has_space};
 use crate::disk_budget::DiskBudget;
 use crate::error::{OpenError, WriteError};
+use crate::raft_folders::RaftFolders;
 use crate::raft_log::budget::LogBudget;
 use crate::record_files::lock;
 use crate::snapshot_files::early::EarlySnapshot;

@@ -1,7 +1,6 @@
 //! The logs and snapshots of Raft groups. The control plane has a store of its own, so that the
 //! volume of other groups, or a failure of their log, does not affect it.
 
-pub(crate) mod folders;
 pub(crate) mod group_logs;
 mod recovery;
 
@@ -12,10 +11,10 @@ use hivemind_core::ids::GroupId;
 use hivemind_core::storage::{RaftSnapshot, RaftWrite, RecoveredRaftLog};
 use raft_engine::env::DefaultFileSystem;
 
-use self::folders::RaftFolders;
 use self::recovery::RecoveryError;
-use crate::data_folder::damaged_files::set_aside;
+use crate::damaged_files::set_aside;
 use crate::error::{LogError, OpenError, WriteError};
+use crate::raft_folders::RaftFolders;
 use crate::raft_log::rebuild::open_or_rebuild;
 use crate::raft_log::scrub::LogScrubber;
 use crate::raft_log::{self, FILE_BYTES, RaftLog};

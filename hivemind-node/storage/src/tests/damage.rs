@@ -11,10 +11,10 @@ use super::{
     append, compact, create_voter, entries, identity, log, open, open_error, reopen, snapshot,
     store,
 };
-use crate::data_folder::stopped::StoppedFolder;
 use crate::raft_log::scramble::scramble;
 use crate::snapshot_files::parity::{BLOCK, Parity};
 use crate::snapshot_files::parity_path;
+use crate::stopped_folder::StoppedFolder;
 use crate::{OpenError, WriteError, damaged_files_problem};
 
 fn snapshot_file(dir: &Path, index: u64) -> PathBuf {

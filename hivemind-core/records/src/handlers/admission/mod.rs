@@ -2,6 +2,7 @@
 //! in the region.
 
 mod admin_keys;
+pub(super) mod audit;
 pub(crate) mod consul_switch;
 pub(crate) mod problem_hooks;
 pub(crate) mod protection;
@@ -13,7 +14,7 @@ use hivemind_types::wire::run::RunFile;
 
 use self::stream_access::check_stream_access;
 use super::capacity::Capacity;
-use super::{audit, losses, run_blobs, transaction};
+use super::{losses, run_blobs, transaction};
 use crate::file_jobs::FileJobs;
 use crate::model::{
     CHUNKS_TABLE, ConsumerScan, MAX_BODY_BYTES, RUNS_STREAM, Revision, RevisionSetExt as _,

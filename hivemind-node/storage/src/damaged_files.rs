@@ -8,7 +8,7 @@ use std::{fs, io};
 use hivemind_atomic_file as atomic_file;
 
 use crate::error::OpenError;
-use crate::raft_store::folders::RaftFolders;
+use crate::raft_folders::RaftFolders;
 use crate::{data_folder, record_files};
 
 pub(crate) const FOLDER: &str = "damaged";

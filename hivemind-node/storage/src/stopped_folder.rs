@@ -11,8 +11,8 @@ use hivemind_core::internal::{FoundLog, LogLoss};
 use hivemind_core::storage::{FileId, RecoveredRaftLog};
 use thiserror::Error;
 
-use super::{LOCK_FILE, content_names};
-use super::{damaged_files, newer_data};
+use crate::damaged_files;
+use crate::data_folder::{LOCK_FILE, content_names, newer_data};
 use crate::error::{LogError, OpenError};
 use crate::identity_file::IdentityFile;
 use crate::raft_log::salvage;

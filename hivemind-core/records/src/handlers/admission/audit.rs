@@ -1,6 +1,6 @@
 //! Writes the audit log about protected keys.
 
-use super::admission::protection::{KeyChange, changed_keys};
+use super::protection::{KeyChange, changed_keys};
 use crate::model::{StreamName, marked_path};
 use crate::request::Operation;
 use crate::request::access::Access;
