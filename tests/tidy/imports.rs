@@ -115,7 +115,7 @@ pub(crate) fn imported_paths(code: &str, own: &[String]) -> Vec<Vec<String>> {
         let mut levels = 0;
         while let Some(after) = rest.strip_prefix("super::") {
             rest = after;
-            levels = levels + 1;
+            levels += 1;
         }
         let parent = &own[..own.len().saturating_sub(levels)];
         paths.extend(
