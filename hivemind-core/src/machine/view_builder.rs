@@ -31,7 +31,7 @@ pub(super) struct ViewBuilder {
     home_voters: OrdMap<NodeId, NodeId>,
     overdue_restarts: OrdSet<NodeId>,
     revived: OrdSet<NodeId>,
-    port_trials: Option<Arc<PortProbes>>,
+    port_probes: Option<Arc<PortProbes>>,
     returning_hosts: ReturningHosts,
     /// On a limited ship: the used part of each config from another site.
     used_parts: BTreeMap<NodeId, Option<Arc<SignedConfig>>>,
@@ -65,9 +65,9 @@ impl ViewBuilder {
         {
             self.changed
                 .reachability
-                .extend(probes.changed_hosts(self.port_trials.as_deref(), view));
+                .extend(probes.changed_hosts(self.port_probes.as_deref(), view));
         }
-        self.port_trials = Some(probes);
+        self.port_probes = Some(probes);
     }
 
     pub(super) fn set_nearest_sites(&mut self, sites: Arc<[Option<SiteName>]>) {
@@ -170,7 +170,7 @@ impl ViewBuilder {
             self.returning_hosts.find(before, &view);
         }
         self.returning_hosts.complete(&mut view, &mut changed);
-        PortProbes::set(&mut view, self.port_trials.clone());
+        PortProbes::set(&mut view, self.port_probes.clone());
         view.set_nearest_sites(Arc::clone(&self.nearest_sites));
         view.set_home_voters(self.home_voters.clone());
         view.set_overdue_restarts(self.overdue_restarts.clone());

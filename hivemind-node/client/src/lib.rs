@@ -124,7 +124,7 @@ pub struct RegionClient {
     table: Option<StreamName>,
     /// Whether the node repeats transactions and changes of sessions while their outcome is
     /// unknown.
-    is_patient: bool,
+    retries_unknown: bool,
 }
 
 /// How a client reaches the region.
@@ -229,7 +229,7 @@ impl RegionClient {
             batches: Arc::new(BatchIds::new()),
             retry: None,
             table: None,
-            is_patient: false,
+            retries_unknown: false,
         }
     }
 
@@ -251,7 +251,7 @@ impl RegionClient {
         Ok(KeyClient {
             node: self.node()?,
             region: RegionClient {
-                is_patient: true,
+                retries_unknown: true,
                 ..self.clone()
             },
         })

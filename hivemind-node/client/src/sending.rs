@@ -36,13 +36,13 @@ impl From<Reply> for DatedReply {
 /// Carries requests to a region: over HTTP, or through a node in this process. A refusal is an
 /// error.
 pub trait Link: Sync {
-    /// Proposes an operation. If `is_patient`, a node repeats it for some time while its outcome is
-    /// unknown, and applies it at most once.
+    /// Proposes an operation. If `retries_unknown`, a node repeats it for some time while its
+    /// outcome is unknown, and applies it at most once.
     fn send_operation<'a>(
         &'a self,
         client: &'a RegionClient,
         operation: &'a Operation,
-        is_patient: bool,
+        retries_unknown: bool,
     ) -> BoxFuture<'a, Result<Reply, ClientError>>;
 
     /// Sends a query. The reply can be [`Reply::Continue`].
@@ -100,7 +100,7 @@ pub trait Requests {
     /// it.
     fn propose<R: Request + Into<Operation>>(&self, request: R) -> Pending<'_, R::Reply> {
         let (client, link) = self.sender();
-        Pending::of_operation(client, link, request, client.is_patient)
+        Pending::of_operation(client, link, request, client.retries_unknown)
     }
 
     /// Sends a query to the region.
@@ -165,12 +165,12 @@ impl<'a, T> Pending<'a, T> {
         client: &'a RegionClient,
         link: &'a dyn Link,
         request: R,
-        is_patient: bool,
+        retries_unknown: bool,
     ) -> Self {
         let operation: Operation = request.into();
         Pending {
             features: operation.features(),
-            reply: send_operation(client, link, operation, is_patient),
+            reply: send_operation(client, link, operation, retries_unknown),
             // The region has not refused the operation, so the error must not say that nothing was
             // changed.
             typed: |found| R::typed_reply(found.reply).ok_or(ClientError::OutcomeUnknown),
@@ -216,11 +216,12 @@ pub(crate) fn send_operation<'a>(
     client: &'a RegionClient,
     link: &'a dyn Link,
     operation: Operation,
-    is_patient: bool,
+    retries_unknown: bool,
 ) -> ReplyFuture<'a> {
     Box::pin(async move {
         let stream = match (
-            link.send_operation(client, &operation, is_patient).await,
+            link.send_operation(client, &operation, retries_unknown)
+                .await,
             &operation,
         ) {
             (Err(error), Operation::Write { stream, .. })
@@ -240,12 +241,12 @@ pub(crate) fn send_operation<'a>(
             is_new: true,
         });
         // Another host may have created it meanwhile.
-        if let Err(error) = link.send_operation(client, &create, is_patient).await
+        if let Err(error) = link.send_operation(client, &create, retries_unknown).await
             && !matches!(error.refusal(), Some(Refusal::StreamExists { .. }))
         {
             return Err(error);
         }
-        link.send_operation(client, &operation, is_patient)
+        link.send_operation(client, &operation, retries_unknown)
             .await
             .map(DatedReply::from)
     })

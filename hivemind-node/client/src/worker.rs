@@ -256,7 +256,7 @@ impl Worker {
         };
         // A record in a lost answer would use up an attempt, and wait for the timeout.
         let client = RegionClient {
-            is_patient: true,
+            retries_unknown: true,
             ..client.clone()
         };
         Ok(Worker {

@@ -29,7 +29,7 @@ pub fn max_chunk_size(node: &NodeHandle) -> u64 {
     }
 }
 
-struct SentPiece<'a, R> {
+struct SentChunk<'a, R> {
     range: Range<u64>,
     sent_at: Instant,
     /// The bytes that were under way then, including its own.
@@ -42,7 +42,7 @@ struct SentPiece<'a, R> {
 pub(crate) struct Pipeline<'a, T, E> {
     unsent: Range<u64>,
     max_chunk_size: u64,
-    under_way: VecDeque<SentPiece<'a, Result<T, E>>>,
+    under_way: VecDeque<SentChunk<'a, Result<T, E>>>,
 }
 
 impl<'a, T, E> Pipeline<'a, T, E> {
@@ -83,7 +83,7 @@ impl<'a, T, E> Pipeline<'a, T, E> {
                 return Ok(None);
             }
             let offset = self.unsent.start;
-            self.under_way.push_back(SentPiece {
+            self.under_way.push_back(SentChunk {
                 range: offset..offset + length,
                 sent_at: Instant::now(),
                 load: self.load() + length,

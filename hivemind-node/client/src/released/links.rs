@@ -23,13 +23,13 @@ impl Link for Arc<dyn NodeAccess> {
         &'a self,
         client: &'a RegionClient,
         operation: &'a Operation,
-        is_patient: bool,
+        retries_unknown: bool,
     ) -> BoxFuture<'a, Result<Reply, ClientError>> {
         Box::pin(async move {
             let Some(mut command) = released::first_command(operation) else {
                 return client
                     .node()?
-                    .send_operation(client, operation, is_patient)
+                    .send_operation(client, operation, retries_unknown)
                     .await;
             };
             if matches!(
@@ -43,11 +43,13 @@ impl Link for Arc<dyn NodeAccess> {
                 return Ok(released::from_result(result, records)?);
             }
             let result = match &mut command {
-                RegionCommand::Write { batch, .. } if is_patient && !self.repeats_commands() => {
+                RegionCommand::Write { batch, .. }
+                    if retries_unknown && !self.repeats_commands() =>
+                {
                     *batch = Some(client.batches.next());
                     write_until_decided(&**self, client, &command).await?
                 }
-                _ if is_patient => self.change_patiently(client, &command).await?,
+                _ if retries_unknown => self.change_patiently(client, &command).await?,
                 _ => self.change(client, &command).await?,
             };
             Ok(released::from_result(result, Vec::new())?)
@@ -104,13 +106,13 @@ impl Link for &dyn ApiNode {
         &'a self,
         client: &'a RegionClient,
         operation: &'a Operation,
-        is_patient: bool,
+        retries_unknown: bool,
     ) -> BoxFuture<'a, Result<Reply, ClientError>> {
         Box::pin(async move {
             require_features(*self, operation.features())?;
             for _ in 0..FEATURE_PAUSES {
                 let command = wire::encode_operation(operation);
-                let proposal = if is_patient {
+                let proposal = if retries_unknown {
                     self.propose_patiently(client, command)
                 } else {
                     self.propose_encoded(client, command)

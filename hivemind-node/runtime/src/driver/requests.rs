@@ -51,7 +51,7 @@ pub(crate) enum Request {
         group: GroupId,
         command: GroupRequest,
         /// See [`MachineInput::ProposePatiently`].
-        is_patient: bool,
+        retries_unknown: bool,
         response: oneshot::Sender<GroupOutcome>,
     },
     /// Waits for a linearizable read of such a group's data. `false` if it is not possible on this
@@ -254,7 +254,7 @@ impl PendingRequests {
             Request::ProposeToGroup {
                 group,
                 command,
-                is_patient: true,
+                retries_unknown: true,
                 response,
             } => (
                 MachineInput::ProposePatiently {
@@ -267,7 +267,7 @@ impl PendingRequests {
             Request::ProposeToGroup {
                 group,
                 command,
-                is_patient: false,
+                retries_unknown: false,
                 response,
             } => (
                 MachineInput::ProposeToGroup {

@@ -392,7 +392,7 @@ async fn propose(
     let request = Request::ProposeToGroup {
         group,
         command,
-        is_patient: false,
+        retries_unknown: false,
         response,
     };
     node.requests

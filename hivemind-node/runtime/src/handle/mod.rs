@@ -419,13 +419,13 @@ impl NodeHandle {
         &self,
         group: GroupId,
         command: GroupRequest,
-        is_patient: bool,
+        retries_unknown: bool,
     ) -> GroupOutcome {
         let (response, received) = oneshot::channel();
         let request = Request::ProposeToGroup {
             group,
             command,
-            is_patient,
+            retries_unknown,
             response,
         };
         if self.requests.send(request).await.is_err() {

@@ -36,10 +36,10 @@ impl Link for NodeHandle {
         &'a self,
         client: &'a RegionClient,
         operation: &'a Operation,
-        is_patient: bool,
+        retries_unknown: bool,
     ) -> BoxFuture<'a, Result<Reply, ClientError>> {
         Box::pin(async move {
-            let result = propose(self, client, operation, is_patient).await?;
+            let result = propose(self, client, operation, retries_unknown).await?;
             Ok(wire::decode_result(&result).ok_or(ClientError::OutcomeUnknown)??)
         })
     }
@@ -119,13 +119,13 @@ pub(super) async fn propose(
     node: &NodeHandle,
     client: &RegionClient,
     operation: &Operation,
-    is_patient: bool,
+    retries_unknown: bool,
 ) -> Result<Bytes, ClientError> {
     if let Err(missing) = require_features(node, operation.features()) {
         let Some(simpler) = operation.without_features().map(Box::new) else {
             return Err(missing);
         };
-        return Box::pin(propose(node, client, &simpler, is_patient)).await;
+        return Box::pin(propose(node, client, &simpler, retries_unknown)).await;
     }
 
     let retry = if operation.retry() == OperationRetry::Idempotent {
@@ -141,7 +141,7 @@ pub(super) async fn propose(
             .send_command(
                 group_of(node, client.region())?,
                 request(client, body.clone()),
-                is_patient,
+                retries_unknown,
             )
             .await;
         let is_transient = match &mut outcome {

@@ -132,9 +132,9 @@ async fn change(
     node: &NodeHandle,
     client: &RegionClient,
     operation: Operation,
-    is_patient: bool,
+    retries_unknown: bool,
 ) -> Result<Changed, ClientError> {
-    let result = propose(node, client, &operation, is_patient).await?;
+    let result = propose(node, client, &operation, retries_unknown).await?;
     later::decode_result(&result).ok_or(ClientError::OutcomeUnknown)
 }
 
@@ -142,17 +142,17 @@ pub(crate) async fn propose_encoded(
     node: &NodeHandle,
     client: &RegionClient,
     command: Vec<u8>,
-    is_patient: bool,
+    retries_unknown: bool,
 ) -> Result<Bytes, ClientError> {
     if let Some(operation) = wire::decode_operation(&command) {
-        return propose(node, client, &operation, is_patient).await;
+        return propose(node, client, &operation, retries_unknown).await;
     }
     // The group says whether it is too large or invalid.
     result_of(
         node.send_command(
             group_of(node, client.region())?,
             request(client, command),
-            is_patient,
+            retries_unknown,
         )
         .await,
     )
