@@ -10,6 +10,7 @@ mod disk_budget;
 mod error;
 mod identity_file;
 pub mod legacy;
+mod newer_data;
 mod own_config_file;
 mod raft_folders;
 mod raft_log;
@@ -32,11 +33,11 @@ use hivemind_core::storage::{Files, Identity, Lane, RecoveredState, Write, cache
 use hivemind_core::wire::member_info::MemberInfo;
 
 pub use data_folder::file_lock::wait_until_unlocked;
-pub use data_folder::newer_data::refuse_newer_data;
 pub use data_folder::setup_marker::{DataFolderSetup, remove_setup_marker};
 pub use data_folder::{LOCK_FILE, content_names, lock_folder};
 pub use error::{OpenError, WriteError};
 pub use identity_file::NodeKey;
+pub use newer_data::refuse_newer_data;
 pub use raft_store::group_logs::{GroupLogs, Written};
 pub use record_files::RecordFiles;
 

@@ -12,9 +12,10 @@ use hivemind_core::storage::{FileId, RecoveredRaftLog};
 use thiserror::Error;
 
 use crate::damaged_files;
-use crate::data_folder::{LOCK_FILE, content_names, newer_data};
+use crate::data_folder::{LOCK_FILE, content_names};
 use crate::error::{LogError, OpenError};
 use crate::identity_file::IdentityFile;
+use crate::newer_data;
 use crate::raft_log::salvage;
 use crate::snapshot_files::{self, LogOwner, SnapshotFiles, SnapshotId};
 use crate::{legacy, record_files, slot_files};

@@ -1,7 +1,6 @@
 //! The data folder: created if missing, locked by one process, with a format version.
 
 pub(crate) mod file_lock;
-pub(crate) mod newer_data;
 pub(crate) mod setup_marker;
 pub(crate) mod start_reserve;
 
