@@ -28,7 +28,11 @@ impl LastBackup {
     pub(crate) fn open(folder: &Path) -> Self {
         let path = folder.join(FILE);
         let time = std::fs::read_to_string(&path)
-            .inspect_err(|error| tracing::debug!(%error, "cannot read the time of the last backup"))
+            .inspect_err(|error| {
+                if error.kind() != std::io::ErrorKind::NotFound {
+                    tracing::debug!(%error, "cannot read the time of the last backup");
+                }
+            })
             .ok()
             .and_then(|text| text.trim().parse().ok());
         LastBackup {

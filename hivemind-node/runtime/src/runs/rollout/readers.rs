@@ -223,7 +223,12 @@ async fn read_listeners(connection: &mut Connection) -> io::Result<Listeners> {
         .body(String::new())
         .map_err(io::Error::other)?;
     let body = fetch(connection, request, MAX_PAGE_BYTES).await?;
-    Ok(serde_json::from_slice(&body)?)
+    serde_json::from_slice(&body).map_err(invalid_json)
+}
+
+/// Omits serde's message, which can quote a value.
+fn invalid_json(error: serde_json::Error) -> io::Error {
+    io::Error::other(format!("unexpected JSON at column {}", error.column()))
 }
 
 fn is_reachable(listed: &ListedInstance) -> bool {
@@ -285,7 +290,8 @@ impl Pages {
             MAX_PAGE_BYTES,
         )
         .await?;
-        let mut page: ServicePage<ListedInstance> = serde_json::from_slice(&body)?;
+        let mut page: ServicePage<ListedInstance> =
+            serde_json::from_slice(&body).map_err(invalid_json)?;
         if !page.complete {
             return Err(io::Error::other("the reader lacks the data of some hosts"));
         }
