@@ -265,7 +265,7 @@ mod tests {
             });
             let mut both = [(); 2].map(|()| seen.recv_timeout(TIMEOUT).unwrap());
             both.sort();
-            assert_eq!(both, ["inline on protocol", "handed over"]);
+            assert_eq!(both, ["handed over", "inline on protocol"]);
             assert_eq!(running_thread().await, "standby");
             runtime.inline_tasks.add(blocking().1);
             assert_eq!(seen.try_recv().unwrap(), "handed over");
