@@ -76,7 +76,7 @@ fn no_frozen_file_was_changed_added_or_removed() {
 #[test]
 fn a_test_compares_each_released_encoding() {
     let script = "for file in tests/released/*/encodings/*; do name=${file##*/}; \
-        grep -rqE \"Format::(new|with_cluster_state)\\(.${name%%.*}.,\" hivemind-core hivemind-node roles || echo $file; done";
+        grep -rqzE \"Format::(new|with_cluster_state)\\([[:space:]]*.${name%%.*}.,\" hivemind-core hivemind-node roles || echo $file; done";
     let output = Command::new("sh")
         .args(["-ec", script])
         .current_dir(tests_folder().join(".."))
