@@ -5,7 +5,7 @@ use super::tracked_files::{File, Finding, tracked_files};
 use super::{assert_no_findings, assert_rule_detects, rust_source};
 
 const CHECKED_FOLDERS: [&str; 2] = ["hivemind-node/", "roles/"];
-/// The tool writes where its user says. The callers of `atomic_file` are checked instead of it.
+/// The CLI writes where its user says. The callers of `atomic_file` are checked instead of it.
 const UNCHECKED_FOLDERS: [&str; 3] = [
     "hivemind-node/cli/",
     "hivemind-node/runtime/src/testing/",
@@ -38,10 +38,10 @@ enum Decision {
     AskedBy(&'static str),
     /// Its files are small, and the lowest floor of the budget is for them.
     Small,
-    /// It moves or replaces data that the folder has already. A refusal would lose that data, or
+    /// It moves or replaces data that the directory has already. A refusal would lose that data, or
     /// keep its room.
     Moves,
-    /// It writes outside the data folder.
+    /// It writes outside the data directory.
     Outside,
 }
 

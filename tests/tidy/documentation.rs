@@ -8,10 +8,10 @@ use super::{assert_no_findings, assert_rule_detects};
 const REQUESTS: &str = "docs/internals/requests.md";
 const INDEX: &str = "docs/README.md";
 const METRICS: &str = "docs/reference/metrics.md";
-/// Each line has a file or a pattern, and the folder in which the release installs it.
+/// Each line has a file or a pattern, and the directory in which the release installs it.
 const PACKAGE: &str = "hivemind-node/packaging/files";
 
-/// A script counts as used if a test of its crate names its folder and its file, with or without
+/// A script counts as used if a test of its crate names its directory and its file, with or without
 /// `.txt`.
 fn unused_scripts(files: &[File]) -> Vec<Finding> {
     let scripts = files
@@ -154,8 +154,8 @@ fn text_of<'a>(path: &str, files: &'a [File]) -> &'a str {
         .map_or("", |file| &file.text)
 }
 
-/// Whether a link such as `docs/reference/http.md#errors` leads to a folder, or to a file and one
-/// of its headings.
+/// Whether a link such as `docs/reference/http.md#errors` leads to a directory, or to a file and
+/// one of its headings.
 fn is_target(link: &str, files: &[File]) -> bool {
     let (path, anchor) = link
         .split_once('#')
@@ -243,7 +243,7 @@ fn missing_recommended_files(files: &[File]) -> Vec<Finding> {
     findings
 }
 
-/// The files that the release installs in a folder, with their paths there.
+/// The files that the release installs in a directory, with their paths there.
 fn installed_files(files: &[File]) -> Vec<File> {
     let mut installed = Vec::new();
     for (source, folder) in text_of(PACKAGE, files)

@@ -1,5 +1,5 @@
-//! The folders of `hivemind-records` are floors: a file imports only from its own floor and from
-//! lower ones.
+//! The directories of `hivemind-records` are floors: a file imports only from its own floor and
+//! from lower ones.
 
 use super::imports::{imported_paths, module_path};
 use super::tracked_files::{File, Finding};

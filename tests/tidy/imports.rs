@@ -127,7 +127,8 @@ pub(crate) fn imported_paths(code: &str, own: &[String]) -> Vec<Vec<String>> {
     paths
 }
 
-/// Finds modules that import each other in a circle, directly or through others in the same folder.
+/// Finds modules that import each other in a circle, directly or through others in the same
+/// directory.
 fn find_circular_imports(files: &[File]) -> Vec<Finding> {
     let sources: BTreeSet<String> = files
         .iter()
@@ -236,7 +237,7 @@ fn subsystem_imports_in(files: &[File], source: &str) -> Vec<Finding> {
         .collect()
 }
 
-/// The crates in the folder of the node, except the two that roles may use.
+/// The crates in the directory of the node, except the two that roles may use.
 fn inner_crates_of_node() -> Vec<String> {
     let files = super::tracked_files::tracked_files().iter();
     let folders = files.filter_map(|file| {
@@ -251,7 +252,7 @@ fn inner_crates_of_node() -> Vec<String> {
 }
 
 /// Finds dependencies that would make an edit rebuild too much. Roles need only the types, `api`
-/// and `client`. Only the programs need the tool, and the tool does not need the server.
+/// and `client`. Only the programs need the CLI, and the CLI does not need the server.
 fn find_forbidden_dependencies(files: &[File]) -> Vec<Finding> {
     let inner_crates = inner_crates_of_node();
     let mut not_for_roles = vec![
@@ -289,7 +290,7 @@ fn find_forbidden_dependencies(files: &[File]) -> Vec<Finding> {
         .collect()
 }
 
-/// Finds items of the server that the tool could reach through the daemon.
+/// Finds items of the server that the CLI could reach through the daemon.
 fn find_exports_of_server(files: &[File]) -> Vec<Finding> {
     let is_export = |line: &str| line.contains("pub use hivemind_server");
     let check = |file: &File| {

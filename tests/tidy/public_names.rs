@@ -24,7 +24,7 @@ const ROOT: &str = "
 const TESTING: &str = "MAX_NODES TestCluster TestClusterError TestClusterOptions Views";
 
 /// Returns the documented public names of a module: everything except hidden items and those of the
-/// daemon and the tool.
+/// daemon and the CLI.
 fn public_names(file: &File) -> BTreeSet<String> {
     let code = without_comments(file);
     let mut names = BTreeSet::new();

@@ -6,7 +6,7 @@ use super::tracked_files::{File, Finding, tracked_files};
 use super::{assert_no_findings, assert_rule_detects, rust_source};
 
 struct Crate {
-    /// The folder of its source.
+    /// The directory of its source.
     source: &'static str,
     /// The released items, each as the last two parts of its path.
     items: &'static [&'static str],

@@ -4,7 +4,7 @@ use super::tracked_files::{File, Finding};
 use super::{assert_no_findings, assert_rule_detects, rust_source};
 
 const CHECKED_FOLDERS: [&str; 3] = ["hivemind-node/", "hivemind-lite/src/", "roles/"];
-/// The tool and the helpers for tests have no tasks that outlive their caller.
+/// The CLI and the helpers for tests have no tasks that outlive their caller.
 const UNCHECKED_FOLDERS: [&str; 2] = ["hivemind-node/cli/", "hivemind-node/runtime/src/testing/"];
 
 /// Finds tasks and threads that are started without a word about their supervisor in the line

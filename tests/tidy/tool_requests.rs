@@ -1,4 +1,4 @@
-//! The tool sends and repeats its requests with `hivemind_client`, and decides by the types of
+//! The CLI sends and repeats its requests with `hivemind_client`, and decides by the types of
 //! errors.
 
 use super::tracked_files::{File, Finding};
@@ -6,7 +6,7 @@ use super::{assert_no_findings, assert_rule_detects, rust_source};
 
 const TOOL: &str = "hivemind-node/cli/src/";
 
-/// Code that only some files of the tool may have.
+/// Code that only some files of the CLI may have.
 struct Restriction {
     is_restricted: fn(&str) -> bool,
     allowed_in: &'static [&'static str],

@@ -27,8 +27,8 @@ impl File {
         self.path.ends_with(".rs")
     }
 
-    /// Whether the file contains only test code: it is in a `tests` folder, or is named `tests.rs`
-    /// or `fixture.rs`.
+    /// Whether the file contains only test code: it is in a `tests` directory, or is named
+    /// `tests.rs` or `fixture.rs`.
     pub(crate) fn is_test(&self) -> bool {
         self.path.starts_with("hivemind-core/types/src/testing/")
             || self

@@ -127,7 +127,8 @@ async fn reconcile(
             continue;
         };
         status.send_modify(|status| {
-            (status.failures, status.error) = (status.failures + 1, Some(error))
+            status.failures += 1;
+            status.error = Some(error);
         });
         // A new desired state does not make the outside world work again, so it waits for the retry
         // too.

@@ -258,7 +258,13 @@ fn of_former_secrets(app: &AppState, view: &View, now: Timestamp) -> Vec<Expiry>
 }
 
 async fn of_join_tokens(app: &AppState, now: Timestamp) -> Option<Vec<Expiry>> {
-    let tokens = timeout(READ_TIMEOUT, app.handle.tokens()).await.ok()??;
+    let tokens = match timeout(READ_TIMEOUT, app.handle.tokens()).await {
+        Ok(tokens) => tokens?,
+        Err(_elapsed) => {
+            tracing::debug!("reading the expiry of join tokens timed out");
+            return None;
+        }
+    };
     // An ephemeral token gets its uses back.
     let ephemeral = timeout(
         READ_TIMEOUT,

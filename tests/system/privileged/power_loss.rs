@@ -61,9 +61,8 @@ fn the_only_voter_keeps_each_acknowledged_write_when_the_power_fails() {
     let mut forgotten = 0;
     for (round, writes) in WRITES.into_iter().enumerate() {
         let (daemon, data) = boot(&host, &disk(round));
-        let (socket, count) = (data.join("hivemind.sock"), || {
-            acknowledged.lock().unwrap().len()
-        });
+        let socket = data.join("hivemind.sock");
+        let count = || acknowledged.lock().unwrap().len();
         let put = |key: &str| {
             try_send(&socket, "PUT", &format!("/api/v1/kv/{key}"), &value(key))
                 .is_some_and(|(status, _)| status == 200)

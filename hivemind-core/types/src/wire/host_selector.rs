@@ -246,13 +246,18 @@ fn matches(pattern: &str, name: &str) -> bool {
     while in_name < name.len() {
         match (pattern.get(in_pattern), star) {
             (Some(b'*'), _) => {
-                (in_pattern, star) = (in_pattern + 1, Some((in_pattern + 1, in_name)))
+                in_pattern += 1;
+                star = Some((in_pattern, in_name));
             }
             (Some(&next), _) if next == b'?' || next == name[in_name] => {
-                (in_pattern, in_name) = (in_pattern + 1, in_name + 1)
+                in_pattern += 1;
+                in_name += 1;
             }
             (_, Some((after, end))) => {
-                (in_pattern, in_name, star) = (after, end + 1, Some((after, end + 1)))
+                // Backtrack: the last `*` matches one more character.
+                in_pattern = after;
+                in_name = end + 1;
+                star = Some((after, in_name));
             }
             (_, None) => return false,
         }
