@@ -5,7 +5,6 @@ HIVEMIND_OLD_PROGRAMS names a folder with the programs of a release. Without it,
 
 import json
 import os
-import re
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
@@ -14,9 +13,11 @@ import pytest
 from comparison import faults
 from harness import PROGRAMS, Cluster, CommandError, Node, run, until
 from installation import Installation
-from steps import Version, read_steps, version_in
+from steps import read_steps, version_in
 
 LAST_RELEASE = "5a38b83d"
+#: The oldest release that decodes the snapshots of a new cluster. A feature alone does not change their format.
+SNAPSHOT_FORMAT_SINCE = (0, 1, 3)
 FILES = sorted(Path(__file__).with_name("script").iterdir())
 GUIDE = Path("docs/reference/upgrading.md")
 
@@ -45,12 +46,6 @@ def test_todays_programs_behave_like_the_release(old_programs: Path, file: Path)
         pytest.fail("\n".join(report), pytrace=False)
 
 
-def has_newer_feature(node: Node, release: Version) -> bool:
-    """Whether a feature of a later version is enabled. Each is named after its version, such as `v0-1-3`."""
-    names = [feature["name"] for feature in node.api("features")["features"] if feature["enabled"]]
-    return any(version_in(name.replace("-", ".")) > release for name in names if re.fullmatch(r"v[\d-]+", name))
-
-
 def test_the_released_tool_saves_a_whole_backup_or_says_what_it_lacks(old_programs: Path) -> None:
     with Cluster() as cluster:
         voter = Node(cluster, "eu1")
@@ -71,7 +66,7 @@ def test_the_released_tool_saves_a_whole_backup_or_says_what_it_lacks(old_progra
         until(lambda: old_tool("backup", file))
         assert b"hm:recrd" in file.read_bytes()
         voter.hivemind("backup", "verify", file)
-        if has_newer_feature(voter, version_in(old_tool("--version"))):
+        if version_in(old_tool("--version")) < SNAPSHOT_FORMAT_SINCE:
             with pytest.raises(CommandError, match="newer version"):
                 old_tool("backup", "verify", file)
         else:

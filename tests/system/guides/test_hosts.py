@@ -4,7 +4,7 @@ from harness import run
 from reader import Reader
 
 LAST_RELEASE = "5a38b83d"
-LAST_RELEASED_FEATURE = "v0-1-3"
+NEWEST_FEATURE = "v0-1-4"
 
 
 def test_a_host_is_added_drained_replaced_and_removed() -> None:
@@ -40,10 +40,10 @@ def test_three_voters_are_upgraded_from_the_last_release() -> None:
         run("cp", f"{released}/hivemind", f"{released}/hivemind-node", reader.shared)
         for name in voters:
             reader.sh(name, "ln -sf /run/shared/hivemind /run/shared/hivemind-node /usr/bin")
-        # One feature stays pending, so the guide has one to hold and enable even if this version adds none.
+        # The guide shows exactly one pending feature, whether or not the release knows it.
         reader.cluster(*voters, init_options="--hold-features")
         reader.sh("eu1", "hivemind features release --all")
         for feature in reader.sh("eu1", "hivemind features list --json 2>/dev/null | jq -r '.features[].name'").split():
-            if feature != LAST_RELEASED_FEATURE:
+            if feature != NEWEST_FEATURE:
                 reader.wait("eu1", f"hivemind features enable {feature} --yes")
         reader.follow()
