@@ -16,9 +16,11 @@ ln -s pts/ptmx "$root/dev/ptmx"
 target=multi-user.target
 if [ -z "${has_booted:-}" ]; then
     target=basic.target
-    rm -rf "$root/usr/sbin/policy-rc.d" "$root"/etc/systemd/system/*.wants "$root"/etc/rc?.d/S*
+    rm -rf "$root/usr/sbin/policy-rc.d" "$root"/etc/systemd/system/*.wants
 fi
 ln -sf /dev/null "$root/etc/systemd/system/systemd-udevd.service"
+mkdir -p "$root/etc/systemd/system-generators"
+ln -sf /dev/null "$root/etc/systemd/system-generators/systemd-sysv-generator"
 echo .
 exec setpriv --bounding-set -sys_module,-sys_time,-sys_rawio,-sys_boot \
     env -i container=other PATH=/usr/sbin:/usr/bin:/sbin:/bin chroot "$root" /lib/systemd/systemd --unit=$target >/dev/null 2>&1
