@@ -4,6 +4,7 @@
 
 mod address_watch;
 mod args;
+mod backup_timer;
 mod data_folder_check;
 mod ephemeral;
 mod error;
@@ -220,6 +221,7 @@ async fn run_node(
     let end = tokio::select! {
         signal = daemon.handle_signals(signals, &mut requested, node.handle()) => Ok(signal),
         reason = node.handle().stopped() => Err(reason),
+        never = backup_timer::report_failures(node.handle(), notifier) => match never {},
         never = site_notices => match never {},
         // No restart is announced, because the cluster would keep the old address in its answers
         // meanwhile.

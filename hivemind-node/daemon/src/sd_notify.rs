@@ -50,6 +50,11 @@ impl ServiceNotifier {
         }
     }
 
+    /// Whether a service manager has started this process.
+    pub(crate) fn has_service_manager(&self) -> bool {
+        self.socket.is_some()
+    }
+
     /// Sends lines such as `READY=1`. Errors are only logged: the daemon works without a service
     /// manager.
     pub fn send(&self, lines: &str) {

@@ -46,8 +46,19 @@ fn the_timer_keeps_the_last_backups_through_a_failure_and_a_purge() {
         ));
     }
 
+    let is_reported =
+        r#"hivemind problems --json | jq 'any(.problems[]; .id | endswith("/backup"))'"#;
+    assert_eq!(machine.sh(is_reported).trim(), "false");
     machine.sh("systemctl stop hivemind");
     assert_ne!(machine.run("systemctl start hivemind-backup").status, 0);
+    assert_eq!(list(), kept);
+    machine.sh("systemctl start hivemind");
+    machine.wait_for_output(is_reported, "true");
+    machine.wait_for_output("hivemind kv set colour red", "colour");
+    machine.sh("systemctl reset-failed; systemctl start hivemind-backup");
+    machine.wait_for_output(is_reported, "false");
+
+    let kept = list();
     machine.sh("dpkg --purge hivemind; test ! -L /etc/systemd/system/timers.target.wants/hivemind-backup.timer");
     assert_eq!(list(), kept);
 }
