@@ -112,6 +112,11 @@ pub fn status() -> Route {
     Route::new("/api/v1/status")
 }
 
+/// The problems of all members.
+pub fn problems() -> Route {
+    Route::new("/api/v1/problems")
+}
+
 /// Whether the process runs.
 pub fn health() -> Route {
     Route::new("/healthz")

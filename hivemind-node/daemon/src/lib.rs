@@ -197,9 +197,10 @@ async fn run_node(
             return Err(error);
         }
     };
-    let web_hooks = WebHookTask::start(
+    let web_hooks = WebHookTask::start_with_proxy(
         node.handle().clone(),
         web_hook_settings(listener.settings()),
+        prepared.web_hook_proxy.clone(),
     );
     let (requests, mut requested) = mpsc::channel(1);
     let http = listener

@@ -10,11 +10,13 @@ use hivemind_core::wire::site::SiteName;
 use hivemind_runtime::NodeHandle;
 use hivemind_sections::PublisherRules;
 use hivemind_server::CertificateFiles;
+use hivemind_services::web_hooks::HttpProxy;
 use thiserror::Error;
 
 use super::LogHandle;
 use crate::roles::{PUBLISHERS, set_publishers};
 use crate::settings_file::offline::OfflineSettings;
+use crate::settings_file::schema::WEB_HOOK_PROXY;
 use crate::settings_file::{
     EffectiveSettings, MetricsAddress, NodeSettings, SettingsFileError, SettingsSources,
 };
@@ -49,6 +51,7 @@ pub(super) struct RunningSettings {
     site: Option<SiteName>,
     certificate: Option<CertificateFiles>,
     metrics_listen: Vec<MetricsAddress>,
+    web_hook_proxy: Option<HttpProxy>,
     offline: OfflineSettings,
     /// The value of each setting in TOML.
     values: BTreeMap<String, String>,
@@ -79,6 +82,7 @@ impl RunningSettings {
             site: started_with.site,
             certificate: started_with.certificate,
             metrics_listen: started_with.metrics_listen,
+            web_hook_proxy: started_with.web_hook_proxy,
             offline: started_with.offline,
             values: by_path(started_with.values),
         }
@@ -134,12 +138,14 @@ impl RunningSettings {
             (self.certificate != new.certificate).then(|| "http.certificate".to_owned());
         let metrics =
             (self.metrics_listen != new.metrics_listen).then(|| "http.metrics_listen".to_owned());
+        let proxy = (self.web_hook_proxy != new.web_hook_proxy).then(|| WEB_HOOK_PROXY.to_owned());
         self.settings
             .needs_restart(&new.settings)
             .into_iter()
             .chain(site)
             .chain(certificate)
             .chain(metrics)
+            .chain(proxy)
             .chain(self.offline.changes(&new.offline))
             .collect()
     }

@@ -77,7 +77,26 @@ fn a_hook_can_be_added_parked_resumed_and_deleted() {
     });
     host.hivemind(&["hook", "resume", "app/dm", &id]).success();
     assert_eq!(receive(&listener, "200 OK")["name"], "dm-host1");
+
+    host.hivemind(&["app", "put", "dm", r#"{"a":1}"#]).success();
+    receive(&listener, "429 Too Many Requests\r\nRetry-After: 1500");
+    host.poll(&["hook", "list"], |list: &Value| {
+        list["hooks"][0]["failing"] == true
+    });
+
+    // A name stands for the id, unless it is ambiguous.
+    host.hivemind(&["hook", "add", "app/dm", "dm-host1", &format!("{url}2")])
+        .success();
+    let by_name = |action| host.hivemind(&["hook", action, "app/dm", "dm-host1"]);
+    let ambiguous = by_name("delete");
+    assert!(
+        ambiguous.status == 1 && ambiguous.stderr.contains(&id),
+        "{ambiguous:?}"
+    );
     host.hivemind(&["hook", "delete", "app/dm", &id]).success();
+    for action in ["show", "resume", "delete"] {
+        by_name(action).success();
+    }
     assert_eq!(hooks(), serde_json::json!([]));
 }
 
@@ -126,6 +145,21 @@ fn only_an_admin_changes_a_hook_for_problems_and_a_test_shows_the_answer() {
             scope.spawn(|| assert_eq!(receive(&listener, answer)["test"], true));
             assert_eq!(tool("hook test problems").status, status);
         });
+    }
+
+    // The hook tells its receiver that it stops with the credential that created it.
+    tool("hook delete problems 127.0.0.1").success();
+    let admin = host.path("admin");
+    std::fs::write(
+        &admin,
+        tool("credential create anna --right admin").success(),
+    )
+    .unwrap();
+    tool(&format!("{create} --credential-file {}", admin.display())).success();
+    tool("credential set anna --ttl 1s").success();
+    for answer in ["503 Service Unavailable", "200 OK"] {
+        let notice = receive(&listener, answer);
+        assert_eq!(notice["began"][0]["id"], format!("hook/{id}/parked"));
     }
 }
 

@@ -32,7 +32,8 @@ def test_a_voter_shows_the_logs_of_a_host() -> None:
 def test_the_second_run_of_the_setup_script_changes_nothing() -> None:
     page = "docs/guides/setup-script.md"
     definitions = blocks_of(page, "sh")[0].count("\nensure ")
-    lists = ["consumer list orders", "credential list", "hook list", "kv list .protected/", "stream show orders"]
+    hooks = "hook list --json | jq 'del(.hooks[].failing)'"
+    lists = ["consumer list orders", "credential list", hooks, "kv list .protected/", "stream show orders"]
     show_state = "; ".join([*(f"hivemind {command}" for command in lists), "cat secrets/shop"])
     with Reader(page) as reader:
         reader.cluster("eu1")

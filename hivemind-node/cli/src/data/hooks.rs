@@ -7,7 +7,7 @@ use std::str::FromStr;
 use std::time::Duration;
 
 use clap::{Args, Subcommand};
-use hivemind_api::model::{KeyPage, Record, Status, WebHook, Written};
+use hivemind_api::model::{DiagnosedProblems, KeyPage, Record, Status, WebHook, Written};
 use hivemind_api::registry::{Endpoint, EntryName, hide_password};
 use hivemind_api::text_table::table;
 use hivemind_client::routes;
@@ -18,6 +18,7 @@ use hivemind_sections::{ShownUrl, Url};
 use hivemind_services::web_hooks;
 use serde::Serialize;
 use serde_json::json;
+use tokio::time::timeout;
 
 use crate::connection::client::ApiClient;
 use crate::connection::pagination::fetch_all;
@@ -25,6 +26,11 @@ use crate::ensure::{EnsureArgs, Plan};
 use crate::error::CliError;
 use crate::terminal::input::read_file;
 use crate::terminal::printer::Printer;
+
+/// The number of hexadecimal digits in the id of a hook.
+const ID_LENGTH: usize = 16;
+/// How long a list of hooks waits for the problems, which take longer without a quorum.
+const PROBLEMS_TIMEOUT: Duration = Duration::from_secs(3);
 
 /// What a hook reports: `problems`, `app/dm` or `srv/dm`.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -86,7 +92,7 @@ pub enum HookSubcommand {
         /// What they report
         #[arg(value_parser = [web_hooks::WebHook::PROBLEMS], default_value = web_hooks::WebHook::PROBLEMS)]
         resource: String,
-        /// Only the one with this id in `hivemind hook list`
+        /// Only the one with this id or name in `hivemind hook list`
         id: Option<String>,
     },
     /// Show a web-hook
@@ -94,7 +100,7 @@ pub enum HookSubcommand {
     Show {
         /// What it reports: problems, app/NAME or srv/NAME
         resource: Resource,
-        /// The id in `hivemind hook list`
+        /// Its id or name in `hivemind hook list`
         id: String,
     },
     /// Delete a web-hook
@@ -102,7 +108,7 @@ pub enum HookSubcommand {
     Delete {
         /// What it reports: problems, app/NAME or srv/NAME
         resource: Resource,
-        /// The id in `hivemind hook list`
+        /// Its id or name in `hivemind hook list`
         id: String,
     },
     /// Continue a parked web-hook. It gets all changes that it has missed
@@ -110,7 +116,7 @@ pub enum HookSubcommand {
     Resume {
         /// What it reports: problems, app/NAME or srv/NAME
         resource: Resource,
-        /// The id in `hivemind hook list`
+        /// Its id or name in `hivemind hook list`
         id: String,
     },
 }
@@ -150,6 +156,9 @@ struct ListedHook {
     host: Option<String>,
     /// Why nothing is delivered.
     parked: Option<String>,
+    /// Whether `hivemind problems` reports that its deliveries fail.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    failing: bool,
     #[serde(skip_serializing_if = "Option::is_none")]
     severity: Option<String>,
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -172,6 +181,7 @@ fn listed(record: &Record) -> Option<ListedHook> {
         endpoint: fields.get_str("endpoint")?,
         host: hook.origin().member.as_ref().map(ToString::to_string),
         parked: fields.get_str("parked"),
+        failing: false,
         severity: if hook.is_for_problems() {
             fields.get_str("severity")
         } else {
@@ -192,14 +202,15 @@ pub(crate) async fn run(
 ) -> Result<(), CliError> {
     match subcommand {
         HookSubcommand::List { resource } => {
-            let hooks = list(client, resource.as_ref()).await?;
+            let hooks = list_with_failures(client, resource.as_ref(), printer).await?;
             printer.data(&json!({ "hooks": hooks }), |_| hook_table(&hooks))
         }
         HookSubcommand::Show { resource, id } => {
-            let hook = list(client, Some(resource))
+            let id = resolve_id(client, resource, id).await?;
+            let hook = list_with_failures(client, Some(resource), printer)
                 .await?
                 .into_iter()
-                .find(|hook| hook.id == *id);
+                .find(|hook| hook.id == id);
             let unknown = || {
                 CliError::Refused(format!(
                     "/{resource} has no web-hook {id}; `hivemind hook list` shows the ids"
@@ -214,6 +225,7 @@ pub(crate) async fn run(
             test(client, &Resource(resource.clone()), id.as_deref(), printer).await
         }
         HookSubcommand::Delete { resource, id } => {
+            let id = &resolve_id(client, resource, id).await?;
             let deleted: Written = client
                 .write(routes::web_hook(resource, id).delete())
                 .await?;
@@ -222,6 +234,7 @@ pub(crate) async fn run(
             })
         }
         HookSubcommand::Resume { resource, id } => {
+            let id = &resolve_id(client, resource, id).await?;
             let hook = client
                 .get_content(&routes::web_hook(resource, id), "application/json")
                 .await?;
@@ -253,11 +266,62 @@ async fn list(
         .collect())
 }
 
+/// Only the sender of a hook knows that it fails, so that comes from the problems.
+async fn list_with_failures(
+    client: &ApiClient,
+    resource: Option<&Resource>,
+    printer: &Printer,
+) -> Result<Vec<ListedHook>, CliError> {
+    let mut hooks = list(client, resource).await?;
+    if hooks.is_empty() {
+        return Ok(hooks);
+    }
+    let route = routes::problems();
+    let request = client.get::<DiagnosedProblems>(&route);
+    match timeout(PROBLEMS_TIMEOUT, request).await {
+        Ok(Ok(reported)) => {
+            for hook in &mut hooks {
+                hook.failing = web_hooks::is_reported_as_failing(&hook.id, &reported.problems);
+            }
+        }
+        Ok(Err(error)) => printer.note(&format!(
+            "cannot tell whether deliveries fail: {}",
+            error.message().unwrap_or_default()
+        )),
+        Err(_elapsed) => printer.note("cannot tell whether deliveries fail: the request timed out"),
+    }
+    Ok(hooks)
+}
+
+/// The id of the hook with this id or name. Unknown text is returned as it is.
+async fn resolve_id(
+    client: &ApiClient,
+    resource: &Resource,
+    text: &str,
+) -> Result<String, CliError> {
+    if text.len() == ID_LENGTH && text.bytes().all(|byte| byte.is_ascii_hexdigit()) {
+        return Ok(text.to_owned());
+    }
+    let hooks = list(client, Some(resource)).await?;
+    let named = hooks.iter().filter(|hook| hook.name == text);
+    let ids: Vec<&str> = named.map(|hook| hook.id.as_str()).collect();
+    match ids[..] {
+        [] => Ok(text.to_owned()),
+        [id] => Ok(id.to_owned()),
+        _ => Err(CliError::Refused(format!(
+            "several web-hooks of /{resource} have the name {}; pass one of their ids: {}",
+            Printable(text),
+            ids.join(", ")
+        ))),
+    }
+}
+
 fn hook_table(hooks: &[ListedHook]) -> String {
     let row = |hook: &ListedHook| {
         let host = hook.host.clone().unwrap_or_else(|| "-".to_owned());
         let state = match (&hook.parked, hook.severity.as_ref().zip(hook.delay_seconds)) {
             (Some(reason), _) => format!("parked: {reason}"),
+            (None, _) if hook.failing => "failing: see `hivemind problems`".to_owned(),
             (None, Some((severity, delay))) => format!(
                 "active: from {severity}, after {}",
                 format_duration(Duration::from_secs(delay))
@@ -500,7 +564,7 @@ async fn test(
     printer: &Printer,
 ) -> Result<(), CliError> {
     let ids = match id {
-        Some(id) => vec![id.to_owned()],
+        Some(id) => vec![resolve_id(client, resource, id).await?],
         None => client
             .get_records::<BTreeMap<String, WebHook>>(&routes::web_hooks(resource))
             .await?

@@ -5,12 +5,14 @@ use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
 
 use hivemind_api::model::DaemonSetting;
+use hivemind_api::registry::hide_password;
 use hivemind_core::ids::NodeName;
 use hivemind_core::role::SettingValue;
 use hivemind_core::wire::site::SiteName;
 use hivemind_runtime::Seed;
 use hivemind_runtime::enroll::first_voter_addresses;
 use hivemind_server::CertificateFiles;
+use hivemind_services::web_hooks::HttpProxy;
 
 use super::address_choice::AddressChoice;
 use super::address_search::AddressSearch;
@@ -22,7 +24,7 @@ use super::node_settings::{
     NodeSettings, read_address_choices, read_seeds, read_settings, read_site,
 };
 use super::offline::OfflineSettings;
-use super::schema::TOKEN_FILE;
+use super::schema::{TOKEN_FILE, WEB_HOOK_PROXY};
 use super::sources::{KEPT_FILE, SettingsSources};
 use super::toml_document::SettingsDocument;
 
@@ -39,6 +41,7 @@ pub struct EffectiveSettings {
     /// The operator's own certificate for HTTPS.
     pub certificate: Option<CertificateFiles>,
     pub(crate) metrics_listen: Vec<MetricsAddress>,
+    pub(crate) web_hook_proxy: Option<HttpProxy>,
     pub(crate) offline: OfflineSettings,
     /// Whether the operator has set `http.max_rate`.
     pub(crate) has_max_rate: bool,
@@ -90,7 +93,11 @@ impl EffectiveSettings {
             }
         }
         let token_file = document.get("token_file", SettingValue::path);
-        let values = document.values();
+        let web_hook_proxy = document.get(WEB_HOOK_PROXY, read_proxy).flatten();
+        let mut values = document.values();
+        if let Some(proxy) = values.iter_mut().find(|row| row.setting == WEB_HOOK_PROXY) {
+            proxy.value = format!("\"{}\"", hide_password(proxy.value.trim_matches('"')));
+        }
         let certificate = document.get("http.certificate", SettingValue::path);
         let key = document.get("http.key", SettingValue::path);
         if key.is_some() && certificate.is_none() {
@@ -117,6 +124,7 @@ impl EffectiveSettings {
             token_file,
             certificate,
             metrics_listen,
+            web_hook_proxy,
             offline,
             has_max_rate,
             values,
@@ -223,6 +231,14 @@ impl NodeSettings {
         document
             .peek("http.socket", SettingValue::path)
             .unwrap_or_else(|| sources.default_socket(&data_dir))
+    }
+}
+
+/// An empty text means no proxy.
+fn read_proxy(value: &SettingValue) -> Result<Option<HttpProxy>, String> {
+    match value.text("\"http://proxy.example.org:3128\"")?.trim() {
+        "" => Ok(None),
+        url => url.parse().map(Some),
     }
 }
 

@@ -15,7 +15,7 @@ pub(crate) mod interfaces;
 mod metrics_address;
 mod node_settings;
 pub(crate) mod offline;
-mod schema;
+pub(crate) mod schema;
 mod sources;
 mod template;
 mod toml_document;

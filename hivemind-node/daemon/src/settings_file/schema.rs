@@ -8,6 +8,8 @@ use crate::roles::ROLES;
 pub const DEFAULT_CONFIG: &str = "/etc/hivemind/node.toml";
 /// The default name of the file with a join token, beside the settings file.
 pub(super) const TOKEN_FILE: &str = "join-token";
+/// The setting whose value can contain a password.
+pub(crate) const WEB_HOOK_PROXY: &str = "http.web_hook_proxy";
 /// The default data folder.
 pub const DEFAULT_DATA_DIR: &str = "/var/lib/hivemind";
 
@@ -185,6 +187,11 @@ fn http_settings() -> Vec<Setting> {
             "park_web_hooks_after",
             "1 d",
             "A web-hook is parked if its receiver has not accepted a change for this long. It waits then for `hivemind hook resume`. 1 min to 30 d.",
+        ),
+        Setting::new(
+            "web_hook_proxy",
+            "",
+            "HTTP proxy for webhooks with an https:// URL: http://HOST:PORT, or http://USER:PASSWORD@HOST:PORT. Plain HTTP and loopback bypass it. Empty: no proxy.",
         ),
         Setting::without_default(
             "certificate",

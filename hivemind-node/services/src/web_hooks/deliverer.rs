@@ -11,6 +11,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
+use hivemind_api::model::IdentifiedProblem;
 use hivemind_client::internal::{Query, Refused as _, Requests as _, requests};
 use hivemind_client::{ClientError, Consistency, NodeSide as _, RegionClient};
 use hivemind_core::internal::{ProblemSubject, Symptom};
@@ -27,6 +28,7 @@ use tokio::time::{Instant, MissedTickBehavior, interval, interval_at, sleep};
 use super::assignment::{candidates, has_grant, is_delivered_here};
 use super::hook::WebHook;
 use super::problems::{Reporter, test_notification};
+use super::proxy::HttpProxy;
 use super::request::NotificationSender;
 use super::sender::HookSender;
 use super::shared::{DelivererSettings, DeliveryCounters, Shared};
@@ -44,6 +46,10 @@ const RETRY_PAUSE: Duration = Duration::from_secs(1);
 const ASSIGN_INTERVAL: Duration = Duration::from_secs(1);
 /// A consumer without a hook is deleted after one to two of these intervals.
 const CLEANUP_INTERVAL: Duration = Duration::from_mins(5);
+/// The name of the problem about failing hooks.
+const FAILING: &str = "failing-web-hooks";
+/// The maximum number of ids in its message, which has a size limit.
+const MAX_FAILING_IDS: usize = 10;
 
 /// The deliveries of a node. Clones share them.
 #[derive(Clone)]
@@ -52,9 +58,13 @@ pub struct WebHookDeliveries(Arc<Shared>);
 impl WebHookDeliveries {
     /// A node's deliveries, before any has begun.
     pub fn new(settings: DelivererSettings) -> Self {
+        Self::with_proxy(settings, None)
+    }
+
+    pub(super) fn with_proxy(settings: DelivererSettings, proxy: Option<HttpProxy>) -> Self {
         WebHookDeliveries(Arc::new(Shared {
             settings,
-            sender: NotificationSender::default(),
+            sender: NotificationSender::new(proxy),
             counters: DeliveryCounters::default(),
             fast: Semaphore::new(CONNECTIONS),
             slow: Semaphore::new(SLOW_CONNECTIONS),
@@ -340,10 +350,17 @@ impl Deliverer {
             true => candidates(hook, view).any(|node| node == view.node),
             false => is_delivered_here(hook, view),
         };
+        let has_work = |hook: &WebHook| {
+            if hook.is_parked() {
+                // Its reporter only sends the final notice.
+                return hook.is_for_problems() && hook.credential_expiry(view).is_some();
+            }
+            !hook.is_revoked(view)
+        };
         let hook = self
             .hooks
             .get(key)
-            .filter(|hook| !hook.is_parked() && !hook.is_revoked(view) && runs_here(hook));
+            .filter(|hook| has_work(hook) && runs_here(hook));
         let running = self.workers.get(key).map(|(revision, _)| *revision);
         if running == hook.map(|hook| hook.revision) {
             return;
@@ -442,14 +459,21 @@ impl Deliverer {
         let failing = self.workers.iter().filter_map(|(key, (_, worker))| {
             Some((self.hooks.get(key)?, worker.lasting_error.borrow().clone()?))
         });
-        let problem = summary(failing, "failing", |(hook, error)| {
+        let mut failing = Vec::from_iter(failing);
+        failing.sort_by_key(|(hook, _)| !hook.is_for_problems());
+        let ids = failing
+            .iter()
+            .take(MAX_FAILING_IDS)
+            .map(|(hook, _)| hook.id());
+        let ids = Vec::from_iter(ids).join(", ");
+        let problem = summary(failing.into_iter(), "failing", |(hook, error)| {
             let name = hook.short_name();
             let resource = hook.resource();
             format!(
                 "the web-hook {name} of /{resource} is failing: {error:.150}; check its receiver. No change is lost"
             )
         });
-        self.set_problem("failing web-hooks", problem);
+        self.set_problem(FAILING, problem.map(|text| format!("{text} (ids: {ids})")));
     }
 
     /// The subject is the cluster, so that it stays the same problem if another node delivers.
@@ -489,6 +513,14 @@ impl Deliverer {
         }
         self.former_orphans = orphans;
     }
+}
+
+/// Whether a member reports the hook with this id as failing. Each member lists up to ten ids.
+pub fn is_reported_as_failing(hook_id: &str, problems: &[IdentifiedProblem]) -> bool {
+    let id = format!("{}/{FAILING}", ProblemSubject::Cluster);
+    problems
+        .iter()
+        .any(|problem| problem.id == id && problem.report.problem.message.contains(hook_id))
 }
 
 /// Describes the first hook, and counts the others, which are in the same `state`.

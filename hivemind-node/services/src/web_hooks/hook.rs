@@ -412,6 +412,18 @@ impl WebHook {
             .is_some_and(|id| !view.cluster_state.credentials().contains_key(&id))
     }
 
+    /// When the credential that has registered it expired. `None` if that is valid, or was deleted.
+    pub(super) fn credential_expiry(&self, view: &View) -> Option<Timestamp> {
+        let known = view
+            .cluster_state
+            .credential_table()
+            .get(self.credential()?)?;
+        if known.is_active {
+            return None;
+        }
+        Some(known.terms.lifetime?.end)
+    }
+
     /// If the name and URL are still the same, the hook stays at the node where it was registered:
     /// `localhost` means that machine. Returns whether it is.
     pub fn keep_origin_of(&mut self, former: &WebHook) -> bool {

@@ -62,8 +62,12 @@ pub(super) async fn rewrite(
         }
     }
     if let Some(id) = hook.credential().filter(|_| hook.is_revoked(&view)) {
+        let cause = match hook.credential_expiry(&view) {
+            Some(_) => "has expired",
+            None => "was revoked",
+        };
         hook = hook.parked(format!(
-            "the credential {id} has registered it, and was revoked"
+            "the credential {id} has registered it, and {cause}"
         ));
     }
     let changed = NewRecord {

@@ -14,6 +14,7 @@ mod hook;
 mod maintenance;
 mod problem_filter;
 mod problems;
+mod proxy;
 mod receiver_url;
 mod request;
 mod secrets;
@@ -24,8 +25,9 @@ mod worker;
 
 use hivemind_core::regions::StreamName;
 
-pub use deliverer::WebHookDeliveries;
+pub use deliverer::{WebHookDeliveries, is_reported_as_failing};
 pub use hook::{Origin, WebHook};
+pub use proxy::HttpProxy;
 pub use receiver_url::{AddressRules, ConnectError, ReceiverUrl, ReceiverUrlError};
 pub use request::REVISION_HEADER;
 pub use secrets::HookSecrets;

@@ -3,11 +3,14 @@
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
 use std::{fmt, io};
 
+use base64::Engine as _;
+use base64::engine::general_purpose::STANDARD;
 use hivemind_api::registry::Endpoint;
 use hivemind_net::{connect, lookup};
 use hivemind_sections::{ShownUrl, Url};
 use http::request::Builder;
 use http::{Method, Uri};
+use percent_encoding::percent_decode_str;
 use thiserror::Error;
 use tokio::net::TcpStream;
 use tokio::sync::Semaphore;
@@ -106,6 +109,14 @@ impl ReceiverUrl {
         )
     }
 
+    /// `HOST:PORT`, with brackets around an IPv6 address.
+    pub(super) fn host_and_port(&self) -> String {
+        match self.host.parse() {
+            Ok(ip) => SocketAddr::new(ip, self.port).to_string(),
+            Err(_) => format!("{}:{}", self.host, self.port),
+        }
+    }
+
     /// Whether only programs on the same machine can reach it.
     pub(super) fn is_local(&self) -> bool {
         Endpoint {
@@ -180,6 +191,12 @@ impl ReceiverUrl {
                 source,
             })
     }
+}
+
+/// The header value for `USER:PASSWORD` from a URL (RFC 7617).
+pub(super) fn basic_authorization(credentials: &str) -> String {
+    let decoded = Vec::from_iter(percent_decode_str(credentials));
+    format!("Basic {}", STANDARD.encode(decoded))
 }
 
 /// Which addresses a web-hook may have.

@@ -15,13 +15,13 @@ use hivemind_core::time::Timestamp;
 use hivemind_net::http::{
     Connection, HeaderMap, HttpSender, Request, SendError, StatusCode, header,
 };
-use percent_encoding::percent_decode_str;
 use ring::hmac;
 use thiserror::Error;
 use tokio::sync::Semaphore;
 use tokio::time::timeout;
 
-use super::receiver_url::{AddressRules, ConnectError, ReceiverUrl};
+use super::proxy::HttpProxy;
+use super::receiver_url::{AddressRules, ConnectError, ReceiverUrl, basic_authorization};
 use super::secrets::HookSecrets;
 
 /// The header with the revision of the change. Only notifications have it.
@@ -111,15 +111,7 @@ impl From<SendError> for AttemptError {
 pub(super) struct NotificationSender {
     http: HttpSender,
     idle: Arc<Semaphore>,
-}
-
-impl Default for NotificationSender {
-    fn default() -> Self {
-        NotificationSender {
-            http: HttpSender::default().with_max_header_bytes(MAX_HEADER_BYTES),
-            idle: Arc::new(Semaphore::new(MAX_IDLE)),
-        }
-    }
+    proxy: Option<HttpProxy>,
 }
 
 /// The receiver of one web-hook.
@@ -131,6 +123,14 @@ pub(super) struct Receiver {
 }
 
 impl NotificationSender {
+    pub(super) fn new(proxy: Option<HttpProxy>) -> Self {
+        NotificationSender {
+            http: HttpSender::default().with_max_header_bytes(MAX_HEADER_BYTES),
+            idle: Arc::new(Semaphore::new(MAX_IDLE)),
+            proxy,
+        }
+    }
+
     /// Makes one attempt. `is_slow`: the last one was slow, or has failed.
     ///
     /// # Errors
@@ -155,12 +155,13 @@ impl NotificationSender {
             {
                 return Ok::<_, AttemptError>((connection, answer));
             }
+            let stream = match &self.proxy {
+                Some(proxy) => proxy.connect(url, rules, is_slow).await?,
+                None => url.connect(rules, is_slow).await?,
+            };
             let mut connection = self
                 .http
-                .open(
-                    url.connect(rules, is_slow).await?,
-                    url.is_tls.then_some(&url.host),
-                )
+                .open(stream, url.is_tls.then_some(&url.host))
                 .await?;
             let answer = connection.send(request).await?;
             Ok((connection, answer))
@@ -236,13 +237,7 @@ fn request(
         request = request.header("webhook-signature", signatures.join(" "));
     }
     if let Some(credentials) = &secrets.credentials {
-        request = request.header(
-            "authorization",
-            format!(
-                "Basic {}",
-                STANDARD.encode(Vec::from_iter(percent_decode_str(credentials)))
-            ),
-        );
+        request = request.header("authorization", basic_authorization(credentials));
     }
     request
         .body(body.clone())

@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use hivemind_client::internal::{Requests as _, requests};
 use hivemind_client::{ClientError, Consistency, RegionClient};
+use hivemind_core::duration_text;
 use hivemind_runtime::NodeHandle;
 use tokio::sync::watch;
 use tokio::time::{Instant, sleep};
@@ -19,6 +20,8 @@ use super::table;
 /// This many failures in a row are a problem. A hook is not parked before, so that a node that was
 /// off tries it again.
 pub(super) const MIN_ATTEMPTS: u32 = 5;
+/// A longer `Retry-After` is a problem at once, because the further attempts could take hours.
+const LONG_PAUSE: Duration = Duration::from_secs(30);
 /// A receiver that needs longer than this is slow.
 const SLOW: Duration = Duration::from_secs(1);
 
@@ -32,7 +35,7 @@ pub(super) struct HookSender {
     is_slow: bool,
     /// The number of attempts that have failed since the last success.
     pub(super) failures: u32,
-    /// Why the attempts fail, if at least [`MIN_ATTEMPTS`] have failed in a row.
+    /// Why the attempts fail, if that is a problem.
     pub(super) lasting_error: watch::Sender<Option<String>>,
 }
 
@@ -100,7 +103,7 @@ impl HookSender {
             Err(error) => {
                 self.failures = self.failures.saturating_add(1);
                 self.lasting_error
-                    .send_replace((self.failures >= MIN_ATTEMPTS).then(|| error.to_string()));
+                    .send_replace(lasting_error(error, self.failures));
             }
         }
         result.map(drop)
@@ -142,4 +145,14 @@ impl HookSender {
             _ = change_slot => Err(AttemptError::Crowded),
         }
     }
+}
+
+/// Describes the last of several failures in a row, if they amount to a problem.
+fn lasting_error(error: &AttemptError, failures: u32) -> Option<String> {
+    let pause = Duration::from_secs(error.retry_after().as_secs());
+    if pause > LONG_PAUSE {
+        let pause = duration_text::format(pause);
+        return Some(format!("{error}, and asks for a pause of {pause}"));
+    }
+    (failures >= MIN_ATTEMPTS).then(|| error.to_string())
 }

@@ -6,7 +6,7 @@ use hivemind_runtime::NodeHandle;
 use hivemind_supervisor::{TaskOwner as _, TaskTracker};
 use tokio::sync::oneshot;
 
-use super::{DelivererSettings, WebHookDeliveries};
+use super::{DelivererSettings, HttpProxy, WebHookDeliveries};
 
 /// Delivers the web-hooks of a node. Dropping it stops it without waiting.
 ///
@@ -21,8 +21,17 @@ pub struct WebHookTask {
 impl WebHookTask {
     /// Starts to deliver. Call it in a tokio runtime with time and io enabled.
     pub fn start(node: NodeHandle, settings: DelivererSettings) -> Self {
+        Self::start_with_proxy(node, settings, None)
+    }
+
+    /// Like [`start`](Self::start), with a proxy for HTTPS receivers.
+    pub fn start_with_proxy(
+        node: NodeHandle,
+        settings: DelivererSettings,
+        proxy: Option<HttpProxy>,
+    ) -> Self {
         let (stop, stopped) = oneshot::channel();
-        let deliveries = WebHookDeliveries::new(settings);
+        let deliveries = WebHookDeliveries::with_proxy(settings, proxy);
         let tasks = TaskTracker::new();
         let shared = deliveries.clone();
         let workers = tasks.clone();

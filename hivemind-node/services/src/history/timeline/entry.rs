@@ -126,6 +126,15 @@ fn of_problem(time: Timestamp, change: ProblemChange, problem: &Diagnosis) -> Ti
     let text = match change {
         ProblemChange::Began => format!("{message} [{id}]"),
         ProblemChange::Continued => format!("still: {message} [{id}]"),
+        // The warning about an expiry also ends with that expiry.
+        ProblemChange::Solved
+            if matches!(
+                subject,
+                ProblemSubject::Credential(_) | ProblemSubject::Token(_)
+            ) =>
+        {
+            format!("ended: {message} [{id}]")
+        }
         ProblemChange::Solved => format!("solved: {message} [{id}]"),
     };
     TimelineEntry {

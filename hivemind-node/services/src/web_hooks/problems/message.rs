@@ -6,6 +6,7 @@ use std::time::Duration;
 use data_encoding::HEXLOWER;
 use hivemind_api::rfc3339;
 use hivemind_core::duration_text;
+use hivemind_core::internal::ProblemSubject;
 use hivemind_core::printable::is_control;
 use hivemind_core::regions::Revision;
 use hivemind_core::time::Timestamp;
@@ -23,21 +24,33 @@ const MAX_TEXT_BYTES: usize = 1_900;
 const MAX_LINE: usize = 440;
 
 /// Reports all news of a ledger. The same news have the same id on each sender.
-pub(super) fn notification(hook: &WebHook, ledger: &Ledger, revision: Revision) -> Notification {
+///
+/// `expiry` returns the message for a problem that has ended only because its secret expired.
+pub(super) fn notification(
+    hook: &WebHook,
+    ledger: &Ledger,
+    revision: Revision,
+    expiry: impl Fn(&str, &Entry) -> Option<String>,
+) -> Notification {
     let mut entries: Vec<_> = news(ledger).collect();
     entries.sort_by_key(|(_, entry)| (entry.state, Reverse(entry.severity), entry.since));
     let list = |belongs: fn(&Entry) -> bool| {
         entries
             .iter()
             .filter(|(_, entry)| belongs(entry))
-            .map(|(id, entry)| to_json(id, entry))
+            .map(|(id, entry)| to_json(id, entry, expiry(id, entry)))
             .collect::<Value>()
     };
     let began = list(|entry| entry.state == State::Began);
     let improved = list(|entry| entry.state == State::Improved);
     let ended = list(|entry| !entry.is_open());
     let open = ledger.values().filter(|entry| entry.is_open()).count();
-    let text = text(entries.iter().map(|(id, entry)| line(id, entry)), open);
+    let text = text(
+        entries
+            .iter()
+            .map(|(id, entry)| line(id, entry, expiry(id, entry))),
+        open,
+    );
     let body = json!({ "name": hook.name(), "text": text, "began": began, "improved": improved, "ended": ended, "open": open }).to_string();
     let id = format!(
         "{}-{}",
@@ -57,7 +70,7 @@ pub(in crate::web_hooks) fn test_notification(hook: &WebHook, now: Timestamp) ->
     }
 }
 
-fn to_json(id: &str, entry: &Entry) -> Value {
+fn to_json(id: &str, entry: &Entry, expiry: Option<String>) -> Value {
     let mut object = json!({
         "id": id,
         "kind": entry.kind,
@@ -70,13 +83,26 @@ fn to_json(id: &str, entry: &Entry) -> Value {
     if let State::Ended(end) = entry.state {
         object["until"] = rfc3339(end).into();
     }
+    if let Some(message) = expiry {
+        object["expired"] = true.into();
+        object["message"] = message.into();
+    }
     object
 }
 
-fn line(id: &str, entry: &Entry) -> String {
+fn line(id: &str, entry: &Entry, expiry: Option<String>) -> String {
+    if let Some(message) = expiry {
+        return format!("EXPIRED: {}", quoted(&format!("{id}: {message}")));
+    }
     let label = match entry.state {
         State::Began | State::Reported | State::Missing(_) => entry.severity.name().to_uppercase(),
         State::Improved => format!("IMPROVED ({})", entry.severity.name()),
+        // A join token cannot be renewed, so its warning ends only with the token.
+        State::Ended(_)
+            if matches!(entry.subject, ProblemSubject::Token(_)) && id.ends_with("/expiry") =>
+        {
+            "NO LONGER VALID".to_owned()
+        }
         State::Ended(end) => {
             let seconds = end.0.saturating_sub(entry.since.0) / 1000;
             let unit = [3600, 60]
@@ -114,7 +140,7 @@ fn text(lines: impl ExactSizeIterator<Item = String>, open: usize) -> String {
     format!("{text}Open problems: {open}")
 }
 
-/// Makes text of users harmless in Slack, Mattermost, Discord and Teams.
+/// Makes text of users harmless in Slack, Mattermost and Discord.
 ///
 /// These have no common way to escape, but none formats the content of a code span. Some still find
 /// mentions, links and HTML there, so the characters that begin those are replaced with similar
@@ -159,6 +185,30 @@ mod tests {
             assert!(!content.contains(markup), "{markup:?} in {content}");
         }
         assert!(content.contains("everyone"));
+    }
+
+    #[test]
+    fn a_secret_that_has_expired_is_not_solved() {
+        let credential = ProblemSubject::Credential("1".to_owned());
+        for (subject, expiry, is_solved) in [
+            (credential.clone(), None, true),
+            (credential, Some("too late".to_owned()), false),
+            (ProblemSubject::Token("1".to_owned()), None, false),
+        ] {
+            let id = format!("{subject}/expiry");
+            let entry = Entry {
+                state: State::Ended(Timestamp(2)),
+                kind: "certificate".to_owned(),
+                subject,
+                severity: hivemind_core::internal::ProblemSeverity::Warning,
+                message: String::new(),
+                since: Timestamp(1),
+                affects: Default::default(),
+            };
+            let json = to_json(&id, &entry, expiry.clone());
+            assert_eq!(json["expired"] == true, expiry.is_some());
+            assert_eq!(line(&id, &entry, expiry).contains("SOLVED"), is_solved);
+        }
     }
 
     #[test]

@@ -19,6 +19,7 @@
 //! The ledger is a key of the registry. Without a quorum, the sender keeps its changes in a file,
 //! and adds them to the key later. The sender of that time then reports their ends.
 
+mod expiry;
 mod ledger;
 mod message;
 mod reporter;

@@ -13,6 +13,7 @@ use hivemind_supervisor::{Backoff, TaskOwner as _};
 use tokio::sync::watch;
 use tokio::time::{Instant, sleep, timeout};
 
+use super::expiry::{expiry_message, final_notice};
 use super::ledger::{Ledger, confirmation, news};
 use super::message::notification;
 use super::store::{LedgerStore, call_region};
@@ -31,6 +32,8 @@ const MAX_STEP: Duration = Duration::from_secs(10);
 const BATCH_DELAY: Duration = Duration::from_secs(4);
 /// The pauses after failed attempts. They stay short, because a late alarm is of little use.
 const PAUSES: Backoff = Backoff::new(INTERVAL, Duration::from_secs(30));
+/// For the same reason, `Retry-After` counts only up to this time.
+const MAX_RETRY_AFTER: Duration = Duration::from_mins(1);
 /// The time in which a preferred sender must answer while the quorum is lost.
 const ANSWER_TIMEOUT: Duration = Duration::from_secs(3);
 
@@ -102,7 +105,9 @@ impl Reporter {
             if self.has_quorum() {
                 store.share().await;
             }
-            if let Some(list) = self.node.problem_list().await {
+            if self.hook.is_parked() {
+                self.send_final_notice(&mut store).await;
+            } else if let Some(list) = self.node.problem_list().await {
                 self.observe(list, store.ledger(), last_look.elapsed().min(MAX_STEP));
                 last_look = Instant::now();
                 self.report(&mut store).await;
@@ -203,11 +208,31 @@ impl Reporter {
         let due = self.timers.due(store.ledger(), self.node.wall_time());
         store.change(due, has_quorum).await;
         if Instant::now() >= self.retry_at && news(store.ledger()).next().is_some() {
-            self.send(store).await;
+            let ledger = store.ledger().clone();
+            self.send(&ledger, store, &view).await;
         }
     }
 
-    async fn send(&mut self, store: &mut LedgerStore) {
+    /// Tells the receiver once that its hook is parked. After a resume, that ends like a problem.
+    async fn send_final_notice(&mut self, store: &mut LedgerStore) {
+        let Some(view) = self.node.view() else { return };
+        let now = self.node.wall_time();
+        let is_sender = self.has_quorum() && is_delivered_here(&self.hook, &view);
+        if !is_sender || final_notice(&self.hook, store.ledger(), &view, now).is_none() {
+            return self.rest();
+        }
+        if Instant::now() < self.retry_at {
+            return;
+        }
+        // Another sender may have delivered it.
+        store.refresh(Consistency::Latest).await;
+        if let Some(notice) = final_notice(&self.hook, store.ledger(), &view, now) {
+            self.send(&notice, store, &view).await;
+        }
+    }
+
+    /// Sends the news in `ledger`, and records in `store` that the receiver has accepted them.
+    async fn send(&mut self, ledger: &Ledger, store: &mut LedgerStore, view: &View) {
         // The region can lack a leader while the control plane has one.
         call_region(
             "read the secrets",
@@ -216,12 +241,13 @@ impl Reporter {
         .await;
         let notification = notification(
             &self.hook,
-            store.ledger(),
+            ledger,
             store.revision().max(self.hook.revision),
+            |id, entry| expiry_message(id, entry, view, self.node.wall_time()),
         );
         match self.sender.attempt(&notification).await {
             Ok(()) => {
-                let confirmed = confirmation(store.ledger());
+                let confirmed = confirmation(ledger);
                 store.change(confirmed, self.has_quorum()).await;
                 self.rest();
             }
@@ -230,7 +256,7 @@ impl Reporter {
                 self.retry_at = Instant::now()
                     + PAUSES
                         .delay_after(self.sender.failures)
-                        .max(error.retry_after());
+                        .max(error.retry_after().min(MAX_RETRY_AFTER));
             }
         }
     }
