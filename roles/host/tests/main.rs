@@ -6,6 +6,7 @@ mod check_tables;
 mod folder_watch;
 mod fresh_results;
 mod host_set;
+mod https_redirects;
 mod invalid_files;
 mod merged_files;
 mod probes;

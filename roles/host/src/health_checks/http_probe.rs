@@ -24,9 +24,38 @@ pub(crate) struct HttpProbe {
     /// `None` before the first request, and after a failed TLS handshake: the certificates that the
     /// system trusts may have changed.
     sender: Option<HttpSender>,
+    /// The first redirect to HTTPS in the last run.
+    pub(super) https_redirect: Option<HttpsRedirect>,
+}
+
+/// A request that the server of a check has redirected to HTTPS.
+#[derive(Clone)]
+pub(super) struct HttpsRedirect {
+    request: Box<Step>,
+    target: CheckUrl,
+}
+
+impl HttpsRedirect {
+    /// The header `Host` of a client that has followed the redirect.
+    fn site(&self) -> Result<HeaderValue, Box<dyn Error + Send + Sync>> {
+        let Step { url, headers, .. } = &*self.request;
+        // Another path may be the login page of another site.
+        if self.target.path == url.path {
+            return Ok(without_https_port(&self.target.address).parse()?);
+        }
+        match headers.get(HOST) {
+            Some(site) => Ok(site.clone()),
+            None => Ok(url.address.parse()?),
+        }
+    }
+}
+
+fn without_https_port(address: &str) -> &str {
+    address.strip_suffix(":443").unwrap_or(address)
 }
 
 /// The first request of a check, or one after a redirect.
+#[derive(Clone)]
 struct Step {
     url: CheckUrl,
     method: Method,
@@ -102,6 +131,14 @@ impl Response {
         matches!(self.status.as_u16(), 301 | 302 | 303 | 307 | 308)
     }
 
+    /// Where it redirects a request for `url`, if a check can go there.
+    fn target(&self, url: &CheckUrl) -> Option<CheckUrl> {
+        if !self.is_redirect() {
+            return None;
+        }
+        redirect::target(url, self.location.as_ref()?.as_bytes())
+    }
+
     fn judge(&self, url: &CheckUrl, probe: &UrlProbe) -> Result<(HealthStatus, String), String> {
         let status = self.status;
         if status == StatusCode::TOO_MANY_REQUESTS {
@@ -160,6 +197,7 @@ impl HttpProbe {
         probe: &UrlProbe,
     ) -> Result<(HealthStatus, String), String> {
         let first = step.url.clone();
+        self.https_redirect = None;
         for _ in 0..MAX_REQUESTS {
             let url = &step.url;
             let stream = connect(&url.address).await?;
@@ -167,19 +205,68 @@ impl HttpProbe {
                 .send(stream, &step, probe)
                 .await
                 .map_err(|error| format!("no valid answer from {url}: {error}"))?;
+            let target = response.target(url);
+            if let Some(target) = &target
+                && target.scheme == Scheme::Https
+                && url.address == first.address
+            {
+                self.https_redirect.get_or_insert_with(|| HttpsRedirect {
+                    request: Box::new(step.clone()),
+                    target: target.clone(),
+                });
+            }
             if probe.redirects != Redirects::Follow || !response.is_redirect() {
                 return response.judge(url, probe);
             }
             let status = response.status;
-            let target = response
-                .location
-                .and_then(|location| redirect::target(url, location.as_bytes()));
             let target = target.ok_or_else(|| {
                 format!("{url} answers {status} without a location that a check can request")
             })?;
             step.follow(status, target);
         }
         Err(format!("{first} redirects {MAX_REQUESTS} times in a row"))
+    }
+
+    /// Repeats a redirected request at the same address, with the headers that nginx sets for a
+    /// client of HTTPS. Fails only if that client would get a server error.
+    pub(super) async fn run_as_proxy(
+        &mut self,
+        redirect: HttpsRedirect,
+        probe: &UrlProbe,
+    ) -> Result<(), Box<dyn Error + Send + Sync>> {
+        let site = redirect.site()?;
+        let mut step = *redirect.request;
+        // The new header `Host` must not change which certificate is expected.
+        step.server_name = step.tls_host().map(str::to_owned);
+        step.headers.insert(HOST, site.clone());
+        step.headers.insert("x-forwarded-host", site.clone());
+        step.headers
+            .insert("x-forwarded-proto", HeaderValue::from_static("https"));
+        for _ in 0..MAX_REQUESTS {
+            let url = step.url.clone();
+            let stream = connect(&url.address).await?;
+            let client = stream.local_addr()?.ip().to_string();
+            step.headers
+                .entry("x-forwarded-for")
+                .or_insert(client.parse()?);
+            let response = self
+                .send(stream, &step, probe)
+                .await
+                .map_err(|error| format!("no valid answer from {url}: {error}"))?;
+            if response.status.is_server_error() {
+                return Err(format!("{url} answers {}", response.status).into());
+            }
+            // The health page may be one more redirect away, for example at `/up/`.
+            let Some(CheckUrl { address, path, .. }) = response.target(&url) else {
+                break;
+            };
+            let is_same_site = address == url.address || site == without_https_port(&address);
+            if !is_same_site || path == url.path {
+                break;
+            }
+            step.follow(response.status, CheckUrl { path, ..url });
+        }
+        Ok(())
     }
 
     async fn send(

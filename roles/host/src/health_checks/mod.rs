@@ -9,6 +9,7 @@ mod http_probe;
 mod probe_slots;
 mod probe_task;
 mod program_probe;
+mod proxied_probe;
 mod redirect;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -30,6 +31,7 @@ use tokio::time::{Instant, sleep_until, timeout_at};
 use self::flapping::{FlapDetector, SavedHistory};
 use self::probe_slots::ProbeSlots;
 use self::probe_task::{ProbeTask, Results, RunningProbe, Start};
+use self::proxied_probe::Verdict;
 use crate::file::ServiceDefinitions;
 
 /// A change of health is published at once. Further changes within this time after it are published
@@ -511,6 +513,29 @@ impl HealthChecks {
     /// The services with the latest results, which may not be published yet.
     pub(crate) fn current(&self, definitions: &ServiceDefinitions) -> HostServices {
         self.with_results(definitions, &self.latest.borrow())
+    }
+
+    /// Replaces the results of drained instances that pass only because of a redirect to HTTPS. See
+    /// [`proxied_probe`].
+    pub(crate) fn verify_redirects(&mut self, services: &mut HostServices) {
+        for entry in &mut services.entries {
+            if entry.drain.is_none() && !self.is_host_drained {
+                continue;
+            }
+            let mut key = CheckKey::only(entry.key());
+            for (id, check) in &mut entry.checks {
+                key.id.clone_from(id);
+                if let Some(probe) = self.probes.get_mut(&key)
+                    && !is_failing(&check.health)
+                {
+                    match probe.poll_as_proxy(&self.slots) {
+                        Verdict::Works => {}
+                        Verdict::Pending => entry.awaits_check = true,
+                        Verdict::Fails(output) => check.health = failing(output),
+                    }
+                }
+            }
+        }
     }
 
     fn with_results(&self, definitions: &ServiceDefinitions, results: &Results) -> HostServices {

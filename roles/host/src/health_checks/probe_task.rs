@@ -14,9 +14,10 @@ use tokio::sync::watch;
 use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep_until, timeout};
 
-use super::http_probe::HttpProbe;
+use super::http_probe::{HttpProbe, HttpsRedirect};
 use super::probe_slots::ProbeSlots;
 use super::program_probe;
+use super::proxied_probe::{ProxiedProbe, Verdict};
 
 const MIN_INTERVAL: Duration = Duration::from_secs(1);
 /// The delays between probes while a resumed instance warms up. Each is used for [`WARM_UP_PROBES`]
@@ -48,10 +49,18 @@ pub(crate) enum Start {
 /// A task that runs. It reports no result after this is dropped.
 pub(crate) struct RunningProbe {
     pub(crate) task: ProbeTask,
+    proxied: ProxiedProbe,
     _abort: JoinSet<()>,
     /// An aborted task can still run for a moment on another thread. It reports only while this
     /// exists.
     _permit: Arc<()>,
+}
+
+impl RunningProbe {
+    /// See [`ProxiedProbe::poll`].
+    pub(super) fn poll_as_proxy(&mut self, slots: &Arc<ProbeSlots>) -> Verdict {
+        self.proxied.poll(&self.task.check, slots)
+    }
 }
 
 impl ProbeTask {
@@ -98,13 +107,15 @@ impl ProbeTask {
                 }
             });
         };
+        let (redirect, last_redirect) = watch::channel(None);
         let mut abort = JoinSet::new();
         abort.spawn(
             self.clone()
-                .run_supervised(start, slots, supervisor, report),
+                .run_supervised(start, slots, supervisor, redirect, report),
         );
         RunningProbe {
             task: self,
+            proxied: ProxiedProbe::new(last_redirect),
             _abort: abort,
             _permit: permit,
         }
@@ -116,11 +127,12 @@ impl ProbeTask {
         start: Start,
         slots: Arc<ProbeSlots>,
         mut supervisor: Supervisor,
+        redirect: watch::Sender<Option<HttpsRedirect>>,
         report: impl Fn(Health),
     ) {
         while supervisor
             .must_restart(
-                self.run(start, &slots, &report),
+                self.run(start, &slots, &redirect, &report),
                 std::future::pending::<()>(),
             )
             .await
@@ -134,7 +146,13 @@ impl ProbeTask {
         }
     }
 
-    async fn run(&self, start: Start, slots: &ProbeSlots, report: impl Fn(Health)) {
+    async fn run(
+        &self,
+        start: Start,
+        slots: &ProbeSlots,
+        redirect: &watch::Sender<Option<HttpsRedirect>>,
+        report: impl Fn(Health),
+    ) {
         let check = &self.check;
         let interval = check.interval.max(MIN_INTERVAL);
         let mut http = HttpProbe::default();
@@ -164,6 +182,10 @@ impl ProbeTask {
                 _ => return,
             };
             drop(turn);
+            // This comes first, so that a rollout never sees the result without its redirect.
+            if result.is_ok() {
+                redirect.send_replace(http.https_redirect.take());
+            }
             let (status, output) = result.unwrap_or_else(|error| (HealthStatus::Failing, error));
             if let Some(health) = state.update(check, status, &output) {
                 report(health);

@@ -341,6 +341,9 @@ impl OwnServices {
             response.services = self
                 .registrations
                 .with_drains(self.checks.current(&self.all()));
+            if request.verifies_redirects {
+                self.checks.verify_redirects(&mut response.services);
+            }
             return Ok(response);
         }
         let mut effects = self.draft(request, watch).await?;

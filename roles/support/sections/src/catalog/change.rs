@@ -119,6 +119,10 @@ pub struct ChangeRequest {
     /// next ones.
     #[doc(hidden)]
     pub may_defer: bool,
+    /// Whether this read is for a rollout. If the check of a drained instance is redirected to
+    /// HTTPS, the response then has the result of the request that a proxy would send.
+    #[doc(hidden)]
+    pub verifies_redirects: bool,
 }
 
 impl ChangeRequest {

@@ -1,0 +1,137 @@
+//! A rollout looks behind a redirect to HTTPS, and regular checks do not.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use hivemind_host::role::ClusterFacts;
+use hivemind_sections::catalog::{Change, ChangeRequest, RolloutStage, Target};
+use hivemind_sections::{Health, HealthStatus};
+use hivemind_types::wire::run::RunId;
+use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
+use tokio::net::TcpListener;
+use tokio::sync::watch;
+use tokio::time::{sleep, timeout};
+
+use crate::published_services::{Host, folder};
+
+/// Forces HTTPS and a trailing slash, as Django does. Its health page responds with `status`.
+async fn serve(listener: TcpListener, status: watch::Receiver<&str>) {
+    while let Ok((mut stream, _)) = listener.accept().await {
+        let mut request = [0; 4096];
+        let length = stream.read(&mut request).await.unwrap_or(0);
+        let request = String::from_utf8_lossy(&request[..length]).to_lowercase();
+        let headers = [
+            "\nhost: shop.test\r",
+            "\nx-forwarded-host: shop.test\r",
+            "\nx-forwarded-proto: https\r",
+            "\nx-forwarded-for: 127.0.0.1\r",
+        ];
+        let head = if !headers.iter().all(|header| request.contains(header)) {
+            "301 X\r\nlocation: https://shop.test/up"
+        } else if request.starts_with("get /up ") {
+            "301 X\r\nlocation: /up/"
+        } else {
+            *status.borrow()
+        };
+        // Fails if the host has given the probe up.
+        drop(
+            stream
+                .write_all(format!("HTTP/1.0 {head}\r\n\r\n").as_bytes())
+                .await,
+        );
+    }
+}
+
+/// The first result that is not pending.
+async fn result(host: &Host, verifies_redirects: bool) -> HealthStatus {
+    let mut read = ChangeRequest::default();
+    read.verifies_redirects = verifies_redirects;
+    loop {
+        let response = host.registry.change(read.clone()).await.expect("a read");
+        let entry = &response.services.entries[0];
+        if !entry.awaits_check {
+            return Health::worst(entry.checks.values())
+                .expect("a check")
+                .status;
+        }
+        sleep(Duration::from_millis(10)).await;
+    }
+}
+
+async fn change(host: &Host, change: Change) {
+    host.registry
+        .change(ChangeRequest::new(vec![change]))
+        .await
+        .expect("the service exists");
+}
+
+async fn deploy_releases(drains_host: bool) {
+    let listener = TcpListener::bind("127.0.0.1:0").await.expect("a free port");
+    let file = format!(
+        "[[service]]\nname = 'web'\nport = 80\ncheck = 'http://{}/up'\n\
+         check_interval = 3600\ncheck_timeout = 60",
+        listener.local_addr().expect("it is bound")
+    );
+    let (release, status) = watch::channel("500 X");
+    tokio::spawn(serve(listener, status));
+    let root = folder(&[("web.toml", &file)]);
+    let mut host = Host::start(root.path()).await;
+    let recheck = Change::Recheck(Target::Named("web".parse().expect("a name")));
+    change(&host, recheck.clone()).await;
+    assert_eq!(
+        result(&host, true).await,
+        HealthStatus::Passing,
+        "it is in rotation"
+    );
+    if drains_host {
+        let facts = ClusterFacts {
+            is_drained: true,
+            ..ClusterFacts::default()
+        };
+        host.role
+            .apply(Arc::new(Some(facts)))
+            .await
+            .expect("inotify works");
+    } else {
+        change(
+            &host,
+            Change::Rollout("web".to_owned(), RolloutStage::Running(RunId(1))),
+        )
+        .await;
+    }
+    while result(&host, true).await != HealthStatus::Failing {
+        sleep(Duration::from_millis(10)).await;
+    }
+    for (status, expected) in [
+        ("200 X", HealthStatus::Passing),
+        ("not HTTP", HealthStatus::Failing),
+        ("403 X", HealthStatus::Passing),
+        (
+            "301 X\r\nlocation: https://shop.test/up/",
+            HealthStatus::Passing,
+        ),
+        ("503 X", HealthStatus::Failing),
+    ] {
+        release.send_replace(status);
+        change(&host, recheck.clone()).await;
+        assert_eq!(result(&host, true).await, expected, "{status}");
+        assert_eq!(
+            result(&host, false).await,
+            HealthStatus::Passing,
+            "{status}"
+        );
+    }
+    // A release that has warmed up needs no recheck.
+    release.send_replace("200 X");
+    while result(&host, true).await != HealthStatus::Passing {
+        sleep(Duration::from_millis(10)).await;
+    }
+}
+
+#[tokio::test]
+async fn only_a_rollout_sees_a_server_error_behind_a_redirect() {
+    let both = async { tokio::join!(deploy_releases(false), deploy_releases(true)) };
+    timeout(Duration::from_secs(60), both)
+        .await
+        .expect("each result arrives");
+}
