@@ -13,7 +13,7 @@ use serde_json::Value;
 
 use crate::runs::{Cluster, assert_fails};
 
-const ROLLOUT: &str = "--rollout web --drain-time 0s --min-healthy 100ms";
+const ROLLOUT: &str = "--rollout web --drain-time 0s --drain-timeout 0s --min-healthy 100ms";
 
 /// Adds an instance of `web`, and returns its name with the port.
 fn add_instance(cluster: &Cluster, host: &Host, name: &str) -> String {

@@ -9,8 +9,10 @@
 //! | `turn` | the executor | the steps before and after the command |
 //! | `link` | the executor | repeats each request until the daemon replies |
 //! | `own_service` | the daemon | drains, checks and resumes the instances of this host |
+//! | `connections` | the daemon | counts the connections of the instances |
 //! | `readers` | the daemon | asks DNS servers, proxies and observers what they serve |
 
+mod connections;
 mod link;
 mod own_service;
 mod readers;

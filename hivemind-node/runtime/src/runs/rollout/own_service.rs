@@ -1,10 +1,5 @@
 //! Carries out the requests of rollouts with the role that publishes the services of this host.
 
-use std::io::{self, BufRead as _};
-use std::net::{IpAddr, SocketAddr};
-
-use hivemind_net::internal::open_tcp_tables;
-use hivemind_net::tcp_table::parse_entry;
 use hivemind_sections::catalog::{
     Change, ChangeRequest, HostServices, RolloutStage, ServiceEntry, Target,
 };
@@ -12,19 +7,17 @@ use hivemind_sections::{
     Health, HealthStatus, ServiceRegistry, ServiceRequestError, ServiceSelector,
 };
 use tokio::sync::mpsc;
-use tokio::task::{JoinSet, spawn_blocking};
+use tokio::task::JoinSet;
 
+use super::connections::count_connections;
 use super::readers::Readers;
 use crate::NodeHandle;
 use crate::rollout_messages::{
     Action, CheckResult, InstanceState, RolloutReply, RolloutRequest, ServiceState,
-    UNKNOWN_CONNECTIONS,
 };
 
 /// The number of surveys that go on at once.
 const MAX_SURVEYS: usize = 32;
-/// The state of an open connection in the kernel's tables.
-const ESTABLISHED: &str = "01";
 
 /// Returns when the requests end. Changes keep their order; only surveys, which wait for other
 /// members, run beside them.
@@ -81,8 +74,10 @@ async fn apply(node: &NodeHandle, request: &RolloutRequest) -> Result<HostServic
             Err(error) => return Err(error.to_string()),
         }
     }
+    let mut read = ChangeRequest::default();
+    read.verifies_redirects = true;
     let mut services = registry
-        .change(ChangeRequest::default())
+        .change(read)
         .await
         .map_err(|error| error.to_string())?
         .services;
@@ -130,36 +125,10 @@ async fn survey(
     services: HostServices,
     mut state: ServiceState,
 ) -> RolloutReply {
-    readers.ask_all(&request.service, &mut state).await;
-    state.connections = match spawn_blocking(move || count_connections(&services.entries)).await {
-        Ok(Ok(count)) => count,
-        Ok(Err(_)) | Err(_) => UNKNOWN_CONNECTIONS,
-    };
+    let ((), connections) = tokio::join!(
+        readers.ask_all(&request.service, &mut state),
+        count_connections(&services.entries)
+    );
+    state.connections = connections;
     request.reply(Ok(state))
-}
-
-/// Finds only the connections in the network namespace of the daemon. Blocks.
-pub(super) fn count_connections(instances: &[ServiceEntry]) -> io::Result<usize> {
-    let is_instance = |local: SocketAddr| {
-        let has_address = |entry: &ServiceEntry| {
-            entry
-                .address
-                .parse::<IpAddr>()
-                .ok()
-                .is_none_or(|own| own == local.ip())
-        };
-        instances
-            .iter()
-            .any(|entry| entry.port == local.port() && has_address(entry))
-    };
-    let mut count = 0;
-    for line in open_tcp_tables()?.lines() {
-        let line = line?;
-        if parse_entry(&line)
-            .is_some_and(|socket| socket.state == ESTABLISHED && is_instance(socket.local))
-        {
-            count += 1;
-        }
-    }
-    Ok(count)
 }

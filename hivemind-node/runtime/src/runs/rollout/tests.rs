@@ -1,15 +1,12 @@
 //! Turns in virtual time, with a scripted daemon.
 
 use std::future::pending;
-use std::net::{TcpListener, TcpStream};
 use std::time::Duration;
 
 use hivemind_core::wire::run::{Rollout, RunId};
-use hivemind_sections::catalog::ServiceEntry;
 use tokio::sync::mpsc;
 use tokio::time::{Instant, sleep};
 
-use super::own_service::count_connections;
 use super::{DaemonLink, Halt, Turn};
 use crate::rollout_messages::{
     Action, CheckResult, InstanceState, ReaderState, ServiceState, UNKNOWN_CONNECTIONS,
@@ -186,19 +183,4 @@ async fn only_a_release_that_passes_twice_is_resumed() {
             }
         ));
     }
-}
-
-#[test]
-fn only_open_connections_to_an_instance_count() {
-    let listener = TcpListener::bind("127.0.0.1:0").unwrap();
-    let mut instances = [ServiceEntry::new(
-        "web",
-        listener.local_addr().unwrap().port(),
-    )];
-    assert_eq!(count_connections(&instances).unwrap(), 0);
-    let _client = TcpStream::connect(listener.local_addr().unwrap()).unwrap();
-    let _server = listener.accept().unwrap();
-    assert!(count_connections(&instances).unwrap() > 0);
-    instances[0].address = "192.0.2.1".to_owned();
-    assert_eq!(count_connections(&instances).unwrap(), 0);
 }

@@ -244,7 +244,9 @@ impl<'a> Turn<'a> {
     /// Returns the last survey.
     async fn wait_for_clients(&mut self, needs_substitute: bool) -> Result<ServiceState, String> {
         let caches_end = Instant::now() + Duration::from_millis(self.rollout.drain_time_ms);
-        let deadline = caches_end + Duration::from_millis(self.rollout.drain_timeout_ms);
+        let drain_timeout = Duration::from_millis(self.rollout.drain_timeout_ms);
+        let deadline = caches_end + drain_timeout;
+        let mut has_explained = false;
         loop {
             // A survey takes time, and must not count the connections too early.
             let start = Instant::now();
@@ -253,15 +255,22 @@ impl<'a> Turn<'a> {
             if start >= caches_end && open == 0 {
                 return Ok(state);
             }
+            if start >= caches_end && open == UNKNOWN_CONNECTIONS && !has_explained {
+                has_explained = true;
+                self.print(&format!(
+                    "cannot see all connections of {} (in a container, or on another machine?); \
+                     waiting {} as if some were open (--drain-timeout)",
+                    self.names(&state.instances),
+                    duration_text::format(drain_timeout)
+                ))
+                .await;
+            }
             if start >= deadline {
-                let warning = if open == UNKNOWN_CONNECTIONS {
-                    "warning: connections may still be open, because the daemon cannot read /proc/self/net/tcp; mount /proc".to_owned()
-                } else {
-                    format!(
+                if open != UNKNOWN_CONNECTIONS {
+                    self.print(&format!(
                         "warning: connections still open: {open}; --drain-timeout gives them more time"
-                    )
-                };
-                self.print(&warning).await;
+                    )).await;
+                }
                 return Ok(state);
             }
             let next = if start < caches_end {
