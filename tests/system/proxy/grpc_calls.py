@@ -12,7 +12,9 @@ TIMEOUT = 60
 
 
 def echo(messages: Iterator[bytes], context: grpc.ServicerContext) -> Iterator[bytes]:
-    context.set_trailing_metadata([("client", dict(context.invocation_metadata())["x-forwarded-for"])])
+    metadata = dict(context.invocation_metadata())
+    with_underscores = [(name, value) for name, value in metadata.items() if "_" in name]
+    context.set_trailing_metadata([("client", metadata["x-forwarded-for"]), ("scheme", metadata["x-forwarded-proto"]), *with_underscores])
     for message in messages:
         if message == b"fail":
             context.abort(grpc.StatusCode.NOT_FOUND, "no such cart")
@@ -25,13 +27,14 @@ def check(channel: grpc.Channel) -> None:
 
     # Each answer arrives before the next message is sent. Together, they exceed `max_upload`.
     outgoing: queue.Queue[bytes | None] = queue.Queue()
-    call = channel.stream_stream("/shop.Cart/Echo")(iter(outgoing.get, None), TIMEOUT)
+    metadata = [("tenant_id", "7"), ("x_forwarded_for", "192.0.2.7"), ("x-forwarded_proto", "http")]
+    call = channel.stream_stream("/shop.Cart/Echo")(iter(outgoing.get, None), TIMEOUT, metadata)
     for message in (b"small", bytes(600_000), bytes(600_000)):
         outgoing.put(message)
         assert next(call) == message
     outgoing.put(None)
     assert list(call) == []
-    assert dict(call.trailing_metadata()) == {"client": "127.0.0.1"}
+    assert dict(call.trailing_metadata()) == {"client": "127.0.0.1", "scheme": "https", "tenant_id": "7"}
 
     failed = channel.unary_unary("/shop.Cart/Echo").future(b"fail", TIMEOUT)
     assert (failed.code(), failed.details()) == (grpc.StatusCode.NOT_FOUND, "no such cart")

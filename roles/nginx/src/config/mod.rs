@@ -45,6 +45,8 @@ pub struct ProxyConfig {
     longest_name: usize,
     /// Whether the operator's own files set the size of nginx's hash table of server names.
     has_server_names_hash: bool,
+    /// Whether any location passes requests on with gRPC.
+    has_grpc: bool,
     #[serde(flatten)]
     pub(crate) options: TemplateOptions,
 }
@@ -126,6 +128,7 @@ impl ProxyConfig {
         let mut upstreams = Upstreams::new(data, near, settings);
         let servers = servers(&claims, exclusions, &mut upstreams, &mut findings);
         let resolvers: Vec<String> = settings.resolvers.iter().map(ToString::to_string).collect();
+        let services = upstreams.into_services();
         let config = ProxyConfig {
             listen: settings.listen.clone(),
             listen_tls: if servers.values().any(|server| server.certificate.is_some()) {
@@ -143,7 +146,8 @@ impl ProxyConfig {
             max_upload: settings.max_upload,
             idle_timeout: settings.idle_timeout,
             webroot: webroot.to_owned(),
-            services: upstreams.into_services().into(),
+            has_grpc: services.iter().any(|service| service.options.grpc),
+            services: services.into(),
             longest_name: servers
                 .keys()
                 .map(|name| name.len())
