@@ -57,6 +57,22 @@ fn the_unprivileged_daemon_configures_the_nginx_of_the_system() {
         "{doctor}"
     );
 
+    // The problem names each line of the drop-in that a site of the operator needs.
+    machine.sh("mkdir -p /run/user/1000 /etc/systemd/system/hivemind-nginx.service.d");
+    machine.sh(
+        "echo 'access_log /run/user/1000/access.log;' >> /etc/nginx/conf.d/backend.conf; nginx -t",
+    );
+    for (name, line) in [
+        ("a", "ProtectHome=read-only"),
+        ("b", "ReadWritePaths=/run/user/1000"),
+    ] {
+        machine.sh(&format!(
+            r#"sed -i 's/^names = ./&"{name}.example.org", /' /etc/hivemind/hosts.d/web.toml"#
+        ));
+        machine.sh(&format!("for _ in $(seq 600); do hivemind problems | grep -q '{line}' && exit 0; sleep 0.1; done; hivemind problems; exit 1"));
+        machine.sh(&format!(r"printf '[Service]\n{line}\n' > /etc/systemd/system/hivemind-nginx.service.d/{name}.conf; systemctl daemon-reload"));
+    }
+
     // Only a template that belongs to root is used.
     machine.sh("echo '# {{ nonsense }}' > /etc/nginx/hivemind.conf.j2; chown hivemind /etc/nginx/hivemind.conf.j2");
     machine.sh("sed -i 's/8081/8082/' /etc/hivemind/hosts.d/web.toml");

@@ -11,6 +11,7 @@ use hivemind_types::text_file;
 use x509_parser::pem::parse_x509_pem;
 use x509_parser::time::ASN1Time;
 
+use super::sandbox;
 use crate::hash::short_hash;
 use crate::settings::Certificate;
 
@@ -143,11 +144,15 @@ impl Certificates {
             self.folder.join(format!("{name}.key")),
         );
         let certbot = (folder.join("fullchain.pem"), folder.join("privkey.pem"));
-        let reason = format!("{} and {} do not exist", flat.0.display(), flat.1.display());
-        let (path, key) = [flat, certbot]
+        let missing = || {
+            let reason = format!("{} and {} do not exist", flat.0.display(), flat.1.display());
+            sandbox::explain_missing(&[&flat.0, &flat.1, &certbot.0, &certbot.1], reason)
+        };
+        let (path, key) = [&flat, &certbot]
             .into_iter()
             .find(|(path, key)| path.is_file() && key.is_file())
-            .ok_or(reason)?;
+            .cloned()
+            .ok_or_else(missing)?;
         let read = |path: &Path| {
             let bytes = fs::read(path).map_err(|error| describe("read", path, &error))?;
             // The text around the blocks may have any encoding.

@@ -9,6 +9,7 @@ mod ignored_options;
 mod main_file;
 mod old_workers;
 pub(crate) mod program;
+mod sandbox;
 mod taken_port;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -603,7 +604,7 @@ impl Candidate {
             .map_err(|error| file_error("write", &self.config, error))?;
         let tested = self.nginx.test(&self.main_copy).await?;
         Ok(tested.map_err(|reason| {
-            reason.replace(
+            sandbox::explain_rejection(reason).replace(
                 &self.config.display().to_string(),
                 &self.installed.display().to_string(),
             )
