@@ -6,9 +6,21 @@ use hivemind_test_support::wait::until;
 use serde_json::Value;
 
 use crate::backup_files::tool;
+use crate::faulty_proxy::{FaultyProxy, problem};
+
+/// The exit status of an export whose requests with `part` find no quorum. Its first one does.
+fn status_after_late_loss(host: &Host, options: &str, part: &'static str) -> i32 {
+    let mut requests = 0;
+    let proxy = FaultyProxy::start(host, move |head| {
+        requests += 1;
+        let fails = requests > 1 && head.contains(part) && !head.contains("consistency=local");
+        fails.then(|| problem(503, "no-quorum"))
+    });
+    proxy.tool(host, &format!("kv export {options}")).status
+}
 
 /// Exports a region on the last of its three hosts. Returns the exit statuses without and with
-/// `--allow-stale`.
+/// `--allow-stale`, which must be the same if the quorum is lost midway.
 fn statuses_on_last_host(join_options: &[&str]) -> [i32; 2] {
     let (voter, voter_daemon) = Host::first_voter();
     let hosts = ["db1", "db2", "db3"].map(|name| {
@@ -47,18 +59,26 @@ fn statuses_on_last_host(join_options: &[&str]) -> [i32; 2] {
         || read_replica().filter(|(status, _)| *status == 200),
     );
     let complete = tool(last, "kv export --region eu").success();
+    // The protected paths, and the keys.
+    let after_late_loss = ["protected", "/entries"].map(|part| {
+        assert_eq!(status_after_late_loss(&voter, "--allow-stale", part), 3);
+        ["--region eu", "--region eu --allow-stale"]
+            .map(|options| status_after_late_loss(last, options, part))
+    });
 
     for daemon in [voter_daemon, second_daemon, third_daemon] {
         daemon.kill();
     }
-    ["", "--allow-stale"].map(|option| {
+    let statuses = ["", "--allow-stale"].map(|option| {
         let output = tool(last, &format!("kv export --region eu {option}"));
         assert!(
             output.stdout == complete && output.stderr.contains("quorum"),
             "{output:?}"
         );
         output.status
-    })
+    });
+    assert_eq!(after_late_loss, [statuses; 2]);
+    statuses
 }
 
 #[test]

@@ -2,6 +2,7 @@
 
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use bytes::Bytes;
@@ -70,6 +71,8 @@ pub(crate) struct ApiClient {
     keeps_controls: bool,
     region: Option<RegionName>,
     reads_locally: bool,
+    /// Shared by all clones.
+    has_read_stale: Arc<AtomicBool>,
 }
 
 impl ApiClient {
@@ -87,6 +90,7 @@ impl ApiClient {
             keeps_controls: printer.json,
             region: None,
             reads_locally: false,
+            has_read_stale: Arc::default(),
         })
     }
 
@@ -98,6 +102,7 @@ impl ApiClient {
             keeps_controls: false,
             region: None,
             reads_locally: false,
+            has_read_stale: Arc::default(),
         }
     }
 
@@ -156,6 +161,11 @@ impl ApiClient {
         self.region
             .as_ref()
             .is_some_and(|region| !region.is_global())
+    }
+
+    /// Whether [`get_content`](Self::get_content) has returned records that no quorum confirmed.
+    pub(crate) fn has_read_stale(&self) -> bool {
+        self.has_read_stale.load(Ordering::Relaxed)
     }
 
     pub(crate) fn has_credential(&self) -> bool {
@@ -389,6 +399,7 @@ impl ApiClient {
                 return Err(self.read_error(SendError::of_response(response).await));
             }
             if !response.headers.contains_key(STALE_SINCE) {
+                self.has_read_stale.store(true, Ordering::Relaxed);
                 write_stderr(
                     "no majority of the voters answers; this is what one of them knows, and newer changes may be missing\n",
                 );
@@ -399,6 +410,7 @@ impl ApiClient {
             .get(STALE_SINCE)
             .and_then(|time| time.to_str().ok())
         {
+            self.has_read_stale.store(true, Ordering::Relaxed);
             write_stderr(&format!(
                 "no voter answers; this is what {self} knew at {time}\n"
             ));

@@ -223,28 +223,37 @@ impl Table {
     ) -> Result<(), CliError> {
         match self.keys_with_flags().await {
             Err(CliError::NoAnswer(_)) if self.client.is_for_created_region() => {
-                self.export_replica(prefix, allow_stale, printer).await
+                let local = Table {
+                    client: self.client.clone().with_local_reads(),
+                    name: self.name.clone(),
+                };
+                let resource = local.keys_with_flags().await?;
+                local.print_export(resource, prefix, printer).await?;
             }
-            resource => self.print_export(resource?, prefix, printer).await,
+            resource => {
+                self.print_export(resource?, prefix, printer).await?;
+                // Any page may have come from a replica, if the quorum was lost meanwhile.
+                if !self.client.has_read_stale() {
+                    return Ok(());
+                }
+            }
         }
+        self.finish_stale_export(allow_stale, printer).await
     }
 
-    /// Prints what one voter has. That is a failure by default, so that a script does not replace a
+    /// An export from one voter is a failure by default, so that a script does not replace a
     /// complete export with it.
-    async fn export_replica(
+    async fn finish_stale_export(
         &self,
-        prefix: &str,
         allow_stale: bool,
         printer: &Printer,
     ) -> Result<(), CliError> {
         const STALE: &str = "the region has no quorum, so this export comes from one voter and may lack recent writes";
-        let local = Table {
-            client: self.client.clone().with_local_reads(),
-            name: self.name.clone(),
-        };
-        let resource = local.keys_with_flags().await?;
-        local.print_export(resource, prefix, printer).await?;
-
+        if !self.client.is_for_created_region() {
+            return Err(CliError::NoAnswer(format!(
+                "{STALE}; start the other voters, and export again"
+            )));
+        }
         // The last host of a ship cannot recover its region without the link, so no better export
         // can follow. If the client may not read the members, it needs the option there too.
         if allow_stale || matches!(self.is_on_ship().await, Ok(true)) {
