@@ -5,7 +5,7 @@ use std::io::{self, ErrorKind};
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
 use std::time::Duration;
 
-use hivemind_api::model::ListedInstance;
+use hivemind_api::model::{ListedInstance, ServiceStatus};
 use hivemind_net::http::{Answer, HttpSender, Method, header, request};
 use hivemind_sections::Url;
 use tokio::net::{TcpStream, UdpSocket};
@@ -177,16 +177,38 @@ pub(super) async fn try_instances(
                     format!("only its own machine reaches this address; run this on {host}"),
                 );
             } else {
-                probes.start(target, try_port(address, !routes.is_empty()));
+                probes.start(
+                    target,
+                    try_port(address, !routes.is_empty(), judge_open_port(listed)),
+                );
             }
         }
     }
     probes.finish().await
 }
 
-async fn try_port(address: SocketAddr, needs_tcp: bool) -> Observation {
+/// An open port proves little: if all health checks fail, clients get the failing instances.
+fn judge_open_port(listed: &ListedInstance) -> Observation {
+    let instance = &listed.detail.instance;
+    if listed.awaits_check {
+        (
+            Outcome::Warn,
+            "accepts connections, but its health check has no result yet".to_owned(),
+        )
+    } else if instance.status == ServiceStatus::Failing {
+        let mut message = "accepts connections, but is failing its health check".to_owned();
+        if !instance.output.is_empty() {
+            message += &format!(": {}", instance.output);
+        }
+        (Outcome::Fail, message)
+    } else {
+        (Outcome::Ok, "accepts connections".to_owned())
+    }
+}
+
+async fn try_port(address: SocketAddr, needs_tcp: bool, if_open: Observation) -> Observation {
     match timeout(TIMEOUT, TcpStream::connect(address)).await {
-        Ok(Ok(_)) => (Outcome::Ok, "accepts connections".to_owned()),
+        Ok(Ok(_)) => if_open,
         Ok(Err(error)) if error.kind() == ErrorKind::ConnectionRefused => {
             // A service does not say which protocol it has.
             if !needs_tcp && try_udp(address).await.is_ok() {
@@ -226,4 +248,28 @@ async fn try_udp(address: SocketAddr) -> io::Result<()> {
         received?;
     }
     socket.take_error()?.map_or(Ok(()), Err)
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    #[test]
+    fn an_open_port_is_not_ok_while_the_health_check_disagrees() {
+        for (status, awaits_check, outcome) in [
+            ("unchecked", false, Outcome::Ok),
+            ("passing", false, Outcome::Ok),
+            ("failing", true, Outcome::Warn),
+            ("failing", false, Outcome::Fail),
+        ] {
+            let instance = json!({
+                "name": "web", "host": "web1", "port": 80, "tags": [], "addresses": [], "state": "reachable",
+                "status": status, "awaits_check": awaits_check, "weight": 1, "served": true,
+            });
+            let instance = serde_json::from_value(instance).unwrap();
+            assert_eq!(judge_open_port(&instance).0, outcome, "{status}");
+        }
+    }
 }
