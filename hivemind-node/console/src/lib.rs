@@ -33,6 +33,7 @@ const FILES: &[(&str, &str)] = files![
     "widgets.js",
     "parts/cluster-map.js",
     "parts/descriptions.js",
+    "parts/drain-question.js",
     "parts/entries.js",
     "parts/host-list.js",
     "parts/instances.js",

@@ -46,14 +46,18 @@ function warningIn({ warning, unconfirmed }) {
   return `These voters have not confirmed the change, and may ignore it until they are reachable again: ${unconfirmed.join(", ")}.`;
 }
 
-/** A button that changes something. @param {string} label @param {(answer: string) => Promise<unknown>} change @param {Question} [question] */
+/**
+ * A button that changes something.
+ * @param {string} label @param {(answer: string) => Promise<unknown>} change @param {Question | (() => Promise<Question>)} [question]
+ */
 export function action(label, change, question) {
   const onclick = async (/** @type {Event} */ event) => {
     const button = /** @type {HTMLElement} */ (event.currentTarget);
     if (button.ariaBusy) return;
     button.ariaBusy = "true";
     try {
-      const answer = question ? await ask({ verb: label, ...question }) : "";
+      const asked = typeof question === "function" ? await question() : question;
+      const answer = asked ? await ask({ verb: label, ...asked }) : "";
       const warning = answer !== undefined && warningIn(Object(await change(answer)));
       if (warning) void ask({ title: `${label}: done, with a warning`, text: advice(warning) });
     } catch (error) {

@@ -147,6 +147,9 @@ interface Instance {
   host_name?: string;
   withheld_addresses?: string[];
   only_in_dns?: boolean;
+  kept?: boolean;
+  site?: string;
+  state: string;
   meta?: Record<string, string>;
   status: string;
   output?: string;

@@ -73,6 +73,10 @@ fn run_with_response(arguments: &[&str], response: &str) -> CommandOutput {
         .stdout(Stdio::piped())
         .stderr(Stdio::piped());
     let child = command.spawn().unwrap();
+    if matches!(arguments[0], "leave" | "evict") {
+        // These read the roles of the host first, and must go on without them.
+        drop(when_readable(&listener).accept().unwrap());
+    }
     let (mut stream, _) = when_readable(&listener).accept().unwrap();
     stream.set_read_timeout(Some(TIMEOUT)).unwrap();
     read_request(&mut stream);

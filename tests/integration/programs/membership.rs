@@ -104,6 +104,22 @@ fn a_host_joins_publishes_restarts_and_is_evicted() {
 }
 
 #[test]
+fn each_removal_of_a_proxy_warns_that_its_nginx_keeps_serving() {
+    let (voter, _daemon) = Host::first_voter();
+    for (command, name) in [("leave", "web1"), ("evict", "web2")] {
+        let token = voter.create_token(&["--roles", "nginx"]);
+        let proxy = Host::new();
+        proxy.join(&[&token, "--roles", "nginx"], name).success();
+        let _proxy_daemon = proxy.start_daemon();
+        let output = voter.hivemind(&[command, name]);
+        assert!(
+            output.status == 0 && output.stderr.contains(&format!("nginx on {name}")),
+            "{output:?}"
+        );
+    }
+}
+
+#[test]
 fn a_host_without_a_credential_can_leave_over_its_socket() {
     let (voter, _daemon) = Host::first_voter();
     let token = voter.create_token(&[]);

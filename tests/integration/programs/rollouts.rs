@@ -141,7 +141,10 @@ fn a_broken_release_touches_one_host_and_the_next_rollout_starts_there() {
         "exit status 3",
     );
     wait_for_statuses(&cluster, "draining draining passing");
-    web2.hivemind(&["service", "resume", "web"]).success();
+    let of_host = web2.hivemind(&["resume"]);
+    assert!(of_host.stderr.contains("service resume web"), "{of_host:?}");
+    let resumed = web2.hivemind(&["service", "resume", "web"]).success();
+    assert!(resumed.starts_with("resumed web"), "{resumed}");
     wait_for_statuses(&cluster, "draining passing passing");
 
     send(
@@ -249,7 +252,8 @@ fn a_rollout_of_the_root_service_survives_the_daemon_and_keeps_the_drain_of_an_o
         cluster.run("--rollout web --dry-run", "true").success(),
         "web1\n"
     );
-    web1.hivemind(&["service", "resume", "web"]).success();
+    let resumed = web1.hivemind(&["service", "resume", "web"]).success();
+    assert!(resumed.starts_with("resumed web"), "{resumed}");
     cluster
         .voter
         .poll(&["runs", "hosts", "web1"], |host: &Value| {

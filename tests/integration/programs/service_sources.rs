@@ -360,7 +360,8 @@ fn each_reader_and_each_verb_works_for_each_source_and_for_a_mixture() {
     blocking_http::until(site.consul, "/v1/agent/services", Value::is_object);
     for source in SOURCES {
         let id = source.id("of_all");
-        site.run(&format!("service resume --id {id}"));
+        let resumed = site.run(&format!("service resume --id {id}"));
+        assert!(resumed.starts_with("resumed"), "{resumed}");
         if source != Source::Registry {
             site.run(&format!("service report --id {id} --status passing"));
         }

@@ -9,6 +9,7 @@ use hivemind_test_support::host::{Host, free_port};
 use hivemind_test_support::wait;
 use serde_json::Value;
 
+use crate::backup_files::tool;
 use crate::faulty_proxy::{FaultyProxy, problem};
 
 /// The first voter of a new cluster, which publishes its host and answers DNS queries at the port.
@@ -90,6 +91,37 @@ fn a_registered_service_is_answered_until_it_is_drained_or_removed() {
     );
     host.hivemind(&["service", "remove", "web"]).success();
     answers(&[]);
+}
+
+#[test]
+fn a_drain_names_what_it_empties_and_a_resume_what_stays_drained() {
+    let host = host_with_dns(free_port());
+    let _daemon = host.start_daemon();
+    tool(&host, "service create pg --port 1 --tag primary --id a").success();
+    tool(&host, "service create pg --port 2 --tag replica").success();
+    host.poll(&["services"], |list: &Services| list.services.len() == 2);
+    for (line, expected, unexpected) in [
+        ("resume", "not drained", "resumed"),
+        ("service resume pg", "pg:1", "resumed"),
+        ("service drain --id a", "`primary`", "replica"),
+        ("service drain pg:1", "`primary`", "replica"),
+        ("service resume pg:2", "resume --id 'a'", "resumed"),
+        ("resume", "service resume pg", "resumed"),
+        ("drain", "`pg`", "tag"),
+        ("resume", "pg:1 stays", "pg:2"),
+        ("service resume pg", "resumed pg:1", "pg:2"),
+        ("service drain pg", "`pg`", "tag"),
+        ("drain", "`pg`", "tag"),
+        ("service resume pg", "`hivemind resume eu1`", "again"),
+        ("resume", "resumed", "stays"),
+    ] {
+        let output = tool(&host, line);
+        let text = format!("{}{}", output.stdout, output.stderr);
+        assert!(
+            output.status == 0 && text.contains(expected) && !text.contains(unexpected),
+            "{line}: {output:?}"
+        );
+    }
 }
 
 #[test]

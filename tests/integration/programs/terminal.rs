@@ -140,15 +140,23 @@ impl SlowServer {
             .stderr(stderr)
             .spawn()
             .unwrap();
+        // `leave` reads the roles of the host first.
+        let member = r#"{"id":"1.2","name":"web1","public_key":"","addresses":[],"roles":[],"state":"reachable",
+                "voting_status":"none","voter_eligible":false,"joined_index":1}"#;
+        respond_with(when_readable(&self.0).accept().unwrap().0, member);
         (child, when_readable(&self.0).accept().unwrap().0)
     }
 }
 
 /// Reads the request, and answers that `web1` has left.
-fn respond(mut stream: TcpStream) {
+fn respond(stream: TcpStream) {
+    let body = r#"{"action":"leave","member":{"id":"1.2","name":"web1"},"outcome":"committed","position":"1.1-9"}"#;
+    respond_with(stream, body);
+}
+
+fn respond_with(mut stream: TcpStream, body: &str) {
     let mut buffer = [0; 4096];
     assert_ne!(stream.read(&mut buffer).unwrap(), 0);
-    let body = r#"{"action":"leave","member":{"id":"1.2","name":"web1"},"outcome":"committed","position":"1.1-9"}"#;
     let head = format!(
         "HTTP/1.1 200 OK\r\nContent-Type: application/json\r\nContent-Length: {}",
         body.len()

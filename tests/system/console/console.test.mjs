@@ -181,6 +181,19 @@ story("the warning in the answer to a drain is shown", "", async (page) => {
   await see(page.locator("dl .off"), "drained");
 });
 
+story("a drain warns of the service or tag that it would empty", "", async (page) => {
+  await tool("service", "create", "pg", "--port", "5432", "--address", "127.0.0.1", "--tag", "primary");
+  await tool("service", "create", "pg", "--port", "5433", "--address", "127.0.0.1", "--tag", "replica");
+  await visit(page, "services?name=pg");
+  await row(page, "replica").waitFor();
+  await button(row(page, "primary"), "Drain").click();
+  await see(page.getByRole("dialog"), "Warning: the tag primary");
+  await button(page.getByRole("dialog"), "Back").click();
+  await button(row(page, "primary"), "Drain host").click();
+  await see(page.getByRole("dialog"), "Warning: the service pg");
+  await tool("service", "delete", "pg");
+});
+
 story("a key is edited, conflicts, and is rolled back", "#/keys?name=settings/colour", async (page) => {
   const value = page.getByLabel("Value");
   await value.fill("red");

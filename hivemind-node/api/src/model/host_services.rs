@@ -343,6 +343,15 @@ pub struct ServiceChangeResult {
     /// Only from the routes `check`: the health of each instance with a check, by its id. It is failing until all its checks have new results.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub health: BTreeMap<String, ReportBody>,
+    /// Only after a resume: the items of `services` that had no drain to end.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub not_drained: Vec<String>,
+    /// Only after a resume: the ids of this host's other instances of the service that stay drained.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub still_drained: Vec<String>,
+    /// Only after a resume: the name of the host, if it stays drained as a whole.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub drained_host: Option<String>,
 }
 
 impl ServiceChangeResult {
@@ -353,6 +362,9 @@ impl ServiceChangeResult {
             warning,
             incomplete: false,
             health: BTreeMap::new(),
+            not_drained: Vec::new(),
+            still_drained: Vec::new(),
+            drained_host: None,
         }
     }
 }

@@ -6,8 +6,7 @@ use clap::{Args, Subcommand};
 use hivemind_api::model::{
     ActionBody, ActionResult, AdmittedHost, AdmittedHostDetails, DownHost, DrainMemberBody,
     EvictedToken, HostQueues, Located, LocatedMembers, MaybeEphemeral, Member, MemberRef,
-    MemberState, PermissionsBody, PermissionsResult, ServiceInstance, ServiceStatus, Services,
-    SiteBody, SiteResult, Status, VotingStatus,
+    MemberState, PermissionsBody, PermissionsResult, SiteBody, SiteResult, Status, VotingStatus,
 };
 use hivemind_client::routes;
 use hivemind_core::ids::{NodeName, SectionKind};
@@ -21,12 +20,13 @@ use super::access::credentials::{GrantChanges, describe, note_unconfirmed};
 use super::access::id_prefix::short_id;
 use super::access::tokens::{ephemeral_cell, new_site_warning, unknown_role_warnings};
 use super::drain_wait::wait_for_clients;
+use super::drain_warnings::{Lookup, remaining_drains, warn_of_emptied_names};
 use super::host_versions::HostVersions;
 use super::role_list::{
     EPHEMERAL, REGIONS, SITE, describe_roles, region_of, regions_in, roles_in, table_with_regions,
 };
 use crate::connection::client::ApiClient;
-use crate::connection::pagination::{fetch_all, fetch_failed};
+use crate::connection::pagination::{ServiceDetails, fetch_all, fetch_failed};
 use crate::ensure::{EnsureArgs, Plan};
 use crate::error::CliError;
 use crate::system_clock::format_time;
@@ -494,15 +494,18 @@ pub(crate) async fn drain(
     let result: ActionResult = client
         .post(&format!("/api/v1/members/{name}/drain"), &body)
         .await?;
-    let services: Services = fetch_all(client, "/api/v1/services").await?;
-    for service in services_without_others(&services.services, &name) {
-        printer.note(&format!(
-            "no other host runs the service `{service}`, so clients get no answer for it until then"
-        ));
-    }
+    let services: ServiceDetails = fetch_all(client, "/api/v1/services").await?;
+    warn_of_emptied_names(
+        client,
+        &services,
+        |one| one.detail.instance.host == name,
+        printer,
+    )
+    .await;
     let drained: Vec<&str> = services
         .services
         .iter()
+        .map(|listed| &listed.detail.instance)
         .filter(|instance| instance.host == name)
         .map(|instance| instance.name.as_str())
         .collect();
@@ -514,24 +517,20 @@ pub(crate) async fn drain(
     })
 }
 
-/// The services of a host that no other host runs.
-fn services_without_others<'a>(instances: &'a [ServiceInstance], host: &str) -> BTreeSet<&'a str> {
-    let is_drained = |instance: &ServiceInstance| {
-        matches!(
-            instance.status,
-            ServiceStatus::Draining | ServiceStatus::Maintenance
-        )
-    };
-    let others: BTreeSet<&str> = instances
-        .iter()
-        .filter(|instance| instance.host != host && !is_drained(instance))
-        .map(|instance| instance.name.as_str())
-        .collect();
-    let own = instances
-        .iter()
-        .filter(|instance| instance.host == host)
-        .map(|instance| instance.name.as_str());
-    own.filter(|service| !others.contains(service)).collect()
+/// A member, or a host that is down.
+async fn find_host(
+    client: &ApiClient,
+    name: &str,
+    consistency: &str,
+) -> Result<Option<Member>, CliError> {
+    let path = format!("/api/v1/members/{name}?consistency={consistency}");
+    match client.get(&path).await {
+        Err(CliError::Refused(_)) => {}
+        member => return member.map(Some),
+    }
+    let failed = fetch_failed(client).await?;
+    let host = failed.into_iter().find(|host| host.failure.name == name);
+    Ok(host.and_then(|host| host.member).map(|member| member.item))
 }
 
 /// Sends clients to the services of a drained host again.
@@ -541,17 +540,28 @@ pub(crate) async fn resume(
     printer: &Printer,
 ) -> Result<(), CliError> {
     let name = name_or_own(client, name).await?;
+    let before = Lookup::run(find_host(client, &name, "linearizable")).await;
     let result: ActionResult = client
         .post(
             &format!("/api/v1/members/{name}/resume"),
             &ActionBody::default(),
         )
         .await?;
-    printer.result(&result, |_| {
-        format!(
-            "{name} is resumed: clients get its services again, unless their health checks fail\n"
-        )
-    })
+    let before = before.or_note("whether the host was drained", printer);
+    let remaining = remaining_drains(client, &name, printer).await;
+    printer.result(&result, |_| match before.flatten() {
+        None => format!("the host {name} is not drained now\n"),
+        Some(host) if !host.drained => format!("the host {name} was not drained; nothing was changed\n"),
+        Some(_) => match remaining.as_deref() {
+            Some([]) => format!("{name} is resumed: clients get its services again, unless their health checks fail\n"),
+            Some(_) => format!("{name} is resumed, but not all of its services are\n"),
+            None => format!("{name} is resumed; a service that was drained separately stays drained\n"),
+        },
+    })?;
+    for line in remaining.iter().flatten() {
+        printer.note(line);
+    }
+    Ok(())
 }
 
 async fn plan(client: &ApiClient, args: &SetArgs) -> Result<Plan, CliError> {
@@ -755,6 +765,7 @@ pub(crate) async fn leave(
         ),
         printer,
     )?;
+    let host = Lookup::run(find_host(client, name.as_str(), "local")).await;
     let progress = printer.progress(format!("removing {name}"));
     let result: ActionResult = client
         .post(
@@ -765,7 +776,29 @@ pub(crate) async fn leave(
     drop(progress);
     printer.result(&result, |result| {
         format!("{} has left the cluster\n", member_name(&result.member))
-    })
+    })?;
+    warn_of_frozen_files(host, printer);
+    Ok(())
+}
+
+/// The files that the roles of a removed host have written stay in use, but get no more updates.
+fn warn_of_frozen_files(host: Lookup<Option<Member>>, printer: &Printer) {
+    let host = host.or_note("the roles of the host", printer).flatten();
+    let Some(Member { name, roles, .. }) = host else {
+        return;
+    };
+    for role in roles {
+        match role.as_str() {
+            "nginx" => printer.note(&format!(
+                "warning: nginx on {name} keeps serving a frozen list of instances, and ignores drains and failures; send its clients to \
+                 another proxy, then delete its hivemind.conf (by default in /etc/nginx/conf.d) and reload nginx"
+            )),
+            "hosts_file" => printer.note(&format!(
+                "warning: the hosts file of {name} keeps a frozen list of addresses; delete hivemind's lines from it"
+            )),
+            _ => {}
+        }
+    }
 }
 
 /// Names the credentials that a thief finds in the queue of a host.
@@ -807,6 +840,7 @@ pub(crate) async fn evict(
         &format!("{name} is removed from the cluster. Its key is revoked for good{token}"),
         printer,
     )?;
+    let host = Lookup::run(find_host(client, name.as_str(), "local")).await;
     let result: ActionResult = client
         .post(
             &format!("/api/v1/members/{name}/evict"),
@@ -822,6 +856,7 @@ pub(crate) async fn evict(
             member_name(&result.member)
         )
     })?;
+    warn_of_frozen_files(host, printer);
     note_queued_secrets(client, name, printer).await;
     if !keep_token {
         printer.note(&format!(

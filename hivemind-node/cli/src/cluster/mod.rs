@@ -3,6 +3,7 @@
 pub(crate) mod access;
 pub(crate) mod ca;
 pub(crate) mod drain_wait;
+pub(crate) mod drain_warnings;
 pub(crate) mod features;
 mod host_versions;
 pub(crate) mod lock_out;

@@ -3,7 +3,9 @@
 use std::fmt;
 
 use clap::{Args, Subcommand};
-use hivemind_api::model::{DrainBody, ReportBody, ReportedStatus, ServiceChangeResult};
+use hivemind_api::model::{
+    DrainBody, ListedInstance, ReportBody, ReportedStatus, ServiceChangeResult,
+};
 use hivemind_client::percent_encoded;
 use hivemind_core::wire::access::Label;
 use hivemind_sections::ServiceSelector;
@@ -13,6 +15,7 @@ use serde_json::{Value, json};
 use super::checked_resume::wait_until_healthy;
 use super::configs::{ServicesArgs, list_services};
 use crate::cluster::drain_wait::wait_for_clients;
+use crate::cluster::drain_warnings::warn_of_own_drain;
 use crate::connection::client::ApiClient;
 use crate::error::CliError;
 use crate::terminal::printer::Printer;
@@ -115,6 +118,15 @@ pub struct ServiceChoice {
 }
 
 impl ServiceChoice {
+    fn selects(&self, listed: &ListedInstance) -> bool {
+        match &self.service {
+            Some(service) => service.selects(listed.written_name(), listed.detail.instance.port),
+            None => {
+                listed.detail.identity.as_ref().map(|identity| &identity.id) == self.id.as_ref()
+            }
+        }
+    }
+
     fn path(&self, action: &str) -> String {
         let segment = |text: &str| percent_encoded(text).replace('/', "%2F");
         match &self.id {
@@ -331,6 +343,7 @@ async fn drain(
     };
     let result: ServiceChangeResult = client.post(&service.path("drain"), &body).await?;
     print_warning(&result, printer);
+    warn_of_own_drain(client, |listed| service.selects(listed), printer).await;
     // An id does not show its service.
     let label = service
         .service
@@ -364,12 +377,11 @@ async fn resume(
     printer: &Printer,
 ) -> Result<(), CliError> {
     let result = change(client, service, "resume").await?;
-    printer.result(&result, |result| {
-        format!(
-            "resumed {}: clients get it again, unless its health check fails\n",
-            names(result)
-        )
-    })
+    print_resume(
+        &result,
+        "clients get it again, unless its health check fails",
+        printer,
+    )
 }
 
 async fn resume_when_healthy(
@@ -380,12 +392,39 @@ async fn resume_when_healthy(
 ) -> Result<(), CliError> {
     wait_until_healthy(client, &service.path("check"), seconds).await?;
     let result = change(client, service, "resume?checked=true").await?;
-    printer.result(&result, |result| {
-        format!(
-            "resumed {}: it has passed its health check\n",
+    print_resume(&result, "it has passed its health check", printer)
+}
+
+/// Says what was resumed, with this `effect`, and what stays drained.
+fn print_resume(
+    result: &ServiceChangeResult,
+    effect: &str,
+    printer: &Printer,
+) -> Result<(), CliError> {
+    let mut resumed = result.result.services.clone();
+    resumed.retain(|name| !result.not_drained.contains(name));
+    let resumed = resumed.join(", ");
+    printer.result(result, |result| match &result.drained_host {
+        None if resumed.is_empty() => format!("nothing to resume: no drain on {}\n", names(result)),
+        None => format!("resumed {resumed}: {effect}\n"),
+        Some(_) if resumed.is_empty() => format!(
+            "nothing to resume: no separate drain on {}\n",
             names(result)
-        )
-    })
+        ),
+        Some(_) => format!("resumed {resumed}, but clients do not get it yet\n"),
+    })?;
+    if let Some(host) = &result.drained_host {
+        printer.note(&format!(
+            "the host {host} stays drained; to end that, run `hivemind resume {host}`"
+        ));
+    }
+    for id in &result.still_drained {
+        let quoted = id.replace('\'', r"'\''");
+        printer.note(&format!(
+            "{id} stays drained; to end that, run `hivemind service resume --id '{quoted}'`"
+        ));
+    }
+    Ok(())
 }
 
 async fn report(

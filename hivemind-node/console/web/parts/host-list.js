@@ -4,6 +4,7 @@ import { has, session } from "../access.js";
 import { post, v1 } from "../api.js";
 import { action } from "../dialogs.js";
 import { liveList, resource } from "../live.js";
+import { drainQuestion } from "./drain-question.js";
 
 /** The worst first. */
 export const HOST_STATES = ["down", "cut off", "restarting", "unknown", "drained", "up"];
@@ -62,11 +63,8 @@ export function liveHosts(signal) {
 export function drainButton(name, isDrained) {
   if (!session.access?.manages_hosts && !(has("admin") && name === session.status?.name)) return false;
   if (isDrained) return action("Resume host", () => post(v1(["members", name, "resume"])));
-  const question = {
-    title: `Drain ${name}?`,
-    text: "DNS and proxies stop sending clients to all services of this host.",
-    field: "Reason, for other operators",
-  };
+  const effect = "DNS and proxies stop sending clients to all services of this host.";
+  const question = () => drainQuestion(`Drain ${name}?`, effect, ({ host }) => host === name);
   return action("Drain host", (reason) => post(v1(["members", name, "drain"]), { reason: reason || undefined }), question);
 }
 
@@ -75,6 +73,7 @@ export function removeButton({ name, state, member, isMember }) {
   const text = [
     state !== "down" && isMember && "This host is not down. ",
     member?.voting_status === "voter" && "It is a voter, so the cluster may survive fewer failures afterwards. ",
+    member?.roles.includes("nginx") && "Its nginx keeps serving a frozen list of instances, so send its clients to another proxy. ",
     "The cluster forgets the host and its services, and frees its name. To return, it must join again with an empty data folder. ",
     "Its join token stays valid.",
   ];

@@ -7,6 +7,7 @@ import { h } from "../dom.js";
 import { liveList } from "../live.js";
 import { table } from "../table.js";
 import { advice, badge, chips, link, rankOf } from "../widgets.js";
+import { drainQuestion } from "./drain-question.js";
 import { drainButton } from "./host-list.js";
 
 export const NO_SERVICES = "No services yet. On a host, run `hivemind service create web --port 8080`.";
@@ -21,13 +22,11 @@ export const liveInstances = (signal) => liveList(signal, v1(["services"], { dow
 export const healthOf = ({ status }) => (["draining", "maintenance"].includes(status) ? "drained" : status.replace("unknown", "down"));
 
 /** Only the node of a host can drain a single instance. @param {Instance} instance */
-function buttons({ name, host, port, id, status, member_id, down_since_ms }) {
+function buttons(instance) {
+  const { name, host, port, id, status, member_id, down_since_ms } = instance;
   const path = (/** @type {string} */ verb) => v1(["host", id ? "instances" : "services", id ?? `${name}:${port}`, verb]);
-  const question = {
-    title: `Drain ${name} on ${host}?`,
-    text: "DNS and proxies stop sending clients to this instance.",
-    field: "Reason, for other operators",
-  };
+  const effect = "DNS and proxies stop sending clients to this instance.";
+  const question = () => drainQuestion(`Drain ${name} on ${host}?`, effect, (other) => keyOf(other) === keyOf(instance));
   const single =
     status === "draining"
       ? action("Resume", () => post(path("resume")))

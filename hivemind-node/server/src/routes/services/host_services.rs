@@ -25,6 +25,7 @@ use serde::Serialize;
 use serde_json::{Map, Value};
 use tokio::time::{timeout, timeout_at};
 
+use super::own_drains::OwnDrains;
 use crate::api_error::ApiError;
 use crate::client_addr::{ClientAddr, UnixPeer};
 use crate::operation::handler::WithQuery;
@@ -374,6 +375,12 @@ async fn send(
                 .unwrap_or_default()
                 .entries
         });
+    let drains_before = match change {
+        Change::Drain(_, None) | Change::ResumeChecked(_) if !dry_run => {
+            OwnDrains::read(request).await
+        }
+        _ => None,
+    };
     let unknown = |_| {
         ApiError::new(
             OutcomeUnknown,
@@ -414,7 +421,34 @@ async fn send(
     if matches!(change, Change::Recheck(_)) {
         result.health = health_by_id(&response.services);
     }
+    if let Some(before) = drains_before {
+        describe_resume(request, &before, &response.concerned, &mut result).await?;
+    }
     request.respond(&*request.view_after_change()?, &result)
+}
+
+/// Adds what a resume has not changed. `concerned` has the order of the services in `result`.
+async fn describe_resume(
+    request: &RequestContext,
+    before: &OwnDrains,
+    concerned: &[ServiceSelector],
+    result: &mut ServiceChangeResult,
+) -> Result<(), ApiError> {
+    let view = request.view_after_change()?;
+    let drained_host = view.member(view.node).filter(|own| own.is_drained);
+    result.drained_host = drained_host.map(|own| own.name.to_string());
+    let Some(after) = OwnDrains::read(request).await else {
+        return Ok(());
+    };
+    for (name, instance) in result.result.services.iter().zip(concerned) {
+        if !before.has_ended(instance, &after) {
+            result.not_drained.push(name.clone());
+        }
+    }
+    if let Some(service) = concerned.first() {
+        result.still_drained = after.ids_of(service);
+    }
+    Ok(())
 }
 
 fn logged_name(change: &Change) -> Option<&'static str> {

@@ -5,6 +5,7 @@ pub(crate) mod consul_hosts;
 pub(crate) mod host_services;
 pub(crate) mod http_routes;
 pub(crate) mod listeners;
+mod own_drains;
 pub(crate) mod prometheus_targets;
 
 use std::collections::BTreeMap;
