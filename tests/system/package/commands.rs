@@ -59,6 +59,9 @@ fn a_signed_command_runs_as_root_and_can_restart_the_daemon() {
         "web1 | survived",
     );
 
+    // At shutdown, the service must outlive the daemon, which would report it as a problem.
+    machine.sh("systemctl show --property After hivemind | grep -F hivemind-commands.service");
+
     machine.sh("hostname web2");
     assert_eq!(
         run("-- true").0,
