@@ -37,6 +37,7 @@ mod nat;
 mod network;
 mod node_kind;
 mod non_voter_requests;
+mod planned_reboots;
 mod problems;
 mod public_outages;
 mod publish_during_join;

@@ -9,7 +9,7 @@ use hivemind_core::problem::{Finding, MAX_PROBLEMS, ProblemKind};
 
 use super::network::{Network, NodeKind, seconds};
 
-fn cluster() -> Network {
+pub(crate) fn cluster() -> Network {
     let mut net = Network::new();
     net.bootstrap("v1", NodeKind::Voter);
     for (name, kind) in [

@@ -16,6 +16,16 @@ groups:
             max by (job, id, kind, subject, severity) (hivemind_problem{cause=""} and on (job, instance) hivemind:informed_voter),
             "host", "$1", "subject", "host/(.+)"), "service", "$1", "subject", "service/(.+)"), "site", "$1", "subject", "site/(.+)")
 
+      # The voters of each group that are away for a planned reboot, which makes their absence a notice.
+      - record: hivemind:rebooting_voters
+        expr: |
+          count by (job, group) (label_replace(label_replace(
+            group by (job, id) (
+              hivemind_problem{id=~"host/[^/]+/not-following|region/[^/]+/voter-down/.+", severity="notice"}
+              and on (job, instance) hivemind:informed_voter
+            ),
+            "group", "control plane", "id", "host/.+"), "group", "$1", "id", "region/([^/]+)/.+"))
+
       - alert: HivemindNoVoterScraped
         expr: |
           (group by (job) (max_over_time(hivemind_is_voter[1d]) == 1) unless on (job) hivemind_is_voter == 1)
@@ -48,7 +58,10 @@ groups:
         for: 1m
         labels: { severity: critical }
         annotations:
-          summary: 'The service {{ $labels.service }} has no healthy instance.'
+          summary: >-
+            The service {{ $labels.service }} has no healthy instance
+            {{- range $i, $one := printf "group by (host) (hivemind_problem_host{job=%q,id=%q})" $labels.job (printf "service/%s/unhealthy" $labels.service) | query | sortByLabel "host" }}
+            {{- if $i }},{{ else }}. Reported by{{ end }} {{ $one.Labels.host }}{{ end }}.
           description: '`hivemind services` shows the reason for each instance.'
 
       - alert: HivemindHostDown
@@ -92,7 +105,10 @@ groups:
         for: 1m
         labels: { severity: critical }
         annotations:
-          summary: 'The cluster has the problem {{ $labels.id }}.'
+          summary: >-
+            The cluster has the problem {{ $labels.id }}
+            {{- range $i, $one := printf "group by (host) (hivemind_problem_host{job=%q,id=%q})" $labels.job $labels.id | query | sortByLabel "host" }}
+            {{- if $i }},{{ else }} on{{ end }} {{ $one.Labels.host }}{{ end }}.
           description: '`hivemind problems` says what to do.'
 
       # Failing checks have an alert of their own.
@@ -103,7 +119,10 @@ groups:
         for: 10m
         labels: { severity: warning }
         annotations:
-          summary: 'The cluster has the problem {{ $labels.id }}.'
+          summary: >-
+            The cluster has the problem {{ $labels.id }}
+            {{- range $i, $one := printf "group by (host) (hivemind_problem_host{job=%q,id=%q})" $labels.job $labels.id | query | sortByLabel "host" }}
+            {{- if $i }},{{ else }} on{{ end }} {{ $one.Labels.host }}{{ end }}.
           description: '`hivemind problems` says what to do.'
 
       - alert: HivemindStateUnknown
@@ -115,7 +134,9 @@ groups:
           description: 'See "Unknown parts" in /usr/share/doc/hivemind/reference/metrics.md.'
 
       - alert: HivemindVoterNotScraped
-        expr: count by (job) (hivemind_is_voter == 1) < max by (job) (hivemind_voters and on (job, instance) hivemind:informed_voter)
+        expr: |
+          sum by (job) (hivemind_is_voter == 1 or hivemind:rebooting_voters{group="control plane"})
+          < max by (job) (hivemind_voters and on (job, instance) hivemind:informed_voter)
         for: 10m
         labels: { severity: warning }
         annotations:
@@ -127,6 +148,7 @@ groups:
           max by (job, group) (hivemind_group_tolerated_failures) == 0
           and on (job, group) hivemind_group_has_quorum == 1
           and on (job, group) hivemind_group_voters > 1
+          unless on (job, group) hivemind:rebooting_voters >= floor((max by (job, group) (hivemind_group_voters) - 1) / 2)
         for: 5m
         labels: { severity: warning }
         annotations:
@@ -141,7 +163,10 @@ groups:
         for: 10m
         labels: { severity: warning }
         annotations:
-          summary: 'Some instances of the service {{ $labels.service }} fail their checks.'
+          summary: >-
+            Some instances of the service {{ $labels.service }} fail their checks
+            {{- range $i, $one := printf "group by (host) (hivemind_problem_host{job=%q,id=%q})" $labels.job (printf "service/%s/unhealthy" $labels.service) | query | sortByLabel "host" }}
+            {{- if $i }},{{ else }} on{{ end }} {{ $one.Labels.host }}{{ end }}.
           description: '`hivemind services` shows the reason for each instance.'
 
       - alert: HivemindDiskLow

@@ -3,7 +3,7 @@
 
 use std::collections::BTreeMap;
 
-use hivemind_core::internal::Symptom;
+use hivemind_core::internal::{ROLE_REPORT_PREFIX, Symptom};
 use hivemind_core::problem::ProblemKind;
 use hivemind_core::role::ProblemReporter;
 use hivemind_supervisor::{ProblemSources, Supervisor};
@@ -72,7 +72,8 @@ impl ProblemBoard {
         let role = role.to_owned();
         ProblemReporter::of_symptoms(move |mut symptoms| {
             for symptom in &mut symptoms {
-                symptom.message = format!("the role {role} reports: {}", symptom.message);
+                symptom.message =
+                    format!("{ROLE_REPORT_PREFIX}{role} reports: {}", symptom.message);
             }
             board.report(&source, symptoms);
         })

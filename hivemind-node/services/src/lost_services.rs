@@ -4,9 +4,9 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use hivemind_api::model::ServiceStatus;
+use hivemind_api::model::{ServiceInstance, ServiceStatus};
 use hivemind_core::ids::{NodeId, NodeName};
-use hivemind_core::internal::{ProblemSeverity, ProblemSubject, Symptom};
+use hivemind_core::internal::{ProblemSeverity, ProblemSubject, Symptom, host_list};
 use hivemind_core::problem::ProblemKind;
 use hivemind_core::view::View;
 use hivemind_runtime::NodeHandle;
@@ -43,6 +43,10 @@ pub async fn report(mut node: NodeHandle, catalog: &SharedCatalog) {
                 .unwrap_or_default();
             node.report_symptoms("drained services", drained.update(health, node.wall_time()));
         }
+        node.report_symptoms(
+            "stopped services",
+            current.as_ref().map(stopped_services).unwrap_or_default(),
+        );
         node.report_symptoms(
             "lost services",
             current
@@ -118,6 +122,63 @@ fn problems(catalog: &Catalog, view: &View) -> Vec<Symptom> {
     lost.keys().map(describe).collect()
 }
 
+/// A notice for each service that has stopped with a drained host, or has lost a tag with it. It
+/// tells the voters that this stop is not harmless.
+fn stopped_services(catalog: &Catalog) -> Vec<Symptom> {
+    let view = &catalog.view;
+    let has_stopped =
+        |node| view.member(node).is_none() || view.is_restarting(node) || view.has_failed(node);
+    let stopped: BTreeSet<&str> = view
+        .cluster_state
+        .hosts()
+        .filter(|host| host.is_drained && has_stopped(host.node))
+        .map(|host| host.name.as_str())
+        .collect();
+    if stopped.is_empty() {
+        return Vec::new();
+    }
+    let instances = || {
+        catalog
+            .with_down
+            .values()
+            .map(|listed| &listed.detail.instance)
+    };
+    let mut healthy_tags = BTreeMap::<&String, BTreeSet<&String>>::new();
+    for instance in instances() {
+        if matches!(
+            instance.status,
+            ServiceStatus::Unchecked | ServiceStatus::Passing | ServiceStatus::Warning
+        ) {
+            healthy_tags
+                .entry(&instance.name)
+                .or_default()
+                .extend(&instance.tags);
+        }
+    }
+    let describe = |ServiceInstance {
+                        name, host, tags, ..
+                    }: &ServiceInstance| {
+        let lost = match healthy_tags.get(name) {
+            None => String::new(),
+            Some(healthy) => format!(
+                " with the tag `{}`",
+                tags.iter().find(|tag| !healthy.contains(tag))?
+            ),
+        };
+        let message = format!(
+            "the service `{name}` has no instance{lost} to replace the drained one on {host}, which has stopped"
+        );
+        let symptom = Symptom::new(ProblemKind::Role, &format!("stopped/{host}"), message)
+            .about(ProblemSubject::Service(name.clone()))
+            .with_severity(ProblemSeverity::Notice);
+        Some(symptom.explained_by([ProblemSubject::Host(host.clone())]))
+    };
+    instances()
+        .filter(|instance| stopped.contains(instance.host.as_str()))
+        .filter_map(describe)
+        .collect()
+}
+
 /// The silent hosts of some services. A symptom names only a few, so ships at sea come last.
 fn down_hosts<'a>(
     catalog: &'a Catalog,
@@ -169,8 +230,8 @@ fn silence_problems(catalog: &Catalog, view: &View) -> Vec<Symptom> {
     let mut down_hosts = down_hosts(catalog, view, |name| services.contains(name));
     let describe = |name: &str| {
         let message = format!(
-            "the service `{name}` gets requests on hosts whose daemons are silent; start these daemons, or repair their network. \
-             `hivemind services {name}` shows the hosts"
+            "the service `{name}` gets requests on hosts whose daemons are silent: {}; start these daemons, or repair their network",
+            host_list(catalog.silent_hosts_of(name).into_iter())
         );
         let symptom = Symptom::new(ProblemKind::Role, "silent-hosts", message)
             .about(ProblemSubject::Service(name.to_owned()));

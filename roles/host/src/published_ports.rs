@@ -15,7 +15,7 @@ use hivemind_sections::HealthStatus;
 use hivemind_sections::catalog::{HostServices, ServiceEntry};
 use hivemind_sections::internal::checks_port_of;
 use hivemind_supervisor::ProblemSources;
-use hivemind_types::internal::{ProblemSubject, Symptom};
+use hivemind_types::internal::{ExpectedDuring, ProblemSubject, Symptom};
 use hivemind_types::problem::ProblemKind;
 use hivemind_types::role::ProblemReporter;
 use tokio::net::TcpStream;
@@ -135,6 +135,7 @@ fn symptom(address: SocketAddr, service: &str) -> Symptom {
     );
     Symptom::new(ProblemKind::Role, "refuses", message)
         .about(ProblemSubject::Service(service.to_owned()))
+        .expected(ExpectedDuring::Drain)
 }
 
 #[cfg(test)]

@@ -11,7 +11,7 @@ use hivemind_sections::{
 };
 use hivemind_supervisor::ProblemSources;
 use hivemind_types::ids::Seq;
-use hivemind_types::internal::Symptom;
+use hivemind_types::internal::{ExpectedDuring, Symptom};
 use hivemind_types::problem::ProblemKind;
 use hivemind_types::role::{PublishSectionsError, RoleContext};
 use hivemind_types::wire::host_config::Section;
@@ -384,10 +384,9 @@ impl<'a> Publisher<'a> {
             file.and_then(loopback_problem)
         };
         problems.extend(
-            loopback
-                .into_iter()
-                .chain(foreign)
-                .map(|message| named("published-addresses", message)),
+            loopback.into_iter().chain(foreign).map(|message| {
+                named("published-addresses", message).expected(ExpectedDuring::Drain)
+            }),
         );
         problems.extend(
             self.published

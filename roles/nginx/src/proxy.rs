@@ -8,7 +8,7 @@ use std::time::Duration;
 use hivemind_net::is_local_address;
 use hivemind_sections::internal::ProxyHandle;
 use hivemind_supervisor::{Backoff, ProblemSources};
-use hivemind_types::internal::{ProblemSeverity, Symptom};
+use hivemind_types::internal::{ExpectedDuring, ProblemSeverity, Symptom};
 use hivemind_types::problem::ProblemKind;
 use hivemind_types::role::{
     Apply, Check, CheckStatus, Metric, MetricsReader, ProblemReporter, RoleContext, RoleHandle,
@@ -447,7 +447,8 @@ impl Task {
                     // nginx is down, or keeps sending requests to instances that have failed since.
                     self.problems.report(vec![
                         Symptom::new(ProblemKind::Role, "nginx", error)
-                            .with_severity(ProblemSeverity::Critical),
+                            .with_severity(ProblemSeverity::Critical)
+                            .expected(ExpectedDuring::Reboot),
                     ]);
                     Some(backoff.next_delay())
                 }

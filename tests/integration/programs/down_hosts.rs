@@ -184,6 +184,17 @@ fn a_host_is_shown_as_down_after_restarts_and_on_new_nodes_until_it_returns_or_i
     voter.expect_up();
     late.expect_up();
 
+    // With its last instance, even a planned stop costs a service.
+    run(&voter.host, "drain db1").success();
+    db_daemon.stop();
+    voter.wait_for("/api/v1/problems", |problems| {
+        problems.contains("service/db/stopped/db1")
+    });
+    run(&voter.host, "resume db1").success();
+    let db_daemon = db.start_daemon();
+    voter.expect_up();
+    late.expect_up();
+
     db_daemon.kill();
     late.expect_down();
     run(&voter.host, "member delete db1 --yes").success();
@@ -256,7 +267,7 @@ fn an_instance_outlives_its_daemon_until_its_port_closes_unless_a_setting_forbid
             .all(|part| list.contains(part))
     });
     voter.wait_for("problems", |problems| {
-        problems.contains("daemons are silent")
+        problems.contains("daemons are silent: web1")
     });
     resolve_until(voter.dns, "web.service.hive A", &["127.0.0.7"]);
     voter.wait_for("/v1/health/service/web?passing", |instances| {

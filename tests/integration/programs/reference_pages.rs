@@ -102,6 +102,7 @@ fn the_reference_of_metrics_is_up_to_date() {
         "\nhivemind_region_term{",
         "\nhivemind_host_down{",
         "\nhivemind_host_problems{",
+        "\nhivemind_problem_host{",
         "\nhivemind_service_lost{",
         "\nhivemind_group_voters{",
         "\nhivemind_ship_bytes_total{",

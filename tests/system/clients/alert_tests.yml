@@ -347,3 +347,66 @@ tests:
         exp_samples:
           - { labels: '{alertname="HivemindNoVoterScraped", severity="critical"}', value: 1 }
       - { eval_time: 45m, exp_samples: [], expr: *firing }
+
+  - name: a planned reboot has no alert until it is overdue, and hides no other group
+    interval: 1m
+    input_series:
+      - { series: 'hivemind_is_voter{job="c", instance="a"}', values: 1x70 }
+      - { series: 'hivemind_is_voter{job="c", instance="b"}', values: 1x70 }
+      - { series: 'hivemind_degraded{job="c", instance="a"}', values: 0x70 }
+      - { series: 'hivemind_voters{job="c", instance="a"}', values: 3x70 }
+      - { series: 'hivemind_group_has_quorum{job="c", instance="a", group="control plane"}', values: 1x70 }
+      - { series: 'hivemind_group_tolerated_failures{job="c", instance="a", group="control plane"}', values: 0x70 }
+      - { series: 'hivemind_group_voters{job="c", instance="a", group="control plane"}', values: 3x70 }
+      - { series: 'hivemind_group_has_quorum{job="c", instance="a", group="eu"}', values: 1x70 }
+      - { series: 'hivemind_group_tolerated_failures{job="c", instance="a", group="eu"}', values: 0x14 1x55 }
+      - { series: 'hivemind_group_voters{job="c", instance="a", group="eu"}', values: 3x70 }
+      - { series: 'hivemind_group_has_quorum{job="c", instance="a", group="us"}', values: 1x70 }
+      - { series: 'hivemind_group_tolerated_failures{job="c", instance="a", group="us"}', values: 0x9 1x60 }
+      - { series: 'hivemind_group_voters{job="c", instance="a", group="us"}', values: 3x70 }
+      - series: 'hivemind_problem{job="c", instance="a", id="host/h/down", subject="host/h", severity="notice"}'
+        values: 1x14 stale
+      - series: 'hivemind_problem{job="c", instance="a", id="host/h/not-following", subject="host/h", severity="notice", cause="host/h/down"}'
+        values: _x2 1x12 stale
+      - series: 'hivemind_problem{job="c", instance="a", id="region/eu/voter-down/h", subject="region/eu", severity="notice", cause="host/h/down"}'
+        values: _x2 1x12 stale
+      - series: 'hivemind_problem{job="c", instance="a", id="host/h/down", subject="host/h", severity="critical"}'
+        values: _x15 1x55
+    promql_expr_test:
+      - eval_time: 8m
+        expr: *firing
+        exp_samples:
+          - { labels: '{alertname="HivemindNoFailureTolerated", severity="warning", job="c", group="us"}', value: 1 }
+      - { eval_time: 14m, exp_samples: [], expr: *firing }
+      - eval_time: 26m
+        expr: *firing
+        exp_samples:
+          - { labels: '{alertname="HivemindHostDown", severity="critical", job="c", host="h"}', value: 1 }
+          - { labels: '{alertname="HivemindVoterNotScraped", severity="warning", job="c"}', value: 1 }
+          - { labels: '{alertname="HivemindNoFailureTolerated", severity="warning", job="c", group="control plane"}', value: 1 }
+
+  - name: the alert for a problem of a service names its hosts
+    interval: 1m
+    input_series:
+      - { series: 'hivemind_is_voter{job="c", instance="a"}', values: 1x20 }
+      - { series: 'hivemind_degraded{job="c", instance="a"}', values: 0x20 }
+      - { series: 'hivemind_problem{job="c", instance="a", id="service/web/rollout", severity="warning"}', values: 1x20 }
+      - { series: 'hivemind_problem_host{job="c", instance="a", id="service/web/rollout", host="web1"}', values: 1x20 }
+      - { series: 'hivemind_problem_host{job="c", instance="a", id="service/web/rollout", host="web2"}', values: 1x20 }
+      - { series: 'hivemind_problem{job="c", instance="a", id="service/db/unhealthy", subject="service/db", severity="critical"}', values: 1x20 }
+      - { series: 'hivemind_problem_host{job="c", instance="a", id="service/db/unhealthy", host="db1"}', values: 1x20 }
+    alert_rule_test:
+      - eval_time: 15m
+        alertname: HivemindProblem
+        exp_alerts:
+          - exp_labels: { job: c, id: service/web/rollout, severity: warning }
+            exp_annotations:
+              summary: The cluster has the problem service/web/rollout on web1, web2.
+              description: '`hivemind problems` says what to do.'
+      - eval_time: 15m
+        alertname: HivemindServiceLost
+        exp_alerts:
+          - exp_labels: { job: c, service: db, severity: critical }
+            exp_annotations:
+              summary: The service db has no healthy instance. Reported by db1.
+              description: '`hivemind services` shows the reason for each instance.'

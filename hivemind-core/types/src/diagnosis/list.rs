@@ -82,7 +82,7 @@ pub struct Diagnosis {
     pub subject: ProblemSubject,
     /// The highest severity of the problem and its effects.
     pub severity: ProblemSeverity,
-    /// What is wrong, and what to do.
+    /// What is wrong and what to do, as reported. For display, use [`text`](Self::text).
     pub message: String,
     /// When it began.
     pub since: Timestamp,
@@ -312,7 +312,7 @@ impl<'a> OutageIndex<'a> {
             .map(|report| ProblemSubject::Host(report.member.to_string()))
             .collect();
         let cause = self.whole(explained.or_else(|| self.outage_of_all(&reporters))?);
-        // A voyage must neither hide a real fault, nor become an alarm by it.
+        // A planned absence must neither hide a real fault, nor become an alarm by it.
         let is_separate = cause.report.symptom.is_notice() && severity != ProblemSeverity::Notice;
         (!is_separate).then_some(cause)
     }

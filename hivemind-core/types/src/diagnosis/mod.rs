@@ -2,10 +2,14 @@
 //!
 //! A member reports *symptoms*. A voter adds the *outages* that the cluster state shows: hosts that
 //! are down, and sites that are cut off. A symptom names what would explain it, so any node can
-//! turn both lists into the same *diagnoses*. No step reads the English text.
+//! turn both lists into the same *diagnoses*. The grouping never interprets the English text.
 
+mod host_names;
 mod list;
 mod symptom;
 
+pub use host_names::{MAX_NAMED_HOSTS, ROLE_REPORT_PREFIX, host_list};
 pub use list::{Diagnosis, MORE_PROBLEMS, Outage, ProblemList, QUORUM_PROBLEM, SymptomReport};
-pub use symptom::{MAX_EXPLANATIONS, ProblemSeverity, ProblemSubject, Symptom, problem_tolerance};
+pub use symptom::{
+    ExpectedDuring, MAX_EXPLANATIONS, ProblemSeverity, ProblemSubject, Symptom, problem_tolerance,
+};

@@ -122,6 +122,15 @@ impl fmt::Display for ProblemSubject {
     }
 }
 
+/// The maintenance of a drained host during which a symptom of that host is normal.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum ExpectedDuring {
+    /// Any drain, because the symptom affects only the drained instances.
+    Drain,
+    /// Only a shutdown or boot, because a drained host still serves as a proxy or DNS server.
+    Reboot,
+}
+
 /// Something that a member finds wrong now. Its subject and name identify it, so its message may
 /// change.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
@@ -135,6 +144,9 @@ pub struct Symptom {
     pub severity: ProblemSeverity,
     /// It is only an effect if all of these are out of service.
     pub explanations: Vec<ProblemSubject>,
+    /// When it is only a notice. The reporter applies this, and does not send it.
+    #[serde(skip)]
+    pub expected_during: Option<ExpectedDuring>,
     /// `None`: the member that reports it.
     subject: Option<ProblemSubject>,
     /// Empty if only the text identifies it.
@@ -159,6 +171,7 @@ impl Symptom {
             message: message.into(),
             severity: ProblemSeverity::of(kind),
             explanations: Vec::new(),
+            expected_during: None,
             subject: None,
             name: short,
         }
@@ -189,6 +202,15 @@ impl Symptom {
     pub fn explained_by(self, subjects: impl IntoIterator<Item = ProblemSubject>) -> Self {
         Symptom {
             explanations: subjects.into_iter().take(MAX_EXPLANATIONS).collect(),
+            ..self
+        }
+    }
+
+    /// Marks it as normal during some maintenance.
+    #[must_use]
+    pub fn expected(self, during: ExpectedDuring) -> Self {
+        Symptom {
+            expected_during: Some(during),
             ..self
         }
     }

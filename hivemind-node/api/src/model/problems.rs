@@ -192,12 +192,13 @@ impl From<Diagnosis> for ProblemCause {
                 reported_by,
             }
         };
+        let message = diagnosis.text();
         ProblemCause {
             id: diagnosis.id,
             kind: diagnosis.kind.name().to_owned(),
             subject: diagnosis.subject.to_string(),
             severity: diagnosis.severity.name().to_owned(),
-            message: diagnosis.message,
+            message,
             since_ms: diagnosis.since.0,
             since: rfc3339(diagnosis.since),
             reported_by: diagnosis

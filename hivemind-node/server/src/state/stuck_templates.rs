@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use hivemind_api::model::StuckTemplate;
-use hivemind_core::internal::Symptom;
+use hivemind_core::internal::{ExpectedDuring, Symptom};
 use hivemind_core::problem::ProblemKind;
 use hivemind_sections::limits::short_line;
 use tokio::sync::watch;
@@ -33,7 +33,8 @@ impl StuckTemplates {
             "the template {} is stuck, so {output} gets no changes: {cause}. The log of its process has the reason",
             short_line(&stuck.template)
         );
-        let symptom = Symptom::new(ProblemKind::Role, &format!("template-{output}"), message);
+        let symptom = Symptom::new(ProblemKind::Role, &format!("template-{output}"), message)
+            .expected(ExpectedDuring::Reboot);
         self.0.send_if_modified(|reports| {
             reports.retain(|other, (_, end)| *other != output && *end > Instant::now());
             let has_capacity = reports.len() < MAX_REPORTS;

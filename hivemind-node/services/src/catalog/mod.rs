@@ -346,6 +346,15 @@ impl Catalog {
         services
     }
 
+    /// The silent hosts on which a service has an open port.
+    pub(crate) fn silent_hosts_of(&self, service: &str) -> BTreeSet<&str> {
+        self.ranks
+            .range(keys_of(service))
+            .filter(|(_, rank)| rank.health == Some(HealthRank::Silent))
+            .filter_map(|(key, _)| Some(self.with_down.get(key)?.detail.instance.host.as_str()))
+            .collect()
+    }
+
     fn tally_of_tag(&self, service: &str, tag: &String) -> Tally {
         let tagged = self
             .with_down

@@ -3,7 +3,9 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use hivemind_core::internal::{Diagnosis, ProblemList, problem_tolerance};
+use hivemind_core::internal::{
+    Diagnosis, MAX_NAMED_HOSTS, ProblemList, ProblemSeverity, ProblemSubject, problem_tolerance,
+};
 use tokio::time::Instant;
 
 /// A problem is missing for its tolerance, and for this time, while another member or a new process
@@ -17,7 +19,7 @@ const START_TIME: Duration = Duration::from_secs(40);
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum ProblemChange {
     Began,
-    /// It has a new or a further message.
+    /// It has a new or a further message, a further host, or is no longer a notice.
     Continued,
     Solved,
 }
@@ -73,18 +75,25 @@ impl OpenProblems {
                     .filter(|effect| effect.id != cause.id)
                     .map(|effect| (effect.id.clone(), now)),
             );
-            let known: BTreeSet<&String> = match self.by_id.get(&cause.id) {
-                Some((known, _)) => known.descriptions().map(|one| &one.message).collect(),
+            let known: BTreeMap<&String, &Diagnosis> = match self.by_id.get(&cause.id) {
+                Some((known, _)) => known
+                    .descriptions()
+                    .map(|one| (&one.message, one))
+                    .collect(),
                 None if self.effects.contains_key(&cause.id) => continue,
                 None => {
                     changes.push((ProblemChange::Began, cause.clone()));
-                    BTreeSet::from([&cause.message])
+                    BTreeMap::from([(&cause.message, &cause)])
                 }
             };
             changes.extend(
                 cause
                     .descriptions()
-                    .filter(|one| !known.contains(&one.message))
+                    .filter(|one| {
+                        known
+                            .get(&one.message)
+                            .is_none_or(|known| has_changed(known, one))
+                    })
                     .map(|one| (ProblemChange::Continued, one.clone())),
             );
             listed.insert(cause.id.clone());
@@ -106,6 +115,16 @@ impl OpenProblems {
         changes.extend(solved.map(|(_, (problem, _))| (ProblemChange::Solved, problem)));
         changes
     }
+}
+
+/// Whether a message that the timeline has shown needs another entry.
+fn has_changed(known: &Diagnosis, current: &Diagnosis) -> bool {
+    let hosts = current.affected_hosts();
+    let has_spread = matches!(current.subject, ProblemSubject::Service(_))
+        && hosts.len() <= MAX_NAMED_HOSTS
+        && hosts.iter().any(|host| !known.reported_by.contains(host));
+    let is_overdue = known.severity == ProblemSeverity::Notice && current.severity > known.severity;
+    has_spread || is_overdue
 }
 
 #[cfg(test)]

@@ -4,7 +4,7 @@ use std::net::SocketAddr;
 use std::time::Duration;
 
 use hivemind_net::is_local_in_scope;
-use hivemind_types::internal::{ProblemSubject, Symptom};
+use hivemind_types::internal::{ExpectedDuring, ProblemSubject, Symptom};
 use hivemind_types::problem::ProblemKind;
 use hivemind_types::role::ProblemReporter;
 use tokio::time::{MissedTickBehavior, interval};
@@ -31,7 +31,7 @@ pub(super) async fn report(shared: &Shared, addresses: &[SocketAddr], reporter: 
         let named = |name: &str, message: String| Symptom::new(ProblemKind::Role, name, message);
         let mut symptoms: Vec<Symptom> = missing
             .iter()
-            .map(|message| named("dns-address", message.clone()))
+            .map(|message| named("dns-address", message.clone()).expected(ExpectedDuring::Reboot))
             .collect();
         // All DNS servers have the same data.
         let role = ProblemSubject::Role("dns_processor".to_owned());

@@ -22,7 +22,7 @@ use hivemind_sections::catalog::{
 };
 use hivemind_sections::{Health, HealthStatus, ServiceSelector};
 use hivemind_supervisor::ProblemSources;
-use hivemind_types::internal::{ProblemSubject, Symptom};
+use hivemind_types::internal::{ExpectedDuring, ProblemSubject, Symptom};
 use hivemind_types::problem::ProblemKind;
 use serde::{Deserialize, Serialize};
 use tokio::sync::watch;
@@ -625,6 +625,7 @@ impl HealthChecks {
         self.failures
             .iter()
             .filter_map(describe)
+            .map(|symptom| symptom.expected(ExpectedDuring::Drain))
             .chain(self.flaps.problems())
             .collect()
     }

@@ -4,6 +4,7 @@ use hivemind_types::internal::{
     Outage, ProblemList, ProblemSubject, QUORUM_PROBLEM, SymptomReport,
 };
 
+use super::maintenance::{PlannedStops, excuse_stopped_hosts};
 use super::monitor::{MAX_LISTED, limit_report};
 use super::outages::SilentHostList;
 use crate::cluster_state::ClusterState;
@@ -144,16 +145,20 @@ impl Machine {
             };
         };
         let leader = control.leader().and_then(|leader| state.member(leader));
+        let planned = self.planned_stops(state, control);
         let mut silent = SilentHostList::new(
             state,
             control,
             &self.problems.missed_aboard(state, self.now.time),
+            |host| planned.is_away(host),
             self.now,
         );
         if let Some(view) = self.view() {
             silent.add_hidden_sites(view);
         }
-        let mut outages = silent.outages(leader.map_or(&self.profile.name, |leader| &leader.name));
+        let reporter = leader.map_or(&self.profile.name, |leader| &leader.name);
+        let mut outages = silent.outages(reporter);
+        outages.extend(planned.outages(reporter));
         outages.sort_by_key(|outage| (outage.part_of.is_some(), outage.report.symptom.is_notice()));
         let is_complete = self.knows_all_problems()
             && outages.get(MAX_LISTED).is_none_or(|omitted| {
@@ -163,11 +168,29 @@ impl Machine {
         let reports = self
             .problems
             .of_cluster(self.node(), own_limit, state, self.now.time);
-        ProblemList {
+        let mut list = ProblemList {
             reports,
             outages,
             is_complete,
+        };
+        planned.excuse(&mut list);
+        list
+    }
+
+    pub(super) fn planned_stops(
+        &self,
+        state: &ClusterState,
+        control: &ControlPlane,
+    ) -> PlannedStops {
+        // A stop may have cost the quorum.
+        if self.condition_monitor.condition().degraded {
+            return PlannedStops::default();
         }
+        let reports = || {
+            self.problems
+                .of_cluster(self.node(), MAX_LISTED, state, self.now.time)
+        };
+        PlannedStops::find(state, control, reports, self.now)
     }
 
     fn own_reports(&self) -> Vec<SymptomReport> {
@@ -272,6 +295,7 @@ impl Machine {
                 list.reports
                     .retain(|report| report.member != self.profile.name);
                 list.reports.extend(self.own_reports());
+                excuse_stopped_hosts(&mut list);
                 list.reports
                     .sort_by_key(|report| (report.since, report.member.clone()));
                 let waiting = self.problems.take_waiting();

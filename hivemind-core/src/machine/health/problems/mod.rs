@@ -2,6 +2,7 @@
 
 mod comparisons;
 pub(crate) mod exchange;
+mod maintenance;
 pub(crate) mod monitor;
 mod outages;
 mod regions;
@@ -11,7 +12,7 @@ mod state_machines;
 
 use std::collections::BTreeSet;
 
-use hivemind_types::internal::{ProblemSubject, Symptom};
+use hivemind_types::internal::{ExpectedDuring, ProblemSubject, Symptom};
 
 use self::comparisons::comparison_problems;
 use self::outages::{SilentHostList, down_hosts};
@@ -62,6 +63,7 @@ impl Machine {
         let own = self.node();
         let state = self.event_log.as_ref().map(EventLog::cluster_state);
         let is_degraded = self.condition_monitor.condition().degraded;
+        self.problems.drain.update(own, state, self.now.time);
         let reports = self.problems.update(
             findings,
             |symptom| ShipLink::explaining(symptom, own, state?, is_degraded),
@@ -142,11 +144,10 @@ impl Machine {
             )
             .map(|one| one.about(ProblemSubject::Cluster)),
         );
-        found.extend(named(
-            ProblemKind::Clock,
-            "clock",
-            self.clocks.problem(self.now),
-        ));
+        found.extend(
+            named(ProblemKind::Clock, "clock", self.clocks.problem(self.now))
+                .map(|one| one.expected(ExpectedDuring::Reboot)),
+        );
         // A node that is not a subscriber yet has a problem with its membership or admission.
         if self.subscribed_state().is_some() {
             let incomplete = named(
@@ -221,8 +222,16 @@ impl Machine {
             .filter(|control| control.is_leader())
         {
             let missed_aboard = self.problems.missed_aboard(state, self.now.time);
+            let planned = self.planned_stops(state, leader);
             found.extend(
-                SilentHostList::new(state, leader, &missed_aboard, self.now).symptoms_of_leader(),
+                SilentHostList::new(
+                    state,
+                    leader,
+                    &missed_aboard,
+                    |host| planned.is_away(host),
+                    self.now,
+                )
+                .symptoms_of_leader(),
             );
             found.extend(region_problems(state, leader.lost_regions()));
         }

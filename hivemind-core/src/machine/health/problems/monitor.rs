@@ -8,6 +8,7 @@ use hivemind_types::internal::{
     SymptomReport, problem_tolerance,
 };
 
+use super::maintenance::OwnDrain;
 use super::sites::ShipLink;
 use crate::cluster_state::ClusterState;
 use crate::context::Report;
@@ -168,6 +169,7 @@ impl Onset {
 pub(crate) struct ProblemMonitor {
     /// What the driver found.
     pub(crate) driver_symptoms: Vec<Symptom>,
+    pub(super) drain: OwnDrain,
     /// The last answer to a request of the driver.
     pub(super) last_list: ProblemList,
     /// Whether its last check has found damage in a Raft log or snapshot.
@@ -311,7 +313,9 @@ impl ProblemMonitor {
             if let Some(link) = link_of(&symptom) {
                 onset.follow_link(link, now.time);
             }
-            if now.time < onset.excused_until {
+            if now.time < onset.excused_until
+                || self.drain.excuses(&symptom, onset.found_at, now.time)
+            {
                 symptom.severity = ProblemSeverity::Notice;
             }
             if now.time.since(onset.found_at) >= problem_tolerance(symptom.kind) {

@@ -46,7 +46,7 @@ enum Silence {
     Absent,
 }
 
-/// The hosts that the voters do not hear, as one voter knows them.
+/// The hosts that the voters do not hear, as one voter knows them, without planned stops.
 pub(super) struct SilentHostList<'a> {
     state: &'a ClusterState,
     log_time: Timestamp,
@@ -60,6 +60,7 @@ impl<'a> SilentHostList<'a> {
         state: &'a ClusterState,
         control: &'a ControlPlane,
         missed_aboard: &BTreeSet<NodeId>,
+        is_planned: impl Fn(&NodeName) -> bool,
         now: Now,
     ) -> Self {
         let log_time = control.log_time(now);
@@ -108,6 +109,7 @@ impl<'a> SilentHostList<'a> {
             };
             hosts.entry(name).or_insert(unknown).status = Silence::Absent;
         }
+        hosts.retain(|name, _| !is_planned(name));
         SilentHostList {
             state,
             log_time,
@@ -298,24 +300,10 @@ impl<'a> SilentHostList<'a> {
 
     fn host_symptom(&self, host: &SilentHost<'_>) -> Symptom {
         let name = host.name;
-        let is_lost = |role: &&SectionKind| {
-            RegionName::of_role(role).is_none()
-                && self
-                    .state
-                    .performers(role)
-                    .all(|other| self.state.has_failed(other.node))
-        };
-        // A role that reads the configs serves the whole cluster, as a proxy does.
-        let serving = host
+        let lost = host
             .member
-            .into_iter()
-            .flat_map(|member| &member.roles)
-            .filter(|role| !role.subscribes.is_empty());
-        let lost: Vec<&str> = serving
-            .map(|role| &role.name)
-            .filter(is_lost)
-            .map(SectionKind::as_str)
-            .collect();
+            .map(|member| roles_lost_with(self.state, member))
+            .unwrap_or_default();
         let roles = if lost.is_empty() {
             String::new()
         } else {
@@ -383,6 +371,23 @@ impl SilentHost<'_> {
     fn is_at_sea(&self) -> bool {
         self.lacks_link() && self.member.is_some_and(MemberInfo::is_aboard)
     }
+}
+
+/// The serving roles of a host that no other running host has.
+pub(super) fn roles_lost_with<'a>(state: &ClusterState, host: &'a MemberInfo) -> Vec<&'a str> {
+    let is_lost = |role: &&SectionKind| {
+        RegionName::of_role(role).is_none()
+            && state
+                .performers(role)
+                .all(|other| other.node == host.node || state.has_failed(other.node))
+    };
+    // A role that reads the configs serves the whole cluster, as a proxy does.
+    let serving = host.roles.iter().filter(|role| !role.subscribes.is_empty());
+    serving
+        .map(|role| &role.name)
+        .filter(is_lost)
+        .map(SectionKind::as_str)
+        .collect()
 }
 
 fn many_hosts() -> Symptom {

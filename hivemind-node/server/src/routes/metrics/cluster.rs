@@ -1,11 +1,11 @@
 //! The metrics of the whole cluster, which each voter has. What it cannot find out is marked in
 //! `hivemind_unknown`.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use hivemind_api::model::{MemberState, StateMachineReport, VoterGroup};
 use hivemind_core::ids::NodeId;
-use hivemind_core::internal::Diagnosis;
+use hivemind_core::internal::{Diagnosis, MAX_NAMED_HOSTS};
 use hivemind_core::problem::{MemberProblem, ProblemKind};
 use hivemind_core::time::Timestamp;
 use hivemind_core::view::View;
@@ -49,7 +49,9 @@ pub(super) fn write(
     write_services(text, &services.items);
     if let Some(list) = cluster.problems.as_deref() {
         write_problems(text, &list.member_problems());
-        write_causes(text, &list.causes());
+        let causes = list.causes();
+        write_causes(text, &causes);
+        write_affected_hosts(text, &causes);
     }
     if let Some(groups) = &cluster.groups {
         write_groups(text, view, groups);
@@ -275,6 +277,23 @@ fn write_causes(text: &mut MetricsText, causes: &[Diagnosis]) {
         "hivemind_problem",
         "1 for each problem. If it follows from another one, cause has the id of that.",
         by_id.into_values(),
+    );
+}
+
+/// The id of a problem of a service or role has no host, so alerts look it up here.
+fn write_affected_hosts(text: &mut MetricsText, causes: &[Diagnosis]) {
+    let series = causes.iter().flat_map(|cause| {
+        let hosts: BTreeSet<_> = cause
+            .descriptions()
+            .flat_map(Diagnosis::affected_hosts)
+            .collect();
+        let named = hosts.into_iter().take(MAX_NAMED_HOSTS);
+        named.map(|host| (labels(&[("id", &cause.id), ("host", host.as_str())]), 1))
+    });
+    text.gauges(
+        "hivemind_problem_host",
+        "1 for each host that reports a problem as its own, up to five for each problem.",
+        series,
     );
 }
 

@@ -119,13 +119,12 @@ fn of_problem(time: Timestamp, change: ProblemChange, problem: &Diagnosis) -> Ti
         id,
         subject,
         severity,
-        message,
         ..
     } = problem;
     let reporter = problem.reported_by.first().map(ToString::to_string);
     let text = match change {
-        ProblemChange::Began => format!("{message} [{id}]"),
-        ProblemChange::Continued => format!("still: {message} [{id}]"),
+        ProblemChange::Began => format!("{} [{id}]", problem.text()),
+        ProblemChange::Continued => format!("still: {} [{id}]", problem.text()),
         // The warning about an expiry also ends with that expiry.
         ProblemChange::Solved
             if matches!(
@@ -133,9 +132,9 @@ fn of_problem(time: Timestamp, change: ProblemChange, problem: &Diagnosis) -> Ti
                 ProblemSubject::Credential(_) | ProblemSubject::Token(_)
             ) =>
         {
-            format!("ended: {message} [{id}]")
+            format!("ended: {} [{id}]", problem.summary())
         }
-        ProblemChange::Solved => format!("solved: {message} [{id}]"),
+        ProblemChange::Solved => format!("solved: {} [{id}]", problem.summary()),
     };
     TimelineEntry {
         failure: change != ProblemChange::Solved && *severity != ProblemSeverity::Notice,
@@ -362,4 +361,62 @@ fn of_instance(
         service: Some(name.clone()),
         ..described
     })
+}
+
+#[cfg(test)]
+mod tests {
+    use hivemind_api::model::ProblemCause;
+    use hivemind_core::ids::NodeName;
+    use hivemind_core::internal::{ProblemList, Symptom, SymptomReport};
+    use hivemind_core::problem::ProblemKind;
+
+    use super::*;
+
+    fn assert_names_hosts(symptom: &Symptom, hosts: &[&str]) {
+        let report = |host: &&str| SymptomReport {
+            member: NodeName::new(host).unwrap(),
+            since: Timestamp(0),
+            symptom: symptom.clone(),
+        };
+        let list = ProblemList {
+            reports: hosts.iter().map(report).collect(),
+            ..ProblemList::default()
+        };
+        let causes = list.causes();
+        for host in hosts {
+            let cause = causes
+                .iter()
+                .find(|cause| cause.id == symptom.id(host))
+                .unwrap();
+            let in_timeline = |change| of_problem(Timestamp(0), change, cause).text;
+            // The CLI and the console print the message of the API. Webhooks send the summary.
+            for text in [
+                ProblemCause::from(cause.clone()).message,
+                cause.summary(),
+                in_timeline(ProblemChange::Began),
+                in_timeline(ProblemChange::Continued),
+                in_timeline(ProblemChange::Solved),
+            ] {
+                let text = text.replace(&cause.id, "").to_lowercase();
+                assert!(text.contains(host) && !text.contains("this "), "{text}");
+            }
+        }
+    }
+
+    #[test]
+    fn each_kind_of_problem_names_its_hosts_and_keeps_its_id() {
+        let service = ProblemSubject::Service("web".to_owned());
+        for kind in ProblemKind::ALL {
+            let named = |message: &str| Symptom::new(kind, "name", message);
+            for symptom in [
+                named(&"a long text ".repeat(MAX_TEXT)),
+                named("the role host reports: it fails").about(service.clone()),
+                named("This node is late; set this machine's clock").about(ProblemSubject::Cluster),
+                Symptom::of_text(kind, "restart this host".to_owned()),
+            ] {
+                assert_names_hosts(&symptom, &["eu1"]);
+                assert_names_hosts(&symptom, &["eu1", "eu2"]);
+            }
+        }
+    }
 }

@@ -100,7 +100,7 @@ impl Timers {
         over.extend(
             causes
                 .iter()
-                .filter(|cause| cause.severity < self.filter.severity)
+                .filter(|cause| cause.severity < self.filter.severity && !is_postponed(cause))
                 .map(|cause| cause.id.clone()),
         );
         causes.retain(|cause| cause.severity >= self.filter.severity);
@@ -265,6 +265,16 @@ impl Timers {
     }
 }
 
+/// Whether it is a notice only because its host is in maintenance, which solves nothing.
+fn is_postponed(cause: &Diagnosis) -> bool {
+    let is_of_host = match cause.subject {
+        ProblemSubject::Host(_) => true,
+        ProblemSubject::Service(_) => !cause.affected_hosts().is_empty(),
+        _ => false,
+    };
+    is_of_host && cause.severity == ProblemSeverity::Notice
+}
+
 /// What users have lost because of a problem.
 fn affected_by(cause: &Diagnosis) -> impl Iterator<Item = String> + '_ {
     let critical = cause.effects.iter().filter(|effect| {
@@ -289,7 +299,7 @@ fn beginning(cause: &Diagnosis, known: Option<&Entry>) -> Entry {
         kind: cause.kind.name().to_owned(),
         subject: cause.subject.clone(),
         severity: known.map_or(cause.severity, |known| known.severity.max(cause.severity)),
-        message: cause.message.chars().take(MAX_MESSAGE).collect(),
+        message: cause.summary().chars().take(MAX_MESSAGE).collect(),
         since: known.map_or(cause.since, |known| known.since),
         affects,
     }
@@ -436,6 +446,18 @@ mod tests {
             assert_eq!(sender.run(60, &[problem("ship", Warning)]), "~ship");
         }
         assert_eq!(sender.run(60, &[problem("ship", Notice)]), "-ship");
+    }
+
+    #[test]
+    fn the_maintenance_of_a_host_does_not_solve_its_problem() {
+        let nginx = |severity| Diagnosis {
+            subject: ProblemSubject::Host("eu1".to_owned()),
+            ..problem("nginx", severity)
+        };
+        let mut sender = Sender::after_report_of(nginx(Critical));
+        assert_eq!(sender.run(60, &[nginx(Notice)]), "");
+        assert_eq!(sender.run(60, &[nginx(Critical)]), "");
+        assert_eq!(sender.run(60, &[]), "-nginx");
     }
 
     #[test]
