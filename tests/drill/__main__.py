@@ -13,11 +13,10 @@ from harness import PROGRAMS
 from .bank import branch
 from .company import Company
 from .complete import complete
-from .judges import violations
+from .judges import JUDGES
 from .layout import COMPANY
 from .plan import FIXED, Round, draw, format_round, fresh_seed, parse_duration, parse_round
-from .record import Note
-from .results import load, result_of, sum_up, unfinished
+from .results import conclude, load, result_of, sum_up, unfinished
 from .stock.host import PROGRAM
 from .trial import Trial
 from .users import summary
@@ -26,7 +25,9 @@ COMMAND = "tests/drill/run"
 
 
 def parse_options() -> argparse.Namespace:
-    parser = argparse.ArgumentParser(COMMAND, description=__doc__)
+    parser = argparse.ArgumentParser(
+        COMMAND, description=__doc__, epilog=f"For the three machines of the README: {COMMAND} --readme --help"
+    )
     source = parser.add_mutually_exclusive_group()
     source.add_argument("--seed", type=int, default=fresh_seed(), help="draws the events; default: a fresh one")
     source.add_argument("--fixed", action="store_true", help="the two minutes that CI runs")
@@ -82,20 +83,12 @@ def drill(
         company.crew.close()
         trial.wait_for_problems_to_end()
         trial.wait_for_reports()
-    for report in trial.record.reports:
-        print(Note(report.time, str(report)))
     print(summary(trial.record.requests))
     print(branch.summary(trial.record.ledger.tasks))
     print(trial.record.stock.summary())
     print(trial.record.logbook.summary())
     result_of(selection, trial.record).save(logs)
-    found = violations(trial.record)
-    if not found:
-        print("passed: the events have cost no more than they state")
-        return 0
-    print("\ntimeline:", *sorted(trial.record.timeline + found), sep="\n")
-    print(f"\nFAILED with {len(found)} violations. The logs are in {logs}. To repeat it:\n{command}")
-    return 1
+    return conclude(trial.record, JUDGES, logs, command)
 
 
 def main() -> int:

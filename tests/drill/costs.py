@@ -4,7 +4,7 @@ import contextlib
 from collections.abc import Callable, Iterator
 
 from .layout import Host, Instance, Site
-from .record import Cost, Loss, LostVoter, Outage, Record
+from .record import Cost, Loss, LostProxy, LostVoter, Outage, Record
 from .span import Span
 
 #: The seconds for which unbound keeps an answer: its time to live, and the rest of that second.
@@ -33,6 +33,20 @@ class Costs:
         self._open.append(span)
         self._record.costs.append(Cost(Loss.INSTANCE, instances, span, site))
         self.reloads_for(instances)
+
+    @contextlib.contextmanager
+    def meanwhile(self, loss: Loss, instances: list[Instance]) -> Iterator[None]:
+        """This loss lasts only for the context, and for the cache."""
+        span = Span(self._now())
+        self._record.costs.append(Cost(loss, instances, span))
+        try:
+            yield
+        finally:
+            span.end = self._now() + CACHED
+
+    def connections_of(self, proxy: Host, seconds: float) -> None:
+        """Its machine has gone down within these last seconds."""
+        self._record.lost_proxies.append(LostProxy(proxy.name, Span(self._now() - seconds, self._now())))
 
     def silence_of(self, instances: list[Instance]) -> None:
         """The daemons of these fall silent now. Most instances must then be served as soon as their service needs them."""

@@ -4,6 +4,7 @@ import itertools
 import re
 from collections import Counter, defaultdict
 from collections.abc import Callable, Iterator
+from enum import Enum
 from http import HTTPStatus
 
 from .bank import judges as bank
@@ -23,8 +24,17 @@ REPORTED_WITHIN = 90
 SAME_INCIDENT = 10
 
 
+class Cause(Enum):
+    """Why a request has failed. All but the last are costs that an event has stated."""
+
+    NO_INSTANCE = "no instance was left"
+    FAILED_INSTANCE = "its instance had failed"
+    LOST_PROXY = "its proxy went down"
+    UNSTATED = "NO STATED COST"
+
+
 def requests_succeed(record: Record) -> Iterator[Note]:
-    failed = [request for request in record.requests if request.outcome.error and not _is_stated_cost(record, request)]
+    failed = [request for request in record.requests if request.outcome.error and cause_of(record, request) is Cause.UNSTATED]
     return _incidents(failed)
 
 
@@ -90,7 +100,8 @@ def commands_and_repairs_work(record: Record) -> Iterator[Note]:
 
 
 Judge = Callable[[Record], Iterator[Note]]
-JUDGES: list[Judge] = [
+#: These apply to each layout.
+COMMON_JUDGES: list[Judge] = [
     requests_succeed,
     requests_reach_no_other_service,
     lasting_outages_are_problems,
@@ -99,6 +110,9 @@ JUDGES: list[Judge] = [
     no_problem_is_left,
     reloads_are_bounded,
     commands_and_repairs_work,
+]
+JUDGES: list[Judge] = [
+    *COMMON_JUDGES,
     bank.keys_and_locks_go_on,
     bank.reads_are_whole_and_current,
     bank.the_lock_has_one_holder,
@@ -132,7 +146,7 @@ def is_astray(request: Request) -> bool:
     return answering_service not in ("", request.service.name) or not request.outcome.led_to.issubset(request.service.hosts)
 
 
-def _is_stated_cost(record: Record, request: Request) -> bool:
+def cause_of(record: Record, request: Request) -> Cause:
     costs = [cost for cost in record.costs if cost.span.overlaps(request.span) and cost.site in (None, request.site)]
 
     def hosts_with(loss: Loss) -> set[str]:
@@ -141,10 +155,15 @@ def _is_stated_cost(record: Record, request: Request) -> bool:
 
     # A route outlives its instances, so no event may cost this status.
     if request.outcome.status == HTTPStatus.NOT_FOUND:
-        return False
+        return Cause.UNSTATED
     if hosts_with(Loss.INSTANCE) == set(request.service.hosts):
-        return True
-    return bool(request.outcome.led_to) and request.outcome.led_to <= hosts_with(Loss.REQUESTS)
+        return Cause.NO_INSTANCE
+    if request.outcome.led_to and request.outcome.led_to <= hosts_with(Loss.REQUESTS):
+        return Cause.FAILED_INSTANCE
+    lost_proxies = {proxy.name for proxy in record.lost_proxies if proxy.span.overlaps(request.span)}
+    if request.outcome.status is None and request.outcome.proxy in lost_proxies:
+        return Cause.LOST_PROXY
+    return Cause.UNSTATED
 
 
 def _explains(problem: Problem, service: Service) -> bool:
@@ -163,9 +182,9 @@ def _failed_series(record: Record) -> Iterator[tuple[Span, list[Request]]]:
 
 
 def _by_user(requests: list[Request]) -> list[list[Request]]:
-    """A user does one work with one service, one request after the other."""
+    """A user does one work with one service. Its requests are in the order of their starts."""
     users = defaultdict(list)
-    for request in requests:
+    for request in sorted(requests, key=lambda request: request.span.start):
         users[request.site, request.work, request.service].append(request)
     return list(users.values())
 

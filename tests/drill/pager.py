@@ -5,13 +5,13 @@ import json
 import socket
 import threading
 import time
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
 from datetime import datetime
 from http import HTTPStatus
 from http.server import BaseHTTPRequestHandler
 from socketserver import ThreadingTCPServer
 
-from harness import until
+from harness import Namespace, until
 
 from .company import Company
 from .judges import REPORTED_WITHIN
@@ -25,6 +25,32 @@ SPARE = "spare"
 SPARE_SECONDS = 61
 
 
+def receive_reports(network: Namespace, record: Record, now: Callable[[], float]) -> str:
+    """Starts the receiver, and returns its URL."""
+
+    class Handler(BaseHTTPRequestHandler):
+        def do_POST(self) -> None:
+            assert self.path == PATH
+            record.reports.extend(_reports_in(self.rfile.read(int(self.headers["Content-Length"])), now()))
+            self.send_response_only(HTTPStatus.NO_CONTENT)
+            self.end_headers()
+
+    with network.entered():
+        server = ThreadingTCPServer((network.address, PORT), Handler)
+    server.daemon_threads = True
+    threading.Thread(target=server.serve_forever, daemon=True).start()
+    return f"http://{network.address}:{PORT}{PATH}"
+
+
+def _reports_in(body: bytes, now: float) -> Iterator[Report]:
+    message = json.loads(body)
+    for change in ("began", "ended"):
+        for problem in message[change]:
+            age = time.time() - datetime.fromisoformat(problem["since"]).timestamp()
+            subjects = frozenset([problem["subject"], *problem["affects"]])
+            yield Report(now, problem["id"], subjects, since=now - age, is_end=change == "ended")
+
+
 class Pager:
     def __init__(self, company: Company, record: Record, now: Callable[[], float]) -> None:
         self._company = company
@@ -33,24 +59,11 @@ class Pager:
 
     def connect(self) -> None:
         """Listens in the first office. The hook has the default severity and delay."""
-        hear = self._hear
-
-        class Handler(BaseHTTPRequestHandler):
-            def do_POST(self) -> None:
-                assert self.path == PATH
-                hear(self.rfile.read(int(self.headers["Content-Length"])))
-                self.send_response_only(HTTPStatus.NO_CONTENT)
-                self.end_headers()
-
         company = self._company
-        network = company.offices[0].network
-        with network.entered():
-            server = ThreadingTCPServer((network.address, PORT), Handler)
-        server.daemon_threads = True
-        threading.Thread(target=server.serve_forever, daemon=True).start()
+        url = receive_reports(company.offices[0].network, self._record, self._now)
         if ship := company.layout.ship:
             company.administer("site", "set", ship.name, "--away", "90d")
-        company.administer("hook", "create", "problems", f"http://{network.address}:{PORT}{PATH}")
+        company.administer("hook", "create", "problems", url)
 
     def break_spare_service(self) -> None:
         """Publishes a service whose port opens only after a minute."""
@@ -72,12 +85,3 @@ class Pager:
         timer = threading.Timer(SPARE_SECONDS, repair)
         timer.daemon = True
         timer.start()
-
-    def _hear(self, body: bytes) -> None:
-        message = json.loads(body)
-        now = self._now()
-        for change in ("began", "ended"):
-            for problem in message[change]:
-                age = time.time() - datetime.fromisoformat(problem["since"]).timestamp()
-                subjects = frozenset([problem["subject"], *problem["affects"]])
-                self._record.reports.append(Report(now, problem["id"], subjects, since=now - age, is_end=change == "ended"))

@@ -7,7 +7,7 @@ import re
 from collections.abc import Iterator
 
 from .events import EVENTS
-from .events.event import Event
+from .events.event import BaseEvent, ClusterT, Event
 from .layout import Layout
 
 Round = list[Event]
@@ -54,20 +54,24 @@ def _shuffled(layout: Layout, generator: random.Random) -> Iterator[Event]:
             yield kind(layout, generator.choice(kind.subjects(layout)), generator.choice(kind.durations))
 
 
-def format_round(events: Round) -> str:
+def format_round(events: list[BaseEvent[ClusterT]]) -> str:
     return "+".join(map(str, events))
 
 
 def parse_round(layout: Layout, text: str) -> Round:
-    events = [_parse_event(layout, part) for part in text.split("+")]
+    return parse_round_of(EVENTS, layout, text)
+
+
+def parse_round_of(known: list[type[BaseEvent[ClusterT]]], layout: Layout, text: str) -> list[BaseEvent[ClusterT]]:
+    events = [_parse_event(known, layout, part) for part in text.split("+")]
     for first, second in itertools.combinations(events, 2):
         if not first.fits_beside(second):
             raise argparse.ArgumentTypeError(f"{first} and {second} cannot happen at once; give each a round of its own")
     return events
 
 
-def _parse_event(layout: Layout, text: str) -> Event:
-    kinds = {kind.kind: kind for kind in EVENTS}
+def _parse_event(known: list[type[BaseEvent[ClusterT]]], layout: Layout, text: str) -> BaseEvent[ClusterT]:
+    kinds = {kind.kind: kind for kind in known}
     match text.split(":"):
         case [kind, subject, seconds] if kind in kinds and seconds.isdecimal():
             subjects = kinds[kind].subjects(layout)

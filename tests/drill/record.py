@@ -20,10 +20,14 @@ class Outcome:
     answered_by: str = ""
     #: That of the HTTP response, if there was one.
     status: int | None = None
+    #: The host whose nginx has accepted the connection, if the client knows several.
+    proxy: str = ""
 
     def __str__(self) -> str:
         result = self.error or "success"
         source = self.answered_by or ", ".join(sorted(self.led_to))
+        if self.proxy:
+            result += f" at the proxy {self.proxy}"
         return f"{result} from {source}" if source else result
 
 
@@ -62,6 +66,14 @@ class LostVoter:
     span: Span
     #: It is lost only for the users in this site. `None` means all.
     site: Site | None = None
+
+
+@dataclass(frozen=True)
+class LostProxy:
+    """Its machine goes down, which breaks the connections that its nginx has accepted."""
+
+    name: str
+    span: Span
 
 
 @dataclass(frozen=True)
@@ -137,6 +149,7 @@ class Record:
     requests: list[Request] = field(default_factory=list)
     costs: list[Cost] = field(default_factory=list)
     lost_voters: list[LostVoter] = field(default_factory=list)
+    lost_proxies: list[LostProxy] = field(default_factory=list)
     ledger: Ledger = field(default_factory=Ledger)
     stock: Books = field(default_factory=Books)
     logbook: Logbook = field(default_factory=Logbook)
@@ -151,3 +164,8 @@ class Record:
     final_problem_lists: list[ProblemList] = field(default_factory=list)
     #: Commands that have failed, and rounds after which the company was not whole again.
     errors: list[Note] = field(default_factory=list)
+
+    def events_during(self, request: Request) -> set[str]:
+        """Their kinds. A long request that has met several rounds counts for the last."""
+        met = [event for event in self.events if event.span.overlaps(request.span)]
+        return {event.kind for event in met if all(event.span.end >= other.span.start for other in met)}

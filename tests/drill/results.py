@@ -9,8 +9,8 @@ from pathlib import Path
 from . import works
 from .bank import branch
 from .events import EVENTS
-from .judges import violations
-from .record import Record
+from .judges import Judge, cause_of, violations
+from .record import Note, Record
 
 FILE = "result.json"
 COMMANDS = "stock commands"
@@ -69,6 +69,35 @@ def _attempts(record: Record) -> Iterator[tuple[str, float, bool]]:
         yield DELIVERIES if movement.is_delivery else COMMANDS, movement.span.start, len(movement.counts) > 1
     for measurement in record.logbook.measurements:
         yield QUEUED, measurement.time, not measurement.is_acknowledged
+
+
+def failures_by_cause(record: Record) -> list[str]:
+    """One line for each cause, work and set of events, with the errors that the users have seen."""
+    groups: dict[str, Counter[str]] = defaultdict(Counter)
+    for request in record.requests:
+        if request.outcome.error:
+            events = "+".join(sorted(record.events_during(request)))
+            group = f"{cause_of(record, request).value}, during {events or 'no event'}: {request.work}"
+            groups[group][request.outcome.error] += 1
+    lines = []
+    for group, errors in sorted(groups.items()):
+        details = ", ".join(f"{count} x {error}" for error, count in errors.most_common())
+        lines.append(f"{errors.total():6}  {group} ({details})")
+    return lines
+
+
+def conclude(record: Record, judges: list[Judge], logs: Path, command: str) -> int:
+    """Prints the notifications, the failed requests and the violations of a run. Returns the exit status."""
+    for report in record.reports:
+        print(Note(report.time, str(report)))
+    print("failed requests by cause:", *(failures_by_cause(record) or ["  none"]), sep="\n")
+    found = violations(record, judges)
+    if not found:
+        print("passed: the events have cost no more than they state")
+        return 0
+    print("\ntimeline:", *sorted(record.timeline + found), sep="\n")
+    print(f"\nFAILED with {len(found)} violations. The logs are in {logs}. To repeat it:\n{command}")
+    return 1
 
 
 def load(folders: list[Path]) -> list[Result]:

@@ -9,7 +9,7 @@ from .bank import judges as bank
 from .bank.ledger import ACCOUNTS, ACK_TIMEOUT, KEYS, ORDERS, RECEIPTS, Copy, Delivery, Entry, Hold, Reading, Reply, Task, Write
 from .costs import CACHED, NOTICED, Costs
 from .layout import BERGEN, COMPANY, OSLO, Instance
-from .record import Note, Outage, Outcome, Problem, ProblemList, Record, Reloads, Report, Request
+from .record import Loss, Note, Outage, Outcome, Problem, ProblemList, Record, Reloads, Report, Request
 from .ship import judges as ship
 from .ship.logbook import Measurement, Shipment, Sighting, Usage
 from .span import Span
@@ -138,6 +138,24 @@ def test_only_an_event_without_an_answer_may_be_missing_or_late(arrivals: str) -
     story = Story()
     story.logbook.arrivals = list(arrivals)
     assert bool(story.violated()) == (arrivals not in ("ab", "a?b", "ab?"))
+
+
+def test_a_proxy_that_goes_down_costs_only_its_own_open_connections() -> None:
+    story = Story()
+    story.costs.connections_of(COMPANY.hosts["proxy1"], seconds=2)
+    cut = Outcome("no response", proxy="proxy1")
+    assert story.accepts("web", cut, time=99)
+    assert not story.accepts("web", cut, time=97)
+    assert not story.accepts("web", cut, time=101)
+    assert not story.accepts("web", Outcome("no response", proxy="proxy2"), time=99)
+    assert not story.accepts("web", Outcome("status 502", status=502, proxy="proxy1"), time=99)
+
+
+def test_a_temporary_loss_ends_before_its_round() -> None:
+    story = Story()
+    with story.costs.meanwhile(Loss.REQUESTS, instances_on("app1")):
+        assert story.accepts("web", refused_by("app1"), time=101 + CACHED)
+    assert not story.accepts("web", refused_by("app1"), time=101 + CACHED)
 
 
 def test_a_crash_costs_only_the_requests_to_it_until_it_is_noticed() -> None:

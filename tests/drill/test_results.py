@@ -3,10 +3,12 @@
 from pathlib import Path
 
 from .bank.ledger import Task
+from .costs import Costs
 from .events import EVENTS
+from .judges import Cause
 from .layout import COMPANY, OSLO
-from .record import Occurrence, Record
-from .results import WORKS, Result, load, missing_pairs, result_of, sum_up, unfinished
+from .record import Occurrence, Outcome, Record, Request
+from .results import WORKS, Result, failures_by_cause, load, missing_pairs, result_of, sum_up, unfinished
 from .span import Span
 
 
@@ -35,3 +37,15 @@ def test_a_run_that_has_crashed_fails_the_sum(tmp_path: Path) -> None:
     unfinished("--seed 1").save(tmp_path)
     [crashed] = load([tmp_path, tmp_path])
     assert sum_up([*one_run_for_each_event(), crashed]) == 1
+
+
+def test_failed_requests_are_counted_by_cause_and_by_their_last_event() -> None:
+    web = COMPANY.services["web"]
+    record = Record(COMPANY, events=[Occurrence("backup", Span(0, 5)), Occurrence("machine-dies", Span(10, 20))])
+    Costs(record, lambda: 10).failure_of(COMPANY.instances_on(COMPANY.hosts["app1"]))
+    for error, host in [("", "app1"), ("timeout", "app1"), ("timeout", "app1"), ("reset", "app2")]:
+        record.requests.append(Request(Span(4, 11), "requests", OSLO, web, Outcome(error, frozenset([host]))))
+    assert {line.strip() for line in failures_by_cause(record)} == {
+        f"2  {Cause.FAILED_INSTANCE.value}, during machine-dies: requests (2 x timeout)",
+        f"1  {Cause.UNSTATED.value}, during machine-dies: requests (1 x reset)",
+    }

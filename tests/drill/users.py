@@ -23,7 +23,8 @@ STALL = 2
 class Users:
     """Within this context, each office does each work with each of its services, about every `pause` seconds."""
 
-    def __init__(self, record: Record, offices: list[Office], pause: float) -> None:
+    def __init__(self, record: Record, offices: list[Office], pause: float, works: list[Work] = WORKS) -> None:
+        self._works = works
         self._record = record
         self._offices = offices
         self._pause = pause
@@ -39,9 +40,11 @@ class Users:
 
     def __enter__(self) -> Self:
         for office in self._offices:
-            for work in WORKS:
+            for work in self._works:
                 for service in work.services(office):
-                    self.repeat(office, partial(self._request, office, work, service), self._pause)
+                    for user in range(work.users):
+                        delay = work.seconds * user / work.users
+                        self.repeat(office, partial(self._request, office, work, service), self._pause, delay)
         return self
 
     def __exit__(self, *_: object) -> None:
@@ -57,11 +60,13 @@ class Users:
         for alarm in self._alarms:
             alarm.put(None)
 
-    def repeat(self, office: Office, action: Callable[[], None], pause: float) -> None:
+    def repeat(self, office: Office, action: Callable[[], None], pause: float, delay: float = 0) -> None:
         alarm: queue.SimpleQueue[None] = queue.SimpleQueue()
         self._alarms.append(alarm)
 
         def loop() -> None:
+            if delay and self._ends_within(delay, alarm):
+                return
             with office.network.entered():
                 # With equal pauses, all loops would miss the same moments.
                 while not self._ends_within(pause * random.uniform(0.5, 1.5), alarm):
@@ -82,12 +87,14 @@ class Users:
         start = self.now()
         outcome = work.do(office, service)
         self._record.requests.append(Request(Span(start, self.now()), work.name, office.site, service, outcome))
+        if (rest := start + work.seconds - self.now()) > 0:
+            time.sleep(rest)
 
 
-def summary(requests: list[Request]) -> str:
+def summary(requests: list[Request], works: list[Work] = WORKS) -> str:
     """Counts the failures of each work, also those that an event may cost."""
     parts = []
-    for work in WORKS:
+    for work in works:
         if errors := [request.outcome.error for request in requests if request.work == work.name]:
             parts.append(f"{sum(map(bool, errors))} of {len(errors)} {work.name}")
     return ", ".join(parts) + " have failed"

@@ -3,7 +3,7 @@
 import contextlib
 import re
 import socket
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from dataclasses import dataclass, replace
 from functools import partial
 
@@ -32,12 +32,16 @@ def through_nginx(office: Office, service: Service) -> Outcome:
 
 
 def through_dns(office: Office, service: Service) -> Outcome:
+    return at_first_address(office, service, lambda address: _get(office, service, address, service.port))
+
+
+def at_first_address(office: Office, service: Service, send: Callable[[str], Outcome]) -> Outcome:
     """Asks unbound, and connects only to the first address."""
     try:
         address = _resolve(["127.0.0.1"], RESOLVER_PORT, office.dns_name(service), RESOLVER_TIMEOUT)[0]
     except LookupError as error:
         return Outcome(str(error))
-    return replace(_get(office, service, address, service.port), led_to=office.hosts_at([address]))
+    return replace(send(address), led_to=office.hosts_at([address]))
 
 
 def lookup(office: Office, service: Service) -> Outcome:
@@ -79,9 +83,13 @@ def _get(office: Office, service: Service, address: str, port: int) -> Outcome:
         if own_port and office.nginx and address == office.proxy:
             with contextlib.suppress(TimeoutError):
                 tried = until(partial(office.nginx.tried_for, own_port), LOG_TIMEOUT)
-        return Outcome("TimeoutError", _hosts_in(office, tried))
+        return Outcome("TimeoutError", hosts_in(office, tried))
     except OSError as error:
         return Outcome(type(error).__name__)
+    return outcome_of(office, response)
+
+
+def outcome_of(office: Office, response: bytes) -> Outcome:
     head, separator, body = response.decode().partition("\r\n\r\n")
     if not separator:
         return Outcome("no response")
@@ -93,13 +101,13 @@ def _get(office: Office, service: Service, address: str, port: int) -> Outcome:
     return Outcome(
         error="" if status == 200 else f"status {status}",
         status=status,
-        led_to=_hosts_in(office, headers.get(TRIED, "")),
+        led_to=hosts_in(office, headers.get(TRIED, "")),
         # The pages of nginx itself name no instance.
         answered_by=body if "@" in body else "",
     )
 
 
-def _hosts_in(office: Office, tried: str) -> frozenset[str]:
+def hosts_in(office: Office, tried: str) -> frozenset[str]:
     return office.hosts_at(re.findall(r"([\d.]+):\d+", tried))
 
 
@@ -109,8 +117,16 @@ class Work:
     #: It runs in the network of the office.
     do: Callable[[Office, Service], Outcome]
     needs_route: bool = False
+    #: If it is not empty, the work uses only these services.
+    only: Sequence[Service] = ()
+    #: The seconds that a slow request takes. Its user also waits that long after a failure, so the rate stays the same.
+    seconds: float = 0
+    #: For each service. Their starts are spread over `seconds`.
+    users: int = 1
 
     def services(self, office: Office) -> list[Service]:
+        if self.only:
+            return list(self.only)
         if self.needs_route:
             return [service for service in office.services if office.proxy and service.server_name]
         return office.services

@@ -3,17 +3,18 @@
 import time
 from abc import ABC, abstractmethod
 from collections.abc import Iterable
-from typing import ClassVar
+from typing import ClassVar, Generic, TypeVar
 
 from ..company import Company
 from ..costs import Costs
-from ..layout import Host, Layout, Site
+from ..layout import Host, Layout, Service, Site
 
 #: A site stands for its network.
-Part = Host | Site
+Part = Host | Site | Service
+ClusterT = TypeVar("ClusterT")
 
 
-class Event(ABC):
+class BaseEvent(ABC, Generic[ClusterT]):
     """A fault with its repair, or a task of an operator."""
 
     kind: ClassVar[str]
@@ -46,16 +47,19 @@ class Event(ABC):
         return []
 
     @abstractmethod
-    def happen(self, company: Company, costs: Costs) -> None:
+    def happen(self, cluster: ClusterT, costs: Costs, /) -> None:
         """States each cost just before it causes it, and repairs all that it breaks."""
 
     def last(self) -> None:
         time.sleep(self.seconds)
 
-    def fits_beside(self, other: "Event") -> bool:
+    def fits_beside(self, other: "BaseEvent[ClusterT]") -> bool:
         ours = set(self.disturbs())
         theirs = set(other.disturbs())
         return ours.isdisjoint(theirs) and ours.isdisjoint(other.needs()) and theirs.isdisjoint(self.needs())
+
+
+Event = BaseEvent[Company]
 
 
 class HostEvent(Event):

@@ -49,7 +49,7 @@ class Reader(Sandbox):
 
     def boot(self, name: str, network: Namespace | None = None, installed: bool | None = None) -> Machine:
         """Starts a new machine, also in place of a lost one."""
-        machine = Machine(self, name, network or self._plug_in(name), self._installed if installed is None else installed)
+        machine = Machine(self, name, network or self.plug_in(name), self._installed if installed is None else installed)
         self.machines[name] = machine
         with (self.shared / "hosts").open("a") as hosts:
             print(machine.network.address, name, f"{name}.example.org", file=hosts)
@@ -188,7 +188,7 @@ class Reader(Sandbox):
     def _machine(self, name: str) -> Machine:
         return self.machines.get(name) or self.boot(name)
 
-    def _plug_in(self, name: str) -> Namespace:
+    def plug_in(self, name: str) -> Namespace:
         """`eu1` gets 192.0.2.1, and `web1` gets 192.0.2.11. Other names count up from 192.0.2.101."""
         if known := re.fullmatch(r"(eu|web)(\d)", name):
             number = int(known[2]) + {"eu": 0, "web": 10}[known[1]]

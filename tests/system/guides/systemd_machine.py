@@ -158,7 +158,7 @@ class Machine:
         with self._power:
             if self._system is None:
                 return
-            self.network.sh(f"ip route save > {self._disk}/routes", "ip link set eth0 down || true")
+            self.network.sh(f"ip route save dev eth0 > {self._disk}/routes && ip link set eth0 down || true")
             if self._pid and self._system.is_running():
                 with contextlib.suppress(ProcessLookupError):
                     os.kill(self._pid, signal.SIGKILL)

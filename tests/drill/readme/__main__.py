@@ -1,0 +1,106 @@
+"""Deploys, rolls back, drains and reboots on the three machines of the README, and judges what their users have seen."""
+
+import argparse
+import os
+import random
+import shlex
+import sys
+import time
+from collections.abc import Iterator
+from functools import partial
+from pathlib import Path
+
+from ..events.event import BaseEvent
+from ..judges import COMMON_JUDGES, Cause, cause_of
+from ..pager import receive_reports
+from ..plan import format_round, fresh_seed, parse_round_of
+from ..record import Record, Request
+from ..results import conclude
+from ..trial import BaseTrial
+from ..users import summary
+from .application import SLOW
+from .cluster import ThreeMachines
+from .hosts import Drain, MissedRollouts, PowerLoss, Reboot
+from .layout import API, APPLICATIONS, DATABASE, README, SHOP, WEB
+from .rollouts import BrokenRollout, Rollback, Rollout, RolloutsOverlap
+
+COMMAND = "tests/drill/run --readme"
+Event = BaseEvent[ThreeMachines]
+ROLLOUTS: list[type[Event]] = [Rollout, RolloutsOverlap, Rollback, BrokenRollout]
+MACHINE_EVENTS: list[type[Event]] = [MissedRollouts, Drain, Reboot, PowerLoss]
+
+
+def draw(seed: int) -> list[list[Event]]:
+    """Each kind of event happens once, and each application gets a rollout. The seed chooses the order and the subjects."""
+    generator = random.Random(seed)
+
+    def event(kind: type[Event], subject: str = "") -> Event:
+        return kind(README, subject or generator.choice(kind.subjects(README)), generator.choice(kind.durations))
+
+    first, second = generator.sample([WEB.name, API.name], 2)
+    rollouts = [event(Rollback, first), event(RolloutsOverlap, second), event(BrokenRollout, SHOP.name), event(Rollout, DATABASE.name)]
+    generator.shuffle(rollouts)
+    plan = [rollouts, *([event(kind)] for kind in MACHINE_EVENTS)]
+    generator.shuffle(plan)
+    return plan
+
+
+def figures(record: Record) -> Iterator[str]:
+    """Counts the requests that no rollout or reboot may cost."""
+
+    def during(kinds: list[type[Event]]) -> list[Request]:
+        names = {kind.kind for kind in kinds}
+        return [request for request in record.requests if names & record.events_during(request)]
+
+    def failures(requests: list[Request]) -> str:
+        causes = [cause_of(record, request) for request in requests if request.outcome.error]
+        unstated = causes.count(Cause.UNSTATED)
+        return f"{unstated} of {len(requests)} have failed, and {len(causes) - unstated} more as a stated cost"
+
+    if slow := [request for request in during(ROLLOUTS) if request.work.startswith("slow")]:
+        for service in APPLICATIONS:
+            yield f"slow POSTs to {service.name} during rollouts: {failures([request for request in slow if request.service == service])}"
+    if requests := during([Reboot]):
+        yield f"requests during reboots: {failures(requests)}"
+        spans = [event.span for event in record.events if event.kind == Reboot.kind]
+        count = sum(span.start <= report.since <= span.end for span in spans for report in record.reports if not report.is_end)
+        yield f"notifications about reboots: {count}"
+
+
+def main() -> int:
+    parser = argparse.ArgumentParser(COMMAND, description=__doc__)
+    source = parser.add_mutually_exclusive_group()
+    source.add_argument("--seed", type=int, default=fresh_seed(), help="draws the events; default: a fresh one")
+    parse_round = partial(parse_round_of, ROLLOUTS + MACHINE_EVENTS, README)
+    source.add_argument("--rounds", nargs="+", type=parse_round, help="such as reboot:all:75 rollback:web:0+rollout:api:0")
+    parser.add_argument("--logs", type=Path, help="the directory for the logs; default: a new one in target/drill-readme")
+    options = parser.parse_args()
+    logs = options.logs or Path(f"target/drill-readme/{options.seed}")
+    try:
+        logs.mkdir(parents=True, exist_ok=True)
+    except OSError as error:
+        parser.error(f"cannot create {logs}: {error.strerror}; name another directory with --logs")
+    plan = options.rounds or draw(options.seed)
+    rounds = " ".join(map(format_round, plan))
+    selection = f"--rounds {rounds}" if options.rounds else f"--seed {options.seed}"
+    command = f"RELEASE_FOLDER={shlex.quote(os.environ['RELEASE_FOLDER'])} {COMMAND} {selection}"
+    print(command, f"rounds: {rounds}", sep="\n", flush=True)
+
+    with ThreeMachines(logs) as cluster:
+        print(f"3 machines run; 0 s is {time.strftime('%H:%M:%S', time.gmtime())} UTC in their logs")
+        works = cluster.browser.works()
+        trial = BaseTrial(cluster, works, show=partial(print, flush=True))
+        url = receive_reports(cluster.offices[0].network, trial.record, trial.users.now)
+        cluster.hivemind("hook", "create", "problems", url).expect()
+        with trial.users:
+            trial.start_watching_problems()
+            # The first event must already meet slow requests on each instance.
+            time.sleep(SLOW / 2)
+            trial.play(plan)
+        trial.wait_for_problems_to_end()
+        trial.wait_for_reports()
+    print(*cluster.figures, *figures(trial.record), summary(trial.record.requests, works), sep="\n")
+    return conclude(trial.record, COMMON_JUDGES, logs, command)
+
+
+sys.exit(main())

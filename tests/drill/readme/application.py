@@ -1,0 +1,76 @@
+"""The process of an application: `application.py SERVICE PORT`. It has no graceful shutdown, so SIGTERM cuts its requests.
+
+The file `release` in its working directory names its release. `bad-…` passes the health check, but fails all other requests.
+`broken-…` fails both. The file `served` gets a line with the release for each request of a client.
+"""
+
+import contextlib
+import socket
+import sys
+import threading
+import time
+from http import HTTPStatus
+from pathlib import Path
+
+#: After a start, the port stays closed for this many seconds.
+LOADING = 1
+#: Then all responses have the status 503 for this many seconds.
+WARM_UP = 3
+#: The seconds that a POST takes.
+SLOW = 25
+
+
+class Application:
+    def __init__(self, service: str) -> None:
+        self._service = service
+        self._release = Path("release").read_text().strip()
+        self._ready_at = time.monotonic() + LOADING + WARM_UP
+
+    def serve(self, port: int) -> None:
+        time.sleep(LOADING)
+        with socket.create_server(("0.0.0.0", port)) as listener:
+            while True:
+                connection, _ = listener.accept()
+                threading.Thread(target=self._respond, args=[connection], daemon=True).start()
+
+    def _respond(self, connection: socket.socket) -> None:
+        with connection, connection.makefile() as request, contextlib.suppress(OSError):
+            lines = list(iter(lambda: request.readline().strip(), ""))
+            if not lines:
+                return
+            method, path, _ = lines[0].split()
+            headers = dict(line.lower().split(": ", 1) for line in lines[1:] if ": " in line)
+            location = ""
+            if self._service == "shop" and headers.get("x-forwarded-proto") != "https":
+                status = HTTPStatus.MOVED_PERMANENTLY
+                location = f"Location: https://{headers['host']}{path}\r\n"
+            elif path == "/health":
+                status = self._health()
+            else:
+                status = self._handle(method, path)
+            tag = "primary." if path.startswith("/primary/") else ""
+            body = f"{tag}{self._service}@{socket.gethostname()}"
+            connection.sendall(f"HTTP/1.0 {status.value} {status.phrase}\r\n{location}Content-Length: {len(body)}\r\n\r\n{body}".encode())
+
+    def _health(self) -> HTTPStatus:
+        if self._release.startswith("broken"):
+            return HTTPStatus.INTERNAL_SERVER_ERROR
+        if time.monotonic() < self._ready_at:
+            return HTTPStatus.SERVICE_UNAVAILABLE
+        return HTTPStatus.OK
+
+    def _handle(self, method: str, path: str) -> HTTPStatus:
+        with Path("served").open("a") as served:
+            served.write(f"{self._release}\n")
+        if self._release.startswith("bad"):
+            return HTTPStatus.INTERNAL_SERVER_ERROR
+        if path.startswith("/primary/") and not Path("primary").exists():
+            return HTTPStatus.MISDIRECTED_REQUEST
+        status = self._health()
+        if status is HTTPStatus.OK and method == "POST":
+            time.sleep(SLOW)
+        return status
+
+
+if __name__ == "__main__":
+    Application(sys.argv[1]).serve(int(sys.argv[2]))

@@ -1,0 +1,229 @@
+"""Sets the three machines up as the quick start does, and gives the events what an operator would type or look at."""
+
+import contextlib
+import itertools
+import random
+import re
+import shlex
+import shutil
+import time
+from collections.abc import Collection
+from pathlib import Path
+from typing import Any
+
+from harness import Program, run, send, until
+from harness.dns_client import lookup_over_udp
+from reader import Reader
+from systemd_machine import Machine
+
+from ..company import PROBLEMS_TIMEOUT
+from ..costs import CACHED
+from ..layout import Service, Site
+from ..office import DNS_PORT, Office
+from ..record import Problem
+from ..works import DNS_SERVER_TIMEOUT
+from .files import ABANDONED_LOG, NOTICE_LOG, files, host_file, units
+from .layout import APPLICATIONS, DATABASE, NAMES, PRIMARY, README, ROUTED, SITE
+from .works import Browser
+
+ROLES = "--roles host,dns_processor,nginx,observer"
+DNS = f"--set dns_processor.listen=0.0.0.0:{DNS_PORT}"
+HTTP_PORT = 6553
+#: In seconds. Only a failing drill reaches it.
+RUN_LIMIT = 600
+
+
+class Command:
+    """The CLI, in the background on one machine."""
+
+    def __init__(self, program: Program) -> None:
+        self._program = program
+
+    def output(self) -> str:
+        # The first line is the command itself.
+        return self._program.log.read_text().partition("\n")[2]
+
+    def status(self) -> int:
+        return self._program.process.wait(RUN_LIMIT)
+
+    def expect(self, status: int = 0) -> str:
+        assert self.status() == status, f"status {self.status()} instead of {status}: {self._program.log.read_text()}"
+        return self.output()
+
+    def run_id(self) -> str:
+        """Waits until the cluster has accepted the run."""
+
+        def printed() -> str:
+            found = re.search(r"(?m)^(?:run )?(\d+\.\d+)(?: on |$)", self.output())
+            assert found, f"no run has begun: {self._program.log.read_text()}"
+            return found[1]
+
+        return until(printed)
+
+
+class ThreeMachines(Reader):
+    def __init__(self, logs: Path) -> None:
+        super().__init__()
+        self.layout = README
+        self.offices: list[Office] = []
+        #: The hosts whose database has the tag `primary`.
+        self.primaries = {NAMES[0]}
+        #: What the events have measured.
+        self.figures: list[str] = []
+        self._logs = logs
+        self._commands = itertools.count(1)
+        self._releases = itertools.count(1)
+
+    def set_up(self) -> None:
+        for name in NAMES:
+            self.callback(self._save_logs, self.boot(name))
+        first, *others = NAMES
+        self.sh(first, f"hivemind init {ROLES} {DNS}")
+        self.wait_for_daemon(first)
+        token = self.machines[first].sh(f"hivemind token create --voter {ROLES} --uses 2").strip()
+        for name in others:
+            self.sh(name, f"hivemind join {token} --voter {ROLES} {DNS}")
+        public_key = self.machines[first].sh("hivemind signing-key --signing-key-file /run/shared/signing-key").strip()
+        self.sh(
+            first,
+            "openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=example.org"
+            " -addext 'subjectAltName=DNS:*.example.org' -out /run/shared/www.pem -keyout /run/shared/www.key",
+        )
+        for machine in self.machines.values():
+            self._install(machine, public_key)
+        self.browser = Browser((self.shared / "www.pem").read_text(), self._tried_for)
+        host_names = {machine.network.address: name for name, machine in self.machines.items()}
+        self.offices = [Office(SITE, self.plug_in("office"), list(README.services.values()), host_names, dns_servers=list(host_names))]
+        self.offices[0].start_resolver(self)
+        until(self.is_whole, RUN_LIMIT / 3)
+
+    def _install(self, machine: Machine, public_key: str) -> None:
+        machine.network.sh("echo 1 > /proc/sys/net/ipv4/ip_forward")
+        machine.sh("install -D -m 600 -t /etc/nginx/certificates /run/shared/www.*")
+        machine.sh("install -D -m 600 -t ~/.config/hivemind /run/shared/signing-key")
+        for path, text in files(public_key).items():
+            _write(machine.root / path, text)
+        self._tag(machine.name)
+        machine.sh(f"systemctl enable --now nginx hivemind-nginx.path hivemind-commands.socket {' '.join(units())}")
+
+    def hivemind(self, *words: str, on: str | None = None) -> Command:
+        """By default, the operator logs in to any machine that is up."""
+        name = on or random.choice(self.running())
+        log = self._logs / f"command-{next(self._commands):02}.log"
+        log.write_text(f"{time.strftime('%H:%M:%S', time.gmtime())} {name}$ hivemind {shlex.join(words)}\n")
+        program = Program(log, *self.machines[name].command_prefix(), "hivemind", *words)
+        self.callback(program.kill)
+        return Command(program)
+
+    def roll_out(self, service: Service, release: str, *options: str) -> Command:
+        return self.hivemind("run", "--rollout", service.name, *options, "--", "deploy", service.name, release)
+
+    def new_release(self, quality: str = "good") -> str:
+        """`application` explains the qualities."""
+        return f"{quality}-{next(self._releases)}"
+
+    def deployed(self, release: str) -> list[str]:
+        """The hosts on which its command has started, in that order."""
+        return _lines(self.shared / f"deployed-{release}")
+
+    def release_on(self, name: str, service: Service) -> str:
+        return (self.machines[name].root / f"srv/{service.name}/release").read_text().strip()
+
+    def served(self, name: str, service: Service) -> list[str]:
+        """The release of each request that this instance has received from clients."""
+        return _lines(self.machines[name].root / f"srv/{service.name}/served")
+
+    def running(self) -> list[str]:
+        return [name for name, machine in self.machines.items() if machine.is_running()]
+
+    def replicas(self) -> list[str]:
+        return [name for name in NAMES if name not in self.primaries]
+
+    def switch_over(self, primaries: Collection[str]) -> None:
+        """A former primary accepts writes until no cache has it, so a switchover itself costs no request."""
+        former = self.primaries.difference(primaries)
+        self.primaries = set(primaries)
+        for name in primaries:
+            self._tag(name)
+        until(lambda: all(self.in_dns(PRIMARY, server) >= self.primaries for server in self.running()))
+        for name in former:
+            self._tag(name)
+        until(lambda: all(self.in_dns(PRIMARY, server) == self.primaries for server in self.running()))
+        if former:
+            time.sleep(CACHED + 1)
+        for name in former:
+            (self.machines[name].root / "srv/db/primary").unlink()
+
+    def _tag(self, name: str) -> None:
+        root = self.machines[name].root
+        tag = "replica"
+        if name in self.primaries:
+            tag = "primary"
+            (root / "srv/db/primary").touch()
+        _write(root / "etc/hivemind/hosts.d/db.toml", host_file(DATABASE, tag))
+
+    def in_dns(self, service: Service, server: str) -> frozenset[str]:
+        [office] = self.offices
+        with office.network.entered():
+            reply = lookup_over_udp(self.machines[server].network.address, DNS_PORT, office.dns_name(service), DNS_SERVER_TIMEOUT)
+        return office.hosts_at([record.data for record in reply.answers])
+
+    def is_whole(self) -> bool:
+        """Asserts that all voters are current, and that all DNS servers and proxies serve all instances."""
+        for group in self._api(NAMES[0], "voters")["groups"]:
+            assert [copy["state"] for copy in group["copies"]] == ["current"] * len(NAMES), f"a voter is not current: {group}"
+        expected = {service: set(NAMES) for service in APPLICATIONS} | {PRIMARY: self.primaries}
+        for name, service in itertools.product(NAMES, expected):
+            hosts = self.in_dns(service, name)
+            assert hosts == expected[service], f"{name} has {service.name} on {sorted(hosts)}"
+        for name, service in itertools.product(NAMES, ROUTED):
+            self._assert_in_nginx(name, service)
+        return True
+
+    def _assert_in_nginx(self, proxy: str, service: Service) -> None:
+        [office] = self.offices
+        missing = {instance.name for instance in README.instances_of(service)}
+        with office.network.entered():
+            # nginx chooses at random.
+            for _ in range(10 * len(missing)):
+                outcome = self.browser.through_proxy(self.machines[proxy].network.address, "GET", office, service)
+                assert not outcome.error, f"{service.name}: {outcome}"
+                missing.discard(outcome.answered_by)
+                if not missing:
+                    return
+        raise AssertionError(f"the proxy {proxy} sends nothing to {sorted(missing)}")
+
+    def reloads(self) -> dict[str, int]:
+        return {name: (machine.root / NOTICE_LOG).read_bytes().count(b"(SIGHUP)") for name, machine in self.machines.items()}
+
+    def problems(self, site: Site) -> list[Problem]:
+        for name in self.running():
+            with contextlib.suppress(OSError, AssertionError):
+                return [Problem(found["member"], found["kind"], found["message"]) for found in self._api(name, "problems")["problems"]]
+        raise ConnectionError("no daemon lists the problems")
+
+    def _api(self, name: str, route: str) -> Any:
+        with self.machines[name].network.entered():
+            return send(HTTP_PORT, "GET", f"/api/v1/{route}", timeout=PROBLEMS_TIMEOUT).json()
+
+    def _tried_for(self, proxy: str, client_port: int) -> str:
+        return dict(line.split(" ", 1) for line in _lines(self.machines[proxy].root / ABANDONED_LOG)).get(str(client_port), "")
+
+    def _save_logs(self, machine: Machine) -> None:
+        journal = run("journalctl", "--directory", machine.root / "var/log/journal", "--utc", "--output", "short-precise")
+        (self._logs / f"{machine.name}.log").write_text(journal)
+        with contextlib.suppress(FileNotFoundError):
+            shutil.copy(machine.root / NOTICE_LOG, self._logs / f"{machine.name}-nginx.log")
+
+
+def _lines(file: Path) -> list[str]:
+    return file.read_text().splitlines() if file.exists() else []
+
+
+def _write(file: Path, text: str) -> None:
+    """Atomically, because the daemon watches the host files."""
+    file.parent.mkdir(parents=True, exist_ok=True)
+    draft = file.with_name(".draft")
+    draft.write_text(text)
+    draft.chmod(0o755 if text.startswith("#!") else 0o644)
+    draft.replace(file)

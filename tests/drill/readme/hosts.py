@@ -1,0 +1,190 @@
+"""Drains, reboots and power losses of whole machines."""
+
+import contextlib
+import re
+import time
+from collections.abc import Iterable, Iterator, Sequence
+
+from harness import until
+
+from ..costs import Costs
+from ..events.event import BaseEvent, Part
+from ..layout import Host, Layout
+from ..record import Loss
+from .cluster import RUN_LIMIT, ThreeMachines
+from .files import SHUTDOWN_STAMP
+from .layout import APPLICATIONS, NAMES, PRIMARY, README, WEB
+from .rollouts import on
+
+#: The seconds between two looks at a state that may be brief.
+POLL = 0.05
+#: The seconds for which a virtual machine is away during a reboot.
+QUICK_BOOT = 5
+#: The exit status of a run that still waits for an unreachable host.
+INCOMPLETE = 4
+
+
+@contextlib.contextmanager
+def without_power(cluster: ThreeMachines, costs: Costs, host: Host) -> Iterator[None]:
+    machine = cluster.machines[host.name]
+    costs.failure_of(README.instances_on(host))
+    start = time.monotonic()
+    try:
+        with costs.outage_of(f"host/{host.name}"):
+            machine.cut_power()
+            costs.connections_of(host, time.monotonic() - start)
+            if host.name in cluster.primaries:
+                with costs.meanwhile(Loss.INSTANCE, README.instances_of(PRIMARY)):
+                    cluster.switch_over(cluster.replicas()[:1])
+            yield
+    finally:
+        machine.power_on()
+
+
+class MachineEvent(BaseEvent[ThreeMachines]):
+    @classmethod
+    def subjects(cls, layout: Layout) -> list[str]:
+        return list(layout.hosts)
+
+    @property
+    def host(self) -> Host:
+        return self.layout.hosts[self.subject]
+
+    def disturbs(self) -> Iterable[Part]:
+        # The quorum needs both other machines.
+        return self.layout.voters
+
+
+class PowerLoss(MachineEvent):
+    kind = "power-loss"
+    durations = (3, 10, 30)
+
+    def happen(self, cluster: ThreeMachines, costs: Costs) -> None:
+        with without_power(cluster, costs, self.host):
+            self.last()
+
+
+class MissedRollouts(MachineEvent):
+    """A host misses three rollouts. The third is cancelled while the host catches up, so it must serve the second, and never the first."""
+
+    kind = "missed-rollouts"
+    durations = (180,)
+
+    def happen(self, cluster: ThreeMachines, costs: Costs) -> None:
+        costs.reloads_for(self.layout.instances_of(WEB) * 2)
+        name = self.subject
+        withdrawn, last, cancelled = (cluster.new_release() for _ in range(3))
+        hold = cluster.shared / f"hold-{last}"
+        with without_power(cluster, costs, self.host):
+            witness = cluster.running()[0]
+            until(lambda: name not in cluster.in_dns(WEB, witness))
+            for release in (withdrawn, last):
+                cluster.roll_out(WEB, release).expect(INCOMPLETE)
+            third = cluster.roll_out(WEB, cancelled, "--detach", *on([name])).run_id()
+            hold.touch()
+            served_before = len(cluster.served(name, WEB))
+
+        sightings = 0
+        try:
+            deadline = time.monotonic() + RUN_LIMIT
+            while name not in cluster.deployed(last):
+                assert time.monotonic() < deadline, f"{name} does not catch up"
+                if cluster.release_on(name, WEB) == withdrawn and name in cluster.in_dns(WEB, witness):
+                    sightings += 1
+                time.sleep(POLL)
+            cluster.hivemind("runs", "cancel", third).expect()
+        finally:
+            hold.unlink()
+        until(lambda: last in cluster.served(name, WEB))
+        outdated = [release for release in cluster.served(name, WEB)[served_before:] if release != last]
+        figure = f"the withdrawn release was in {sightings} DNS responses, and got {outdated.count(withdrawn)} requests"
+        cluster.figures.append(f"{self}: {figure}; the one from before the outage got {len(outdated) - outdated.count(withdrawn)}")
+        assert not sightings and withdrawn not in outdated, figure
+        assert not cluster.deployed(cancelled), "the cancelled rollout has run"
+
+
+class Drain(MachineEvent):
+    """The operator drains the primary by mistake, reads the warning, and switches over. Then the applications there restart."""
+
+    kind = "drain"
+    durations = (25,)
+    is_planned = True
+
+    def happen(self, cluster: ThreeMachines, costs: Costs) -> None:
+        name = self.subject
+        costs.reloads_for(self.layout.instances_on(self.host))
+        cluster.switch_over([name])
+        with costs.meanwhile(Loss.INSTANCE, self.layout.instances_of(PRIMARY)):
+            output = cluster.hivemind("drain", name, "--reason", "maintenance").expect()
+            cluster.switch_over(cluster.replicas()[:1])
+        second_output = cluster.hivemind("drain", name, "--wait").expect()
+        # A drain does not wait for requests in progress.
+        self.last()
+        cluster.machines[name].sh("systemctl restart " + " ".join(service.name for service in APPLICATIONS))
+        cluster.hivemind("resume", name).expect()
+        has_warned = re.search(r"warning.*\bprimary\b", output)
+        cluster.figures.append(f"{self}: the drain of the primary has {'warned' if has_warned else 'NOT warned'}")
+        assert has_warned, f"the drain does not warn of the tag `primary`: {output}"
+        assert "primary" not in second_output, f"the drain of a replica warns: {second_output}"
+
+
+class Reboot(MachineEvent):
+    """All machines reboot, which must first be refused because of the primary. One of them is away for the seconds of the event.
+
+    With `switchover`, the replicas go first. With `all`, each database is a primary for a while, so that one command is enough.
+    """
+
+    kind = "reboot"
+    #: An unplanned absence of this length causes a notification.
+    durations = (75,)
+    is_planned = True
+
+    @classmethod
+    def subjects(cls, layout: Layout) -> list[str]:
+        return ["all", "switchover"]
+
+    def happen(self, cluster: ThreeMachines, costs: Costs) -> None:
+        costs.reloads_for(self.layout.instances)
+        [primary] = cluster.primaries
+        replicas = cluster.replicas()
+        expected = {name: machine.boots + 1 for name, machine in cluster.machines.items()}
+        for name, machine in cluster.machines.items():
+            machine.reboot_seconds = self.seconds if name == replicas[0] else QUICK_BOOT
+        refusal = cluster.hivemind("run", "--reboot", "--all").expect(1)
+        assert "primary" in refusal, f"the refusal does not name the tag: {refusal}"
+        if self.subject == "all":
+            cluster.switch_over(NAMES)
+            self._reboot(cluster, costs, NAMES, operator=primary)
+            cluster.switch_over([primary])
+        else:
+            self._reboot(cluster, costs, replicas, operator=primary)
+            cluster.switch_over(replicas[:1])
+            self._reboot(cluster, costs, [primary], operator=replicas[0])
+        boots = {name: machine.boots for name, machine in cluster.machines.items()}
+        assert boots == expected, f"not each machine has rebooted once: {boots} instead of {expected}"
+
+    def _reboot(self, cluster: ThreeMachines, costs: Costs, names: Sequence[str], operator: str) -> None:
+        boots = {name: cluster.machines[name].boots for name in names}
+        selection = ["--all"] if names == NAMES else on(names)
+        command = cluster.hivemind("run", "--reboot", *selection, on=operator)
+        run_id = command.run_id()
+        order: list[str] = []
+        most_down = 0
+        deadline = time.monotonic() + RUN_LIMIT
+        while any(cluster.machines[name].boots == boots[name] for name in names):
+            assert time.monotonic() < deadline, f"only {order} have rebooted: {command.output()}"
+            down = set(NAMES).difference(cluster.running())
+            most_down = max(most_down, len(down))
+            for name in down.difference(order):
+                order.append(name)
+                began = (cluster.machines[name].root / SHUTDOWN_STAMP).stat().st_mtime
+                costs.connections_of(self.layout.hosts[name], time.time() - began)
+            time.sleep(POLL)
+        cluster.figures.append(f"{self}: {', '.join(order)} rebooted, at most {most_down} at a time")
+        assert most_down == 1, f"{most_down} machines were down together"
+        if operator in names:
+            # The CLI has ended with its machine.
+            assert order[-1] == operator, f"the machine of the CLI, {operator}, was not the last of {order}"
+            command = cluster.hivemind("runs", "logs", run_id, on=order[0])
+        output = command.expect()
+        assert f"{len(names)} of {len(names)} host" in output, output

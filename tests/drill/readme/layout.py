@@ -1,0 +1,20 @@
+"""Each machine is a voter, a DNS server and a proxy, and runs each kind of application."""
+
+from ..layout import Host, Layout, Service, Site
+
+SITE = Site("the office")
+NAMES = ("eu1", "eu2", "eu3")
+
+WEB = Service("web", 8080, NAMES, "www.example.org")
+#: It redirects each request to HTTPS unless the proxy has sent `X-Forwarded-Proto: https`, as Django does.
+SHOP = Service("shop", 8081, NAMES, "shop.example.org")
+#: It has its own network namespace and a published port, as a container does.
+API = Service("api", 8082, NAMES, "api.example.org")
+#: Its instances have the tag `primary` or `replica`, as with Patroni.
+DATABASE = Service("db", 8083, NAMES)
+#: For clients, a tag is a service of its own. Replicas reject requests for this path.
+PRIMARY = Service("primary.db", DATABASE.port, NAMES, path="/primary/")
+
+ROUTED = [WEB, SHOP, API]
+APPLICATIONS = [*ROUTED, DATABASE]
+README = Layout([Host(name, SITE, is_voter=True, is_proxy=True, is_dns_server=True) for name in NAMES], [*APPLICATIONS, PRIMARY])

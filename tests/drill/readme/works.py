@@ -1,0 +1,81 @@
+"""What the users do. They try the next proxy if one does not accept the connection, but never retry a request that they have sent."""
+
+import contextlib
+import random
+import socket
+import ssl
+from collections.abc import Callable
+from dataclasses import replace
+from functools import partial
+
+from harness import until
+
+from ..layout import Service
+from ..office import Office
+from ..record import Outcome
+from ..works import HTTP_TIMEOUT, LOG_TIMEOUT, PAGE, Work, at_first_address, hosts_in, lookup, outcome_of, through_dns
+from .application import SLOW
+from .layout import API, DATABASE, PRIMARY, ROUTED, WEB
+
+#: In seconds.
+CONNECT_TIMEOUT = 1
+#: Each service gets a slow request about every 2 s, so each instance nearly always has some.
+SLOW_USERS = 13
+
+
+class Browser:
+    def __init__(self, certificate: str, tried_for: Callable[[str, int], str]) -> None:
+        """`tried_for` returns where a proxy has sent the abandoned request from a client port."""
+        self._tls = ssl.create_default_context(cadata=certificate)
+        self._tried_for = tried_for
+
+    def works(self) -> list[Work]:
+        return [
+            Work("requests through nginx", partial(self.through_any_proxy, "GET"), only=ROUTED),
+            Work("slow POSTs through nginx", partial(self.through_any_proxy, "POST"), only=ROUTED, seconds=SLOW, users=SLOW_USERS),
+            Work("requests through DNS", through_dns, only=[WEB, API, PRIMARY]),
+            Work("slow POSTs through DNS", _post_through_dns, only=[DATABASE], seconds=SLOW, users=SLOW_USERS),
+            Work("lookups", lookup),
+        ]
+
+    def through_any_proxy(self, method: str, office: Office, service: Service) -> Outcome:
+        for address in random.sample(list(office.host_names), len(office.host_names)):
+            with contextlib.suppress(OSError):
+                return self.through_proxy(address, method, office, service)
+        return Outcome("no proxy accepts the connection")
+
+    def through_proxy(self, address: str, method: str, office: Office, service: Service) -> Outcome:
+        """Raises `OSError` only if it cannot connect."""
+        proxy = office.host_names[address]
+        with socket.create_connection((address, 443), CONNECT_TIMEOUT) as plain:
+            own_port = plain.getsockname()[1]
+            plain.settimeout(HTTP_TIMEOUT)
+            try:
+                with self._tls.wrap_socket(plain, server_hostname=service.server_name) as connection:
+                    return replace(_send(connection, method, office, service), proxy=proxy)
+            except TimeoutError:
+                tried = ""
+                with contextlib.suppress(TimeoutError):
+                    tried = until(partial(self._tried_for, proxy, own_port), LOG_TIMEOUT)
+                return Outcome("TimeoutError", hosts_in(office, tried), proxy=proxy)
+            except OSError as error:
+                return Outcome(type(error).__name__, proxy=proxy)
+
+
+def _post_through_dns(office: Office, service: Service) -> Outcome:
+    def post(address: str) -> Outcome:
+        try:
+            with socket.create_connection((address, service.port), HTTP_TIMEOUT) as connection:
+                return _send(connection, "POST", office, service)
+        except OSError as error:
+            return Outcome(type(error).__name__)
+
+    return at_first_address(office, service, post)
+
+
+def _send(connection: socket.socket, method: str, office: Office, service: Service) -> Outcome:
+    if method == "POST":
+        connection.settimeout(SLOW + HTTP_TIMEOUT)
+    headers = f"Host: {service.server_name}\r\nContent-Length: 0\r\nConnection: close\r\n"
+    connection.sendall(f"{method} {service.path}{PAGE} HTTP/1.1\r\n{headers}\r\n".encode())
+    return outcome_of(office, b"".join(iter(partial(connection.recv, 4096), b"")))
