@@ -45,7 +45,7 @@ class Costs:
             span.end = self._now() + CACHED
 
     def connections_of(self, proxy: Host, seconds: float) -> None:
-        """Its machine has gone down within these last seconds."""
+        """Its machine was shutting down, off or booting for these last seconds."""
         self._record.lost_proxies.append(LostProxy(proxy.name, Span(self._now() - seconds, self._now())))
 
     def silence_of(self, instances: list[Instance]) -> None:

@@ -70,7 +70,7 @@ class LostVoter:
 
 @dataclass(frozen=True)
 class LostProxy:
-    """Its machine goes down, which breaks the connections that its nginx has accepted."""
+    """Its machine goes down, which breaks the connections that its nginx has accepted. So does `nginx -t` during the boot."""
 
     name: str
     span: Span

@@ -46,6 +46,10 @@ class Command:
     def status(self) -> int:
         return self._program.process.wait(RUN_LIMIT)
 
+    def has_failed(self) -> bool:
+        """Whether it has printed the summary of a run that has failed."""
+        return self._program.process.poll() == 1 and bool(re.search(r"(?m)^run \S+: \d+ of", self.output()))
+
     def expect(self, status: int = 0) -> str:
         assert self.status() == status, f"status {self.status()} instead of {status}: {self._program.log.read_text()}"
         return self.output()

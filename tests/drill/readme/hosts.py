@@ -9,11 +9,12 @@ from harness import until
 
 from ..costs import Costs
 from ..events.event import BaseEvent, Part
-from ..layout import Host, Layout
+from ..layout import Host, Instance, Layout
 from ..record import Loss
+from .application import SLOW
 from .cluster import RUN_LIMIT, ThreeMachines
 from .files import SHUTDOWN_STAMP
-from .layout import APPLICATIONS, NAMES, PRIMARY, README, WEB
+from .layout import APPLICATIONS, NAMES, PRIMARY, README, SHOP, WEB
 from .rollouts import on
 
 #: The seconds between two looks at a state that may be brief.
@@ -24,6 +25,11 @@ QUICK_BOOT = 5
 INCOMPLETE = 4
 
 
+def unchecked_warm_up(costs: Costs, host: Host) -> contextlib.AbstractContextManager[None]:
+    """Outside a rollout, a redirect passes the health check, as the manual says. So `shop` gets clients before it is ready."""
+    return costs.meanwhile(Loss.REQUESTS, [Instance(SHOP, host, SHOP.port)])
+
+
 @contextlib.contextmanager
 def without_power(cluster: ThreeMachines, costs: Costs, host: Host) -> Iterator[None]:
     machine = cluster.machines[host.name]
@@ -32,13 +38,14 @@ def without_power(cluster: ThreeMachines, costs: Costs, host: Host) -> Iterator[
     try:
         with costs.outage_of(f"host/{host.name}"):
             machine.cut_power()
-            costs.connections_of(host, time.monotonic() - start)
             if host.name in cluster.primaries:
                 with costs.meanwhile(Loss.INSTANCE, README.instances_of(PRIMARY)):
                     cluster.switch_over(cluster.replicas()[:1])
             yield
     finally:
-        machine.power_on()
+        with unchecked_warm_up(costs, host):
+            machine.power_on()
+        costs.connections_of(host, time.monotonic() - start)
 
 
 class MachineEvent(BaseEvent[ThreeMachines]):
@@ -62,6 +69,8 @@ class PowerLoss(MachineEvent):
     def happen(self, cluster: ThreeMachines, costs: Costs) -> None:
         with without_power(cluster, costs, self.host):
             self.last()
+        # Otherwise, a slow request could meet two dead machines, and their costs together would excuse too much.
+        time.sleep(SLOW)
 
 
 class MissedRollouts(MachineEvent):
@@ -120,7 +129,8 @@ class Drain(MachineEvent):
         second_output = cluster.hivemind("drain", name, "--wait").expect()
         # A drain does not wait for requests in progress.
         self.last()
-        cluster.machines[name].sh("systemctl restart " + " ".join(service.name for service in APPLICATIONS))
+        with unchecked_warm_up(costs, self.host):
+            cluster.machines[name].sh("systemctl restart " + " ".join(service.name for service in APPLICATIONS))
         cluster.hivemind("resume", name).expect()
         has_warned = re.search(r"warning.*\bprimary\b", output)
         cluster.figures.append(f"{self}: the drain of the primary has {'warned' if has_warned else 'NOT warned'}")
@@ -171,11 +181,12 @@ class Reboot(MachineEvent):
         order: list[str] = []
         most_down = 0
         deadline = time.monotonic() + RUN_LIMIT
-        while any(cluster.machines[name].boots == boots[name] for name in names):
+        while boots:
             assert time.monotonic() < deadline, f"only {order} have rebooted: {command.output()}"
-            down = set(NAMES).difference(cluster.running())
-            most_down = max(most_down, len(down))
-            for name in down.difference(order):
+            assert not command.has_failed(), f"the run has failed after {order}: {command.output()}"
+            most_down = max(most_down, len(NAMES) - len(cluster.running()))
+            for name in [name for name, count in boots.items() if cluster.machines[name].boots > count]:
+                del boots[name]
                 order.append(name)
                 began = (cluster.machines[name].root / SHUTDOWN_STAMP).stat().st_mtime
                 costs.connections_of(self.layout.hosts[name], time.time() - began)
