@@ -148,7 +148,10 @@ groups:
           max by (job, group) (hivemind_group_tolerated_failures) == 0
           and on (job, group) hivemind_group_has_quorum == 1
           and on (job, group) hivemind_group_voters > 1
-          unless on (job, group) hivemind:rebooting_voters >= floor((max by (job, group) (hivemind_group_voters) - 1) / 2)
+          unless on (job, group) (
+            # The region global has the voters of the control plane.
+            hivemind:rebooting_voters or label_replace(hivemind:rebooting_voters{group="control plane"}, "group", "global", "", "")
+          ) >= floor((max by (job, group) (hivemind_group_voters) - 1) / 2)
         for: 5m
         labels: { severity: warning }
         annotations:

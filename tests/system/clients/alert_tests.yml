@@ -361,6 +361,9 @@ tests:
       - { series: 'hivemind_group_has_quorum{job="c", instance="a", group="eu"}', values: 1x70 }
       - { series: 'hivemind_group_tolerated_failures{job="c", instance="a", group="eu"}', values: 0x14 1x55 }
       - { series: 'hivemind_group_voters{job="c", instance="a", group="eu"}', values: 3x70 }
+      - { series: 'hivemind_group_has_quorum{job="c", instance="a", group="global"}', values: 1x70 }
+      - { series: 'hivemind_group_tolerated_failures{job="c", instance="a", group="global"}', values: 0x14 1x55 }
+      - { series: 'hivemind_group_voters{job="c", instance="a", group="global"}', values: 3x70 }
       - { series: 'hivemind_group_has_quorum{job="c", instance="a", group="us"}', values: 1x70 }
       - { series: 'hivemind_group_tolerated_failures{job="c", instance="a", group="us"}', values: 0x9 1x60 }
       - { series: 'hivemind_group_voters{job="c", instance="a", group="us"}', values: 3x70 }
