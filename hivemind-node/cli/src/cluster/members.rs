@@ -781,7 +781,7 @@ pub(crate) async fn leave(
     Ok(())
 }
 
-/// The files that the roles of a removed host have written stay in use, but get no more updates.
+/// The files that the roles of a removed host have written stay in use, but are not updated.
 fn warn_of_frozen_files(host: Lookup<Option<Member>>, printer: &Printer) {
     let host = host.or_note("the roles of the host", printer).flatten();
     let Some(Member { name, roles, .. }) = host else {

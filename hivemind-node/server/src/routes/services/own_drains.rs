@@ -15,7 +15,7 @@ struct Drain {
     service: ServiceSelector,
 }
 
-/// The drains of operators and rollouts, without that of the whole host.
+/// The drains of operators and rollouts, excluding a drain of the whole host.
 pub(super) struct OwnDrains(Vec<Drain>);
 
 impl OwnDrains {
