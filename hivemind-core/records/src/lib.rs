@@ -85,7 +85,7 @@ pub mod internal {
     pub use crate::repair::distrust::{distrust_records, has_other_history, trust_records};
     pub use crate::request::key_rights::check_registry_key;
     pub use crate::request::reply_parts::PageStart;
-    pub use crate::request::runs::FileRefusal;
+    pub use crate::request::runs::{FileRefusal, ReplacedTurn, TurnOutlook};
     pub use crate::request::transaction::Fence;
     pub use crate::request::wait_queue::{Ticket, Turn, Wanted};
     pub use crate::request::{
@@ -93,6 +93,7 @@ pub mod internal {
         Readiness, Refusal, Reply, Request, Rules, Written, wire,
     };
     pub use crate::state::digest::{Agreement, ContentDigest, Difference};
+    pub use crate::state::rollouts::Rollouts;
     pub use hivemind_types::internal::EffectHash;
 
     /// A struct for each request to a region.

@@ -9,6 +9,8 @@ use crate::wire::run::{MethodName, SHELL_COMMAND};
 
 /// In a rule, this name allows a key to use its other methods in rollouts.
 pub(super) const ROLLOUT: &str = "rollout";
+/// In a rule, this name allows a key to reboot the host. `reboot` may be a method of the user.
+pub(super) const REBOOT: &str = "rolling-reboot";
 
 /// Allows one signing key to use a method. As text: `METHOD=KEY`, or `*=KEY` for all methods.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -62,10 +64,11 @@ pub fn allowed_keys<'a>(
         .map(|rule| rule.key)
 }
 
-/// Whether a key may drain the services of the host. A key for one narrow method, such as a backup,
-/// must not be able to stop them.
-pub(super) fn allows_rollouts(rules: &[AllowRule], key: PublicKey) -> bool {
-    let is_sufficient = |method: &MethodName| matches!(method.as_str(), SHELL_COMMAND | ROLLOUT);
+/// Whether a key has the permission [`ROLLOUT`] or [`REBOOT`]. A key that may run any program has
+/// both. A key for one narrow method, such as a backup, must not be able to stop services.
+pub(super) fn allows(rules: &[AllowRule], key: PublicKey, permission: &str) -> bool {
+    let is_sufficient =
+        |method: &MethodName| [SHELL_COMMAND, permission].contains(&method.as_str());
     rules
         .iter()
         .any(|rule| rule.key == key && rule.method.as_ref().is_none_or(is_sufficient))

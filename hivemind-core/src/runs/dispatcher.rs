@@ -9,10 +9,13 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
+use hivemind_types::internal::is_reboot;
+
 use super::departures::{Departures, end_of_gone_target};
 use super::executor::STOP_WAITING;
+use super::reboots::{self, Absences};
 use super::relay::{report_digest, step_digest};
-use super::rollout_turns::RolloutTurns;
+use super::rollout_turns::{Candidates, RolloutTurns};
 use super::voter_view::VoterView;
 use crate::context::Context;
 use crate::frame::Channel;
@@ -147,6 +150,7 @@ pub(crate) struct Dispatcher {
     reports: BTreeMap<(RunId, NodeName), RunReport>,
     is_proposing: bool,
     departures: Departures,
+    absences: Absences,
     /// The versions of the runs, of the cluster state and of the vacated names, and the leader, as
     /// of the last change.
     known: Option<(u64, Index, Option<Index>, NodeId)>,
@@ -269,8 +273,10 @@ impl Dispatcher {
         self.next_round.take_if(|next| *next <= now)?;
         let mut round = Round {
             former: std::mem::take(&mut self.attempts),
+            rollouts: RolloutTurns::new(view),
             ..Round::default()
         };
+        self.absences.refresh(view);
         self.trees.retain(|id, _| {
             view.runs
                 .run(*id)
@@ -313,6 +319,7 @@ impl Dispatcher {
         let mut free_slots = run.free_slots();
         let mut due = BTreeMap::new();
         let candidates = round.rollouts.candidates(run, view);
+        self.end_absent_reboots(run, &candidates, view, ctx);
         for (host, state) in run.open_targets() {
             round.open_targets += 1;
             if view.is_vacated(host) && !ctx.settings.has_bug(InjectedBug::InheritedRuns) {
@@ -341,10 +348,7 @@ impl Dispatcher {
             let is_next = round.busy.insert((&spec.method, &spec.domain, node));
             let step = match state {
                 TargetState::Waiting
-                    if is_next
-                        && free_slots > 0
-                        && kills.is_none()
-                        && candidates.contains(host) =>
+                    if free_slots > 0 && kills.is_none() && candidates.contains(host, is_next) =>
                 {
                     Step::Offer
                 }
@@ -376,10 +380,38 @@ impl Dispatcher {
                     next: now + delay,
                 };
             }
+            // A host that fetches a file answers only when it has all of it.
+            let ignores_offers =
+                step == Step::Offer && attempts.count > reboots::MAX_OFFERS && spec.file.is_none();
+            if ignores_offers && is_reboot(spec) && view.leader == ctx.node {
+                self.report_for(run, host, reboots::skipped());
+            }
             free_slots -= u32::from(step == Step::Offer && attempts.count <= MAX_EXCLUSIVE_OFFERS);
             self.attempts.insert((summary.id, node), attempts);
         }
         self.send_steps(run, &due, view, ctx);
+    }
+
+    fn end_absent_reboots(
+        &mut self,
+        run: &Run,
+        candidates: &Candidates<'_>,
+        view: VoterView<'_>,
+        ctx: &Context<'_>,
+    ) {
+        let Some(rollout) = &run.summary().spec().rollout else {
+            return;
+        };
+        if !rollout.reboots || view.leader != ctx.node {
+            return;
+        }
+        let may_start = run.free_slots() > 0 && !matches!(candidates, Candidates::None);
+        for (host, progress) in self
+            .absences
+            .results(run, rollout, may_start, view, ctx.now.time)
+        {
+            self.report_for(run, host, progress);
+        }
     }
 
     /// Queues a report for a target that cannot send one, unless its own report is queued already.
@@ -418,7 +450,7 @@ impl Dispatcher {
         }
         let last_departure = view.last_departure().filter(|_| view.leader == ctx.node);
         // The removal of a mark is not an event, and a proposal can fail.
-        if has_gone_targets || last_departure.is_some() {
+        if has_gone_targets || last_departure.is_some() || !self.absences.is_empty() {
             self.schedule(now + RETRY_DELAY, ctx);
         }
         if let Departures::Committed(last) = self.departures

@@ -7,7 +7,9 @@ use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
 use std::time::Duration;
 
-use super::allow_list::{AllowRule, ROLLOUT, allowed_keys, allows_rollouts};
+use hivemind_types::internal::{is_bare_reboot, is_reboot};
+
+use super::allow_list::{AllowRule, REBOOT, ROLLOUT, allowed_keys, allows};
 use super::journal::Journal;
 use crate::bounded_map::BoundedMap;
 use crate::duration_text;
@@ -38,7 +40,8 @@ pub enum ExecutorOutput {
     Report(RunReport),
     /// Replace the journal on disk, sync it, and call [`Executor::handle_saved`].
     Save(Vec<u8>),
-    /// Start the command, and call [`Executor::handle_end`] when it has ended.
+    /// Start the command, and call [`Executor::handle_end`] when it has ended. For a reboot, the
+    /// token 0 means that the turn has started before, and only its part after the boot remains.
     Start(Order),
     /// End the command with this nonce early. Its result is [`End::Cancelled`].
     Stop(u128),
@@ -183,7 +186,14 @@ impl Executor {
             }
             return self.report(&order, Progress::ended(not_started(End::Refused, reason)));
         }
-        let may_start = starts <= order.run.request.spec.retries.into()
+        let spec = &order.run.request.spec;
+        let is_killed = matches!(order.step, Step::Stop { kills: true, .. });
+        if is_reboot(spec) && self.journal.get(nonce).is_some() && !is_killed {
+            return self.continue_after_reboot(order, starts);
+        }
+        // The command of a reboot may have rebooted the host itself, so it never starts again.
+        let retries = if is_reboot(spec) { 0 } else { spec.retries };
+        let may_start = starts <= retries.into()
             || self
                 .settings
                 .has_bug(InjectedBug::InterruptedCommandRepeated);
@@ -200,18 +210,34 @@ impl Executor {
         self.handle_end(nonce, result);
     }
 
+    /// Starts the second part of a reboot, which only waits for the checks and resumes the host. It
+    /// is safe to repeat, also after the expiry. The token 0 tells it from the first part.
+    fn continue_after_reboot(&mut self, mut order: Order, starts: u16) {
+        let token = u64::from(self.settings.has_bug(InjectedBug::RebootRepeated));
+        order.step = Step::Start { token };
+        self.start(order, starts);
+    }
+
     /// Checks that an allowed key has signed this command for this host.
     fn verify(&self, order: &Order, rules: &[AllowRule]) -> Result<(), String> {
         let request = &order.run.request;
         let key = order.run.signer;
         let method = &request.spec.method;
-        if !allowed_keys(rules, method).any(|allowed| allowed == key) {
+        let is_allowed = allowed_keys(rules, method).any(|allowed| allowed == key);
+        if !is_allowed && !is_bare_reboot(&request.spec) {
             return Err(format!(
                 "this host does not allow the method for this key; add \"{method}={key}\" to its `allow` in [commands]. For commands as \
                  root, that table is in /etc/hivemind-commands.toml, and hivemind-commands.socket must be started"
             ));
         }
-        if request.spec.rollout.is_some() && !allows_rollouts(rules, key) {
+        if is_reboot(&request.spec) {
+            if !allows(rules, key, REBOOT) {
+                return Err(format!(
+                    "this host does not allow reboots for this key; add \"{REBOOT}={key}\" to `allow` in \
+                     /etc/hivemind-commands.toml, and enable hivemind-commands.socket"
+                ));
+            }
+        } else if request.spec.rollout.is_some() && !allows(rules, key, ROLLOUT) {
             return Err(format!(
                 "this host does not allow rollouts for this key; add \"{ROLLOUT}={key}\" to its `allow` in [commands]"
             ));
@@ -248,7 +274,7 @@ impl Executor {
             .entry(order.id, &order.run, |nonce| {
                 self.active.contains_key(&nonce)
             })
-            .starts = former_starts + 1;
+            .starts = former_starts.saturating_add(1);
         self.save();
         self.active.insert(
             order.run.request.nonce,

@@ -17,7 +17,8 @@
 //! | module | runs on | job |
 //! |---|---|---|
 //! | `dispatcher` | voters | sends steps until the targets have ended, and proposes their reports in batches |
-//! | `rollout_turns` | voters | orders the rollouts of a service, and their hosts |
+//! | `rollout_turns` | voters | orders the rollouts, and their hosts |
+//! | `reboots` | voters | ends the turns of a reboot whose hosts are absent |
 //! | `departures` | voters | ends the runs of ephemeral hosts that are gone |
 //! | `relay` | all members | passes steps to neighbors and to the driver, and reports back to the voter |
 //! | `requests` | all members | asks voters for the admitted hosts, and through them for output |
@@ -28,6 +29,7 @@ mod departures;
 mod dispatcher;
 mod executor;
 mod journal;
+mod reboots;
 mod relay;
 mod requests;
 mod rollout_turns;

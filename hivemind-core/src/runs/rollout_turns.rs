@@ -1,69 +1,177 @@
 //! Which hosts get the offers of rollouts, in one round of the dispatcher.
+//!
+//! The region only keeps turns from overlapping. Their order is decided here:
+//!
+//! - Rollouts that exclude each other run the oldest first. The exception is an *urgent* rollout:
+//!   one that replaces others, or one for which a drained host is late.
+//! - Within a rollout, hosts that were left drained are first. So a release that is still broken
+//!   costs no further host.
+//!
+//! A rollout is urgent only while it can start a turn. So it never waits for a run that waits for
+//! it.
 
 use std::collections::BTreeSet;
 
-use hivemind_types::internal::drained_label;
+use hivemind_records::internal::Rollouts;
+use hivemind_types::internal::{RolloutExt as _, drained_label, reboot_of_drain};
 
 use super::voter_view::VoterView;
 use crate::ids::NodeName;
 use crate::regions::Run;
-use crate::wire::run::TargetState;
+use crate::wire::run::{Rollout, RunId, TargetState};
+
+type Hosts<'a> = BTreeSet<&'a NodeName>;
 
 /// The waiting targets of a run that may get an offer.
 pub(super) enum Candidates<'a> {
+    /// Another rollout comes first.
+    None,
     All,
-    Only(BTreeSet<&'a NodeName>),
+    Only(Hosts<'a>),
+    /// No earlier run holds these hosts back, even if it has the same subject.
+    Urgent(Hosts<'a>),
 }
 
 impl Candidates<'_> {
-    pub(super) fn contains(&self, host: &NodeName) -> bool {
+    /// `is_next` says whether this is the host's oldest open run with its subject.
+    pub(super) fn contains(&self, host: &NodeName, is_next: bool) -> bool {
         match self {
-            Candidates::All => true,
-            Candidates::Only(hosts) => hosts.contains(host),
+            Candidates::None => false,
+            Candidates::All => is_next,
+            Candidates::Only(hosts) => is_next && hosts.contains(host),
+            Candidates::Urgent(hosts) => hosts.contains(host),
         }
     }
 }
 
+struct UrgentRollout<'a> {
+    id: RunId,
+    rollout: &'a Rollout,
+    hosts: Hosts<'a>,
+}
+
 #[derive(Default)]
 pub(super) struct RolloutTurns<'a> {
-    /// The services of the rollouts so far that can go on.
-    rolling: BTreeSet<&'a str>,
+    /// The oldest first.
+    urgent: Vec<UrgentRollout<'a>>,
+    /// The rollouts so far that can go on.
+    rolling: Vec<&'a Rollout>,
 }
 
 impl<'a> RolloutTurns<'a> {
+    pub(super) fn new(view: VoterView<'a>) -> Self {
+        let open = view.runs.open_runs();
+        RolloutTurns {
+            urgent: open.filter_map(|run| as_urgent(run, view)).collect(),
+            rolling: Vec::new(),
+        }
+    }
+
     /// Call this for each open run, the oldest first.
-    pub(super) fn candidates(&mut self, run: &'a Run, view: VoterView<'_>) -> Candidates<'a> {
+    pub(super) fn candidates(&mut self, run: &'a Run, view: VoterView<'a>) -> Candidates<'a> {
         let Some(rollout) = &run.summary().spec().rollout else {
             return Candidates::All;
         };
-        if self.rolling.contains(rollout.service.as_str()) {
-            return Candidates::Only(BTreeSet::new());
-        }
-        // A host that is down must not hold back the other hosts, or a later release.
-        let is_reachable = |host: &&NodeName| {
-            view.running_member(host)
-                .is_some_and(|node| view.is_reachable(node))
-        };
-        let waiting = run
-            .open_targets()
-            .filter(|(_, state)| **state == TargetState::Waiting);
-        let waiting: Vec<&NodeName> = waiting.map(|(host, _)| host).filter(is_reachable).collect();
+        let is_behind = self.rolling.iter().any(|other| other.excludes(rollout));
+        let waiting = waiting_hosts(run, view);
         if !waiting.is_empty() || run.summary().active > 0 {
-            self.rolling.insert(&rollout.service);
+            self.rolling.push(rollout);
         }
-        // Hosts that a failed rollout has left drained are first. So a release that is still broken
-        // costs no further host.
-        let label = drained_label(&rollout.service);
-        let is_drained = |host: &&NodeName| {
-            view.runs
-                .description(host)
-                .is_some_and(|description| description.labels.contains(&label))
-        };
-        let drained: BTreeSet<&NodeName> = waiting.into_iter().filter(is_drained).collect();
-        if drained.is_empty() {
-            Candidates::All
-        } else {
-            Candidates::Only(drained)
+        if Rollouts(view.runs).is_excluded(run) {
+            return Candidates::None;
         }
+        let newest_urgent = self
+            .urgent
+            .iter()
+            .rfind(|urgent| urgent.rollout.excludes(rollout));
+        match newest_urgent {
+            Some(urgent) if urgent.id == run.summary().id => {
+                Candidates::Urgent(urgent.hosts.clone())
+            }
+            Some(_) => Candidates::None,
+            None if is_behind => Candidates::None,
+            None => {
+                first_hosts(run, rollout, &waiting, view).map_or(Candidates::All, Candidates::Only)
+            }
+        }
+    }
+}
+
+fn as_urgent<'a>(run: &'a Run, view: VoterView<'a>) -> Option<UrgentRollout<'a>> {
+    let rollout = run.summary().spec().rollout.as_ref()?;
+    if rollout.reboots {
+        return None;
+    }
+    let rollouts = Rollouts(view.runs);
+    let waiting = waiting_hosts(run, view);
+    let mut hosts = match first_hosts(run, rollout, &waiting, view) {
+        Some(first) => first,
+        None if rollout.replaces => waiting,
+        None => return None,
+    };
+    hosts.retain(|host| !rollouts.is_queued(run, host) && rollouts.is_overdue(run, host));
+    if hosts.is_empty() {
+        return None;
+    }
+    Some(UrgentRollout {
+        id: run.summary().id,
+        rollout,
+        hosts,
+    })
+}
+
+/// A host that is down must not hold back the other hosts, or a later release. So it is left out.
+fn waiting_hosts<'a>(run: &'a Run, view: VoterView<'_>) -> Hosts<'a> {
+    run.open_targets()
+        .filter(|(host, state)| **state == TargetState::Waiting && view.reaches(host))
+        .map(|(host, _)| host)
+        .collect()
+}
+
+/// The waiting hosts that come before the others. `None` if their order does not matter.
+fn first_hosts<'a>(
+    run: &'a Run,
+    rollout: &Rollout,
+    waiting: &Hosts<'a>,
+    view: VoterView<'a>,
+) -> Option<Hosts<'a>> {
+    let select = |is_first: &dyn Fn(&NodeName) -> bool| {
+        let hosts: Hosts<'a> = waiting
+            .iter()
+            .copied()
+            .filter(|host| is_first(host))
+            .collect();
+        if hosts.is_empty() { None } else { Some(hosts) }
+    };
+    if let Some(drained) = select(&|host| is_left_drained(host, rollout, view)) {
+        Some(drained)
+    } else if rollout.reboots {
+        select(&|host| rollout.last_host.as_ref() != Some(host))
+    } else if rollout.replaces {
+        // The hosts that were changed last have the release that is being replaced.
+        Rollouts(view.runs)
+            .predecessors(run)
+            .find_map(|earlier| select(&|host| may_have_changed(earlier, host)))
+    } else {
+        None
+    }
+}
+
+fn is_left_drained(host: &NodeName, rollout: &Rollout, view: VoterView<'_>) -> bool {
+    if rollout.reboots {
+        let member = view.cluster_state.member_by_name(host);
+        return member.is_some_and(|member| reboot_of_drain(member).is_some());
+    }
+    let label = drained_label(&rollout.service);
+    view.runs
+        .description(host)
+        .is_some_and(|description| description.labels.contains(&label))
+}
+
+fn may_have_changed(run: &Run, host: &NodeName) -> bool {
+    match run.targets().get(host).map(|target| &target.state) {
+        None | Some(TargetState::Waiting) => false,
+        Some(TargetState::Taken { .. } | TargetState::Running) => true,
+        Some(TargetState::Ended(result)) => result.output.is_some(),
     }
 }

@@ -34,6 +34,12 @@ impl VoterView<'_> {
             .filter(|node| self.is_running(*node))
     }
 
+    /// Whether a host is a member that responds.
+    pub(super) fn reaches(&self, host: &NodeName) -> bool {
+        self.running_member(host)
+            .is_some_and(|node| self.is_reachable(node))
+    }
+
     /// The site of a member, or of a host that is down.
     pub(super) fn site_of(&self, host: &NodeName) -> Option<&str> {
         match self.cluster_state.member_by_name(host) {

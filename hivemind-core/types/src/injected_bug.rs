@@ -101,6 +101,8 @@ pub enum InjectedBug {
     ForgottenTooEarly,
     /// S15: the runs of an ephemeral host that is gone wait for the next host with its name.
     InheritedRuns,
+    /// S10: after its boot, a host starts the turn of a reboot from the beginning.
+    RebootRepeated,
     /// S16: the view lacks the configs of the hosts that are down.
     LastConfigsDropped,
     /// S17: when its link returns, a site drops the configs of its own hosts that the voters have

@@ -271,7 +271,9 @@ Exit status:
   4  none has failed, but some are not reachable and can still run the command
 
 Example:
-  hivemind run --on 'web*' -- uptime")]
+  hivemind run --on 'web*' -- uptime
+  hivemind run --rollout web --replace -- /srv/deploy v41
+  hivemind run --reboot --all")]
     Run(Box<RunArgs>),
     /// List the last runs, or show, follow or cancel one
     #[command(after_help = "Example:\n  hivemind runs --filter 'web1.command.>'")]

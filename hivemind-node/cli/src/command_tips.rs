@@ -111,8 +111,8 @@ const GUESSES: &[(&str, &str)] = &[
         "`hivemind watch --template FILE` renders a file whenever its data changes",
     ),
     (
-        "deploy|rollout",
-        "`hivemind run --help` describes the options for a rollout",
+        "deploy|rollout|rollback|reboot",
+        "`hivemind run --help` describes the options for a rollout, a rollback and a reboot",
     ),
     (
         "notify|webhook|webhooks",

@@ -226,6 +226,7 @@ interface Run {
   failed: number;
   cancelled?: string;
   rollout?: string;
+  reboot?: boolean;
   file?: { name: string; bytes: number };
 }
 interface RunTarget {

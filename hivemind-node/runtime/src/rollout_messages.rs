@@ -15,6 +15,12 @@ pub(crate) enum Action {
     Resume,
     /// Leaves the service drained, and reports that as a problem.
     Abandon,
+    /// Only for a reboot: fails if the host has the last healthy instance of a service or tag.
+    CheckServices,
+    /// Only for a reboot: fails if a Raft group needs the vote of the host.
+    CheckVotes,
+    /// Only for a reboot: fails if a replica on the host is behind.
+    CheckCaughtUp,
 }
 
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -45,10 +51,12 @@ impl RolloutRequest {
     }
 }
 
-/// A service on this host, without its instances in the registry.
+/// A service on this host, without its instances in the registry. For a reboot, all services.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub(crate) struct ServiceState {
     pub(crate) instances: Vec<InstanceState>,
+    /// A drain that only waits for the next turn counts only in the reply to [`Action::Resume`].
+    /// So if that turn halts, it resumes the service instead of abandoning it.
     pub(crate) has_rollout_drain: bool,
     /// After a survey: the readers that have answered.
     pub(crate) readers: Vec<ReaderState>,
@@ -63,8 +71,13 @@ pub(crate) struct ServiceState {
 /// version decodes it, and waits too.
 pub(crate) const UNKNOWN_CONNECTIONS: usize = usize::MAX;
 
+/// For a reboot, the host's own nginx is an instance with this id while it accepts connections. So
+/// it must return like a service.
+pub(crate) const PROXY_INSTANCE: &str = "@nginx";
+
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub(crate) struct InstanceState {
+    /// For a reboot, it is always `SERVICE:PORT`.
     pub(crate) id: String,
     /// For any reason, also together with its host.
     pub(crate) is_drained: bool,
@@ -98,4 +111,7 @@ pub(crate) struct ReaderState {
     /// The DNS servers with which it has no contact.
     #[serde(default)]
     pub(crate) silent_dns_servers: Vec<String>,
+    /// A service or tag that it has only on this host, for people. It stays in the daemon.
+    #[serde(skip)]
+    pub(crate) last_instance_of: Option<String>,
 }

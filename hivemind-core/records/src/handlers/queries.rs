@@ -10,15 +10,15 @@ use super::admission::problem_hooks;
 use super::{browse, entries, host_events, run_blobs, transaction};
 use crate::model::instance_filter::InstanceFilter;
 use crate::model::{
-    ConsumerScan, MAX_ANSWER_BYTES, Piece, REGISTRY, ReadStart, Record, RegionTopic, Revision,
-    RevisionExt as _, RevisionSetExt as _, StreamName, Subject, SubjectFilter,
+    ConsumerScan, MAX_ANSWER_BYTES, Piece, REGISTRY, RUNS_STREAM, ReadStart, Record, RegionTopic,
+    Revision, RevisionExt as _, RevisionSetExt as _, StreamName, Subject, SubjectFilter,
 };
 use crate::request::access::Access;
 use crate::request::error::Fault;
 use crate::request::key_rights::{KeyRights, asks_for_marks};
 use crate::request::queries::{
-    BodyChunk, IsFetchUseful, IsRunOpen, KeptOutput, QueueCredentials, ReadRunFile, ReceivedBytes,
-    StartPage,
+    BodyChunk, IsFetchUseful, IsRunOpen, KeptOutput, LaterTurns, QueueCredentials, ReadRunFile,
+    ReceivedBytes, ReplacedTurns, StartPage,
 };
 use crate::request::reply_parts::PageStart;
 use crate::request::retry::RequestStep;
@@ -26,6 +26,7 @@ use crate::request::runs::RunQuery;
 use crate::request::transaction::Transaction;
 use crate::request::{NeededRight, Page, Query, Readiness, Refusal, Reply, wire};
 use crate::state::data::RegionData;
+use crate::state::rollouts::Rollouts;
 use crate::state::streams::Streams;
 use crate::storage::ReadError;
 use crate::stream::Stream;
@@ -439,6 +440,15 @@ impl<'a> Reader<'a> {
             ),
             Query::IsRunOpen { id, hosts } => {
                 Reply::to::<IsRunOpen>(&run_blobs::is_open(self.data, *id, hosts, access)?)
+            }
+            Query::LaterTurns { id, service, host } => {
+                if !access.is_member(|member| member.name == *host) {
+                    access.check(Right::Read, RUNS_STREAM)?;
+                }
+                Reply::to::<LaterTurns>(&Rollouts(&self.data.runs).outlook(*id, service, host))
+            }
+            Query::ReplacedTurns { id } => {
+                Reply::to::<ReplacedTurns>(&Rollouts(&self.data.runs).replaced_turns(*id))
             }
             Query::ReceivedBytes { id } => {
                 Reply::to::<ReceivedBytes>(&run_blobs::received(self.data, *id)?)

@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use hivemind_types::ids::NodeName;
+use hivemind_types::internal::{RolloutExt as _, is_reboot};
 use hivemind_types::time::Timestamp;
 use hivemind_types::wire::access::CredentialId;
 use hivemind_types::wire::imbl_serde;
@@ -98,6 +99,17 @@ pub struct Run {
     bytes: u64,
 }
 
+fn service_of(spec: &RunSpec) -> Option<&str> {
+    let rollout = spec.rollout.as_ref().filter(|rollout| !rollout.reboots)?;
+    Some(&rollout.service)
+}
+
+fn replaces(spec: &RunSpec) -> bool {
+    spec.rollout
+        .as_ref()
+        .is_some_and(|rollout| rollout.replaces && !rollout.reboots)
+}
+
 impl Run {
     pub(crate) fn new(
         id: RunId,
@@ -184,6 +196,8 @@ impl Run {
     /// How many further targets may take the command now.
     pub fn free_slots(&self) -> u32 {
         match self.summary.spec().at_once {
+            // Two hosts that reboot together would each count on the other's vote.
+            _ if self.reboots() => u32::from(self.summary.active == 0),
             0 => u32::MAX,
             at_once => at_once.saturating_sub(self.summary.active),
         }
@@ -197,12 +211,44 @@ impl Run {
     pub(crate) fn blocks(&self, host: &NodeName, later: &RunSpec) -> bool {
         let own = self.summary.spec();
         let has_same_subject = (&own.method, &own.domain) == (&later.method, &later.domain);
-        (has_same_subject || self.rolls_out_same_service(later)) && self.open.contains(host)
+        // A rollback does not wait until a whole fleet has rebooted.
+        let is_overtaken = self.reboots() && replaces(later) && self.is_waiting_for(host);
+        (has_same_subject || self.excludes(later)) && self.open.contains(host) && !is_overtaken
+    }
+
+    fn is_waiting_for(&self, host: &NodeName) -> bool {
+        self.targets
+            .get(host)
+            .is_some_and(|target| target.state == TargetState::Waiting)
+    }
+
+    pub(crate) fn reboots(&self) -> bool {
+        is_reboot(self.summary.spec())
+    }
+
+    pub(crate) fn replaces(&self) -> bool {
+        replaces(self.summary.spec())
+    }
+
+    /// The service of a rollout. `None` for a reboot, and for any other run.
+    pub(crate) fn service(&self) -> Option<&str> {
+        service_of(self.summary.spec())
+    }
+
+    /// Whether this run and another command are rollouts whose turns must not overlap.
+    pub(crate) fn excludes(&self, other: &RunSpec) -> bool {
+        let both = self
+            .summary
+            .spec()
+            .rollout
+            .as_ref()
+            .zip(other.rollout.as_ref());
+        both.is_some_and(|(own, other)| own.excludes(other))
     }
 
     /// Whether both this run and another command are rollouts of one service.
     pub(crate) fn rolls_out_same_service(&self, other: &RunSpec) -> bool {
-        matches!((&self.summary.spec().rollout, &other.rollout), (Some(own), Some(other)) if own.service == other.service)
+        self.service().is_some() && self.service() == service_of(other)
     }
 
     /// The state that a report leads to. `None` if it says nothing new.
@@ -223,17 +269,19 @@ impl Run {
         self.free_slots() > 0 && now < self.summary.expires
     }
 
-    /// Moves a target forward. Adds the targets that end to `ended`.
+    /// Moves a target forward, and stops the run after too many failures. `skipped` of the targets
+    /// that have not succeeded are no failures. Adds the targets that end to `ended`.
     pub(crate) fn advance(
         &mut self,
         host: &NodeName,
         state: TargetState,
+        skipped: u32,
         now: Timestamp,
         ended: &mut Vec<NodeName>,
     ) {
         self.set_state(host, state, now, ended);
         let limit = self.summary.spec().stop_after;
-        let failed = self.summary.failed;
+        let failed = self.summary.failed - skipped;
         if limit > 0
             && failed >= limit
             && self.summary.cancellation.is_none()
@@ -255,7 +303,23 @@ impl Run {
         }
     }
 
-    fn set_state(
+    /// Cancels the turns that wait on the targets of a later rollout.
+    pub(crate) fn yield_to(&mut self, later: &Run, now: Timestamp, ended: &mut Vec<NodeName>) {
+        for host in later.targets.keys() {
+            if self.is_waiting_for(host) {
+                self.set_state(host, Run::replaced_by(later.summary.id), now, ended);
+            }
+        }
+    }
+
+    /// The state of a turn that the rollout `id` has replaced.
+    pub(crate) fn replaced_by(id: RunId) -> TargetState {
+        let result = TargetResult::new(End::Cancelled, format!("replaced by run {id}"));
+        TargetState::Ended(Box::new(result))
+    }
+
+    /// Moves a target forward. Adds it to `ended` if it ends.
+    pub(crate) fn set_state(
         &mut self,
         host: &NodeName,
         mut state: TargetState,

@@ -26,6 +26,15 @@ pub(super) fn closes_table(key: &str) -> bool {
 
 /// Rollouts need none of the features above.
 pub(super) const ROLLOUTS: &[&str] = &[feature::V0_1_3];
+/// Rollouts that replace others, that reboot, or that a host has missed.
+pub(super) const ROLLOUT_ORDER: &[&str] = &[feature::V0_1_4, feature::V0_1_3];
+pub(super) const ROLLOUT_ORDER_AND_CHUNKS: &[&str] = &[
+    feature::V0_1_4,
+    feature::V0_1_3,
+    RECORDS_3,
+    feature::SESSIONS,
+    RECORDS_2,
+];
 
 /// The rules of a region, in the order in which features have added them.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]

@@ -16,12 +16,13 @@ use super::declaration::NeededRight::{On, OwnRules};
 use super::declaration::requests;
 use super::entries::{Entries, EntryQuery};
 use super::features::{
-    CHUNKS, NONE, QUEUE_CREDENTIALS, SESSIONS, UP_TO_RECORDS_3, VERSIONS, WAIT_QUEUES,
+    CHUNKS, NONE, QUEUE_CREDENTIALS, ROLLOUT_ORDER, SESSIONS, UP_TO_RECORDS_3, VERSIONS,
+    WAIT_QUEUES,
 };
 use super::queue::{CredentialsByHost, QueueReport};
 use super::reply_parts::{Loss, Page, PageStart, Readiness};
 use super::retry::{RequestKey, RequestStep};
-use super::runs::RunChanges;
+use super::runs::{ReplacedTurn, RunChanges, TurnOutlook};
 use super::transaction::{Outcome, Transaction};
 use super::wait_queue::{Ticket, Turn, Wanted};
 use crate::model::{
@@ -189,6 +190,16 @@ requests! {
     /// The end of a target's output, if the region keeps it.
     KeptOutput { id: RunId, host: NodeName } -> Option<OutputChunk> {
         wire: 33, features: CHUNKS, right: On(&RUNS, Right::Write), retry: WithQuorum
+    }
+
+    /// What later rollouts mean for the turn of a host. That host needs no grant.
+    LaterTurns { id: RunId, service: String, host: NodeName } -> TurnOutlook {
+        wire: 34, features: ROLLOUT_ORDER, right: OwnRules, retry: WithQuorum
+    }
+
+    /// The turns of earlier rollouts that a rollout has replaced.
+    ReplacedTurns { id: RunId } -> Vec<ReplacedTurn> {
+        wire: 35, features: ROLLOUT_ORDER, right: On(&RUNS, Right::Read), retry: WithQuorum
     }
 
     /// The records that no voter can read, in the streams that the sender may read.

@@ -12,7 +12,7 @@ use serde::{Deserialize, Serialize};
 use thiserror::Error;
 
 use super::access::{Access, AccessError};
-use super::features::{CHUNKS, NONE, ROLLOUTS};
+use super::features::{CHUNKS, NONE, ROLLOUT_ORDER, ROLLOUT_ORDER_AND_CHUNKS, ROLLOUTS};
 use crate::model::{RUNS_STREAM, RunSummary, SubjectFilter, Target};
 
 /// A change of the runs.
@@ -101,6 +101,26 @@ pub struct RunChanges {
     pub has_more: bool,
 }
 
+/// What later rollouts mean for the turn of a host.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct TurnOutlook {
+    /// The rollout that has replaced the turn. The command must not start any more.
+    pub replaced_by: Option<RunId>,
+    /// Whether another turn of the service follows at once, so that the host should stay drained.
+    pub has_overdue_turn: bool,
+}
+
+/// A turn that a later rollout has replaced.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct ReplacedTurn {
+    /// The earlier rollout.
+    pub run: RunId,
+    /// The target of both rollouts.
+    pub host: NodeName,
+    /// Whether the host has begun the turn, and has not reported yet whether the command started.
+    pub is_active: bool,
+}
+
 /// Why a request about runs was refused. The caller is at fault.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, Error)]
 pub enum RunError {
@@ -152,12 +172,18 @@ impl RunCommand {
             return NONE;
         };
         let spec = &run.request.spec;
-        if spec.file.is_some() || spec.keeps_output {
-            CHUNKS
-        } else if spec.rollout.is_some() {
-            ROLLOUTS
-        } else {
-            NONE
+        let has_chunks = spec.file.is_some() || spec.keeps_output;
+        match &spec.rollout {
+            Some(rollout) if rollout.replaces || rollout.reboots => {
+                if has_chunks {
+                    ROLLOUT_ORDER_AND_CHUNKS
+                } else {
+                    ROLLOUT_ORDER
+                }
+            }
+            _ if has_chunks => CHUNKS,
+            Some(_) => ROLLOUTS,
+            None => NONE,
         }
     }
 

@@ -22,6 +22,10 @@ struct Sent<'a> {
     /// The service of a rollout.
     #[serde(skip_serializing_if = "Option::is_none")]
     rollout: Option<&'a str>,
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    replace: bool,
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    reboot: bool,
     #[serde(skip_serializing_if = "Option::is_none")]
     file: Option<SentFile<'a>>,
     target_count: u32,
@@ -68,10 +72,9 @@ pub(crate) fn sent(run: &Run) -> NewRecord {
             .iter()
             .map(|(name, _)| name.as_str())
             .collect(),
-        rollout: spec
-            .rollout
-            .as_ref()
-            .map(|rollout| rollout.service.as_str()),
+        rollout: run.service(),
+        replace: run.replaces(),
+        reboot: run.reboots(),
         file: spec.file.as_ref().map(|file| SentFile {
             name: file.name(),
             bytes: file.bytes(),

@@ -1,5 +1,6 @@
 //! All runs of a region, and the descriptions of their hosts.
 
+use std::ops::Bound;
 use std::sync::Arc;
 
 use hivemind_types::bounded_map::BoundedMap;
@@ -9,10 +10,11 @@ use hivemind_types::time::Timestamp;
 use hivemind_types::wire::access::MAX_ENROLLED;
 use hivemind_types::wire::host_selector::HostDescription;
 use hivemind_types::wire::imbl_serde;
-use hivemind_types::wire::run::{MAX_TARGETS, RunId, RunReport, SignedRun, TargetState};
+use hivemind_types::wire::run::{End, MAX_TARGETS, RunId, RunReport, SignedRun, TargetState};
 use imbl::{OrdMap, OrdSet};
 use serde::{Deserialize, Serialize};
 
+use super::rollouts::Rollouts;
 use super::run_audit;
 use crate::model::{Cancellation, NewRecord, Run, RunSummary, Subject, SubjectFilter, Target};
 use crate::request::runs::{RunAnswer, RunChanges, RunCommand, RunError, RunQuery};
@@ -103,26 +105,49 @@ impl RunTable {
         self.hosts.get(host).map(AsRef::as_ref)
     }
 
+    /// The runs before one, the newest first.
+    pub(super) fn runs_before(&self, id: RunId) -> impl Iterator<Item = &Run> {
+        self.runs.range(..id).rev().map(|(_, run)| run)
+    }
+
+    /// The runs after one, the oldest first.
+    pub(super) fn runs_after(&self, id: RunId) -> impl Iterator<Item = &Run> {
+        self.runs
+            .range((Bound::Excluded(id), Bound::Unbounded))
+            .map(|(_, run)| run)
+    }
+
     /// The run for which a host must wait before it takes `run`.
     fn blocker(&self, run: &Run, host: &NodeName) -> Option<RunId> {
-        let mut earlier = self
-            .open_runs()
-            .take_while(|other| other.summary().id < run.summary().id);
-        earlier
-            .find(|other| other.blocks(host, run.summary().spec()))
+        self.earlier_blocker(run, host)
             .or_else(|| self.active_rollout(run))
             .map(|other| other.summary().id)
     }
 
-    /// Another rollout that works on the service of `run`. Together, they would drain more hosts
+    /// An earlier run that a host must end before it takes `run`.
+    pub(super) fn earlier_blocker(&self, run: &Run, host: &NodeName) -> Option<&Run> {
+        let spec = run.summary().spec();
+        let mut blockers = self
+            .open_runs()
+            .take_while(|other| other.summary().id < run.summary().id)
+            .filter(|other| other.blocks(host, spec));
+        let first = blockers.next()?;
+        if spec.rollout.is_none() || first.rolls_out_same_service(spec) {
+            return Some(first);
+        }
+        // The sender can replace a rollout of the same service, so that one matters most.
+        blockers
+            .find(|other| other.rolls_out_same_service(spec))
+            .or(Some(first))
+    }
+
+    /// Another rollout that works on the services of `run`. Together, they would drain more hosts
     /// than either allows.
-    fn active_rollout(&self, run: &Run) -> Option<&Run> {
+    pub(super) fn active_rollout(&self, run: &Run) -> Option<&Run> {
         let own = run.summary();
         own.spec().rollout.as_ref()?;
         self.open_runs().find(|other| {
-            other.summary().id != own.id
-                && other.summary().active > 0
-                && other.rolls_out_same_service(own.spec())
+            other.summary().id != own.id && other.summary().active > 0 && other.excludes(own.spec())
         })
     }
 
@@ -152,10 +177,11 @@ impl RunTable {
                 }
                 let digest = digest_of(&run);
                 if self.ids.get(&digest).is_none() {
-                    self.add(
-                        Run::new(next, run, targets, (author, credential), now),
-                        effects,
-                    )?;
+                    let run = Run::new(next, run, targets, (author, credential), now);
+                    self.add(run.clone(), effects)?;
+                    if run.replaces() {
+                        self.replace_waiting_turns(&run, now, effects);
+                    }
                     self.ids.insert(digest, next);
                 }
                 return Ok(self.ids.get(&digest).copied());
@@ -189,9 +215,7 @@ impl RunTable {
                 }
                 for (host, report) in reports {
                     if let Some(state) = self.state_after(&host, &report, now) {
-                        self.change(report.id, effects, |run, ended| {
-                            run.advance(&host, state, now, ended)
-                        });
+                        self.advance(report.id, &host, state, now, effects);
                     }
                 }
             }
@@ -203,6 +227,49 @@ impl RunTable {
             }
         }
         Ok(None)
+    }
+
+    /// Active turns go on, because only their hosts know whether the command has started. They ask
+    /// for a replacement before they start it.
+    fn replace_waiting_turns(&mut self, later: &Run, now: Timestamp, effects: &mut RunEffects) {
+        let earlier: Vec<RunId> = Rollouts(self)
+            .predecessors(later)
+            .map(|run| run.summary().id)
+            .collect();
+        for id in earlier {
+            self.change(id, effects, |run, ended| run.yield_to(later, now, ended));
+        }
+    }
+
+    /// Applies the state that a target has reported.
+    fn advance(
+        &mut self,
+        id: RunId,
+        host: &NodeName,
+        state: TargetState,
+        now: Timestamp,
+        effects: &mut RunEffects,
+    ) {
+        let Some(run) = self.run(id) else { return };
+        let rollouts = Rollouts(self);
+        let end = state.result().map(|result| result.end);
+        if end == Some(End::Refused)
+            && let Some(later) = rollouts.replacement(run, host)
+        {
+            let replaced = Run::replaced_by(later);
+            self.change(id, effects, |run, ended| {
+                run.set_state(host, replaced, now, ended)
+            });
+        } else if end == Some(End::Expired) && run.reboots() {
+            self.change(id, effects, |run, ended| {
+                run.set_state(host, state, now, ended)
+            });
+        } else {
+            let skipped = rollouts.skipped_turns(run);
+            self.change(id, effects, |run, ended| {
+                run.advance(host, state, skipped, now, ended)
+            });
+        }
     }
 
     fn state_after(
@@ -337,11 +404,7 @@ impl RunTable {
                 .keys()
                 .any(|host| filter.matches(&subject(host), '.'))
         };
-        let older = self
-            .runs
-            .range(..before.unwrap_or(RunId(u64::MAX)))
-            .rev()
-            .map(|(_, run)| run);
+        let older = self.runs_before(before.unwrap_or(RunId(u64::MAX)));
         let mut bytes = 0;
         let fits = |summary: &&RunSummary| {
             bytes += summary.spec().size() + 512;

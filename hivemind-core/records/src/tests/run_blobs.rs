@@ -247,6 +247,14 @@ fn only_targets_and_senders_read_a_file_and_only_senders_read_output() {
         }),
         [true; 3]
     );
+    assert_eq!(
+        allowed(Query::LaterTurns {
+            id: run,
+            service: "web".to_owned(),
+            host: host("ship1")
+        }),
+        [true; 3]
+    );
 
     let unasked = Operation::KeepOutput {
         id: run,
@@ -308,5 +316,21 @@ fn the_encoding_of_requests_about_the_parcels_of_runs_is_as_released() {
                 host: host("a"),
             }),
         )
+        .assert_unchanged();
+}
+
+#[test]
+fn the_encoding_of_queries_about_turns_is_as_released() {
+    let id = RunId(5);
+    let later = Query::LaterTurns {
+        id,
+        service: "web".to_owned(),
+        host: host("a"),
+    };
+    Format::new("rollout-turns", 1_u8)
+        .with::<crate::internal::TurnOutlook>("TurnOutlook")
+        .with::<crate::internal::ReplacedTurn>("ReplacedTurn")
+        .with_bytes("later", wire::encode_query(&later))
+        .with_bytes("replaced", wire::encode_query(&Query::ReplacedTurns { id }))
         .assert_unchanged();
 }

@@ -7,10 +7,12 @@
 
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
-use crate::ids::Digest256;
+use crate::ids::{Digest256, NodeName};
 use crate::wire::run::{MethodName, Rollout, RunFile, RunSpec};
 
 const ROLLOUT: &str = "@rollout";
+const REPLACE: &str = "@replace";
+const REBOOT: &str = "@reboot";
 const FILE: &str = "@file";
 const KEEP_OUTPUT: &str = "@keep-output";
 
@@ -42,8 +44,12 @@ struct Layout {
 
 impl Serialize for RunSpec {
     fn serialize<S: Serializer>(&self, to: S) -> Result<S::Ok, S::Error> {
+        let rollout = self.rollout.as_ref();
+        let replaces = rollout.is_some_and(|rollout| rollout.replaces);
         let later_fields = [
-            (ROLLOUT, self.rollout.as_ref().map(format_rollout)),
+            (ROLLOUT, rollout.map(format_rollout)),
+            (REPLACE, replaces.then(String::new)),
+            (REBOOT, rollout.and_then(format_reboot)),
             (FILE, self.file.as_ref().map(format_file)),
             (KEEP_OUTPUT, self.keeps_output.then(String::new)),
         ];
@@ -69,11 +75,15 @@ impl<'de> Deserialize<'de> for RunSpec {
     fn deserialize<D: Deserializer<'de>>(from: D) -> Result<Self, D::Error> {
         let mut spec = Layout::deserialize(from)?;
         spec.rollout = take_field(&mut spec.environment, ROLLOUT, parse_rollout);
+        if let Some(rollout) = &mut spec.rollout {
+            rollout.replaces = take_flag(&mut spec.environment, REPLACE);
+            if let Some(reboot) = take_field(&mut spec.environment, REBOOT, parse_reboot) {
+                rollout.reboots = true;
+                rollout.last_host = reboot.last_host;
+            }
+        }
         spec.file = take_field(&mut spec.environment, FILE, parse_file);
-        spec.keeps_output = take_field(&mut spec.environment, KEEP_OUTPUT, |text| {
-            text.is_empty().then_some(())
-        })
-        .is_some();
+        spec.keeps_output = take_flag(&mut spec.environment, KEEP_OUTPUT);
         Ok(spec)
     }
 }
@@ -89,6 +99,23 @@ fn take_field<T>(
     let field = parse(text)?;
     environment.remove(0);
     Some(field)
+}
+
+fn take_flag(environment: &mut Vec<(String, String)>, name: &str) -> bool {
+    take_field(environment, name, |text| text.is_empty().then_some(())).is_some()
+}
+
+fn format_reboot(rollout: &Rollout) -> Option<String> {
+    let last_host = rollout.last_host.as_ref().map_or("", NodeName::as_str);
+    rollout.reboots.then(|| last_host.to_owned())
+}
+
+fn parse_reboot(last_host: &str) -> Option<Rollout> {
+    let mut reboot = Rollout::reboot();
+    if !last_host.is_empty() {
+        reboot.last_host = Some(NodeName::new(last_host).ok()?);
+    }
+    Some(reboot)
 }
 
 fn format_file(file: &RunFile) -> String {
@@ -121,6 +148,7 @@ fn format_rollout(rollout: &Rollout) -> String {
         healthy_timeout_ms,
         min_healthy_ms,
         allows_outage,
+        ..
     } = rollout;
     format!(
         "{drain_time_ms} {drain_timeout_ms} {healthy_timeout_ms} {min_healthy_ms} {allows_outage} {service}"
@@ -135,7 +163,7 @@ fn parse_rollout(text: &str) -> Option<Rollout> {
         healthy_timeout_ms: words.next()?.parse().ok()?,
         min_healthy_ms: words.next()?.parse().ok()?,
         allows_outage: words.next()?.parse().ok()?,
-        service: words.next()?.to_owned(),
+        ..Rollout::new(words.next()?)
     })
 }
 
@@ -165,6 +193,32 @@ mod tests {
         Format::new("rollout", 1_u8)
             .with_bytes("spec", bytes)
             .assert_unchanged();
+    }
+
+    #[test]
+    fn the_encoding_of_a_replacement_and_a_reboot_has_variables_that_older_versions_refuse() {
+        let replace = Rollout {
+            replaces: true,
+            ..Rollout::new("web")
+        };
+        let ordered = Rollout {
+            last_host: NodeName::new("eu1").ok(),
+            ..Rollout::reboot()
+        };
+        let mut format = Format::new("rollout-options", 1_u8);
+        for (name, rollout, variable) in [
+            ("replace", replace, REPLACE),
+            ("reboot", Rollout::reboot(), REBOOT),
+            ("ordered", ordered, REBOOT),
+        ] {
+            let mut spec = RunSpec::program(["true"]).with_rollout(rollout);
+            spec.keeps_output = true;
+            let bytes = codec::encode(&spec);
+            assert_eq!(codec::decode::<RunSpec, 4096>(&bytes).unwrap(), spec);
+            assert!(String::from_utf8_lossy(&bytes).contains(variable));
+            format = format.with_bytes(name, bytes);
+        }
+        format.assert_unchanged();
     }
 
     #[test]

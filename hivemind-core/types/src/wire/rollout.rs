@@ -1,7 +1,15 @@
-//! The options of a run that takes a service out of the answers while its command runs.
+//! The options of a run that takes a service or a host out of rotation while its command runs.
+
+use super::access::Label;
+use super::member_info::MemberInfo;
+use super::run::{RunId, RunSpec, SHELL_COMMAND};
+use super::run_order::{Order, Step};
+use crate::ids::NodeName;
 
 /// The start of the built-in label with a service that a rollout has drained on a host.
 const DRAINED_LABEL: &str = "@rollout=";
+/// The start of the reason with which a reboot drains a host. It is a stored format.
+const REBOOT_DRAIN: &str = "reboot by run ";
 
 /// Each target drains a service, runs the command, waits for a fresh passing check, and resumes the
 /// service. After a failure, the service stays drained there. See
@@ -9,7 +17,8 @@ const DRAINED_LABEL: &str = "@rollout=";
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct Rollout {
-    /// The name of the service as lists show it: `node-exporter`, and not `node_exporter`.
+    /// The name of the service as lists show it: `node-exporter`, and not `node_exporter`. Empty
+    /// for a reboot.
     pub service: String,
     /// How long clients may still connect after DNS servers and proxies know of the drain, in
     /// milliseconds. Default: 10 seconds.
@@ -24,6 +33,13 @@ pub struct Rollout {
     pub min_healthy_ms: u64,
     /// Whether a target also drains the last healthy instances.
     pub allows_outage: bool,
+    /// Whether it cancels the earlier rollouts of the service on its targets, except where their
+    /// command has started. It needs the feature `v0-1-4`.
+    pub replaces: bool,
+    /// Whether it is a [reboot](Rollout::reboot). It needs the feature `v0-1-4`.
+    pub reboots: bool,
+    /// Only for a reboot: the target that goes last, such as the host of the sender.
+    pub last_host: Option<NodeName>,
 }
 
 impl Rollout {
@@ -36,6 +52,20 @@ impl Rollout {
             healthy_timeout_ms: 60_000,
             min_healthy_ms: 2_000,
             allows_outage: false,
+            replaces: false,
+            reboots: false,
+            last_host: None,
+        }
+    }
+
+    /// A rollout of whole hosts, one at a time. Each drains all its services, runs the command, and
+    /// reboots. Its checks then have five minutes to pass. For a reboot without a command, use
+    /// [`RunSpec::program`] without arguments.
+    pub fn reboot() -> Self {
+        Rollout {
+            reboots: true,
+            healthy_timeout_ms: 300_000,
+            ..Rollout::new("")
         }
     }
 
@@ -50,6 +80,45 @@ impl Rollout {
         .into_iter()
         .fold(0, u64::saturating_add)
     }
+}
+
+/// What the workspace needs to know about a [`Rollout`].
+pub trait RolloutExt {
+    /// Whether the turns of the two must not overlap.
+    fn excludes(&self, other: &Rollout) -> bool;
+}
+
+impl RolloutExt for Rollout {
+    fn excludes(&self, other: &Rollout) -> bool {
+        self.reboots || other.reboots || self.service == other.service
+    }
+}
+
+/// Whether a run reboots its targets.
+pub fn is_reboot(spec: &RunSpec) -> bool {
+    spec.rollout.as_ref().is_some_and(|rollout| rollout.reboots)
+}
+
+/// Whether a run is a reboot without a command.
+pub fn is_bare_reboot(spec: &RunSpec) -> bool {
+    is_reboot(spec) && spec.method.as_str() == SHELL_COMMAND && spec.arguments.is_empty()
+}
+
+/// Whether an order that an executor starts is the part of a reboot after the boot. That part
+/// neither runs the command nor reboots.
+pub fn is_after_reboot(order: &Order) -> bool {
+    is_reboot(&order.run.request.spec) && order.step == Step::Start { token: 0 }
+}
+
+/// The reason with which this reboot drains a host.
+pub fn reboot_drain_reason(id: RunId) -> Label {
+    Label::new(&format!("{REBOOT_DRAIN}{id}")).expect("a short text")
+}
+
+/// The reboot that has drained a host. `None` if it is not drained, or by an operator.
+pub fn reboot_of_drain(host: &MemberInfo) -> Option<RunId> {
+    let reason = host.drain_reason.as_ref()?.as_str();
+    reason.strip_prefix(REBOOT_DRAIN)?.parse().ok()
 }
 
 /// The label of a host on which a rollout has drained this service.

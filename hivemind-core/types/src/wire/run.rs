@@ -10,6 +10,7 @@ use thiserror::Error;
 
 use super::codec;
 pub use super::rollout::Rollout;
+use super::rollout::is_bare_reboot;
 pub use super::run_file::{RunFile, RunFileError};
 use crate::ids::{ClusterId, Digest256, NodeName, PublicKey, SectionKind};
 use crate::keys::{Keys, Purpose, Signature};
@@ -109,7 +110,8 @@ pub struct RunSpec {
     pub at_once: u32,
     /// No further target starts after this many have failed. 0: no limit.
     pub stop_after: u32,
-    /// How often a target starts the command again if a crash has interrupted it.
+    /// How often a target starts the command again if a crash has interrupted it. A reboot never
+    /// does.
     pub retries: u8,
     /// The service that each target drains for the command. It needs the feature `v0-1-3`.
     pub rollout: Option<Rollout>,
@@ -250,7 +252,10 @@ impl RunSpec {
             })
         } else if texts.any(|text| text.contains('\0')) {
             Err(RunSpecError::Nul)
-        } else if is_shell_command && self.arguments.first().is_none_or(String::is_empty) {
+        } else if is_shell_command
+            && self.arguments.first().is_none_or(String::is_empty)
+            && !is_bare_reboot(self)
+        {
             Err(RunSpecError::NoProgram)
         } else if !is_shell_command
             && (self.user.is_some()

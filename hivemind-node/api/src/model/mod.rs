@@ -119,7 +119,7 @@ pub use regions::{
 pub use registry::{Application, Lease, LeaseBody, RegisteredHost, RegisteredService, WebHook};
 pub use runs::{
     CancelBody, DescribedHost, DescribedHosts, DescribedRun, DescribedRunDetail, DescribedRuns,
-    HostMethod, PossibleTarget, PossibleTargets, Run, RunBody, RunDetail, RunOutput,
+    HostMethod, PossibleTarget, PossibleTargets, ReplacedTurn, Run, RunBody, RunDetail, RunOutput,
     RunOutputSummary, RunRef, RunTarget, RunTargetState, Runs, SelectedTargets, SelectorBody,
     SentFile, SentFilePart, SignedRequest, UploadPiece, UploadProgress,
 };

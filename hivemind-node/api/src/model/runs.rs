@@ -215,6 +215,12 @@ pub struct DescribedRun {
     /// The service that each target drains for the command. Missing unless the run is a rollout.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub rollout: Option<String>,
+    /// Whether the rollout replaces the earlier ones of its service.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub replace: bool,
+    /// Whether each target drains all its services, and reboots after the command.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub reboot: bool,
     /// The file that the command gets.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub file: Option<SentFile>,
@@ -228,6 +234,8 @@ impl From<Run> for DescribedRun {
         DescribedRun {
             run,
             rollout: None,
+            replace: false,
+            reboot: false,
             file: None,
             keeps_output: false,
         }
@@ -265,6 +273,21 @@ pub struct DescribedRunDetail {
     /// By the names of open targets: the bytes of the file that they last reported. It does not depend on `after`.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub received: BTreeMap<String, u64>,
+    /// The turns of earlier rollouts that this one has replaced, at most 2,000. Only without `after`.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub replaced: Vec<ReplacedTurn>,
+}
+
+/// The turn of a host in a rollout that a later one has replaced.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+#[non_exhaustive]
+pub struct ReplacedTurn {
+    /// The id of the earlier rollout.
+    pub run: String,
+    /// The name of the host.
+    pub host: String,
+    /// Whether the host has begun the turn. It is cancelled only if its command has not started.
+    pub active: bool,
 }
 
 impl From<DescribedRun> for DescribedRunDetail {
@@ -276,6 +299,7 @@ impl From<DescribedRun> for DescribedRunDetail {
             next: 0,
             more: false,
             received: BTreeMap::new(),
+            replaced: Vec::new(),
         }
     }
 }
@@ -313,7 +337,7 @@ pub struct RunTarget {
     pub state: RunTargetState,
     /// Since when it has this state, in milliseconds since 1970.
     pub since_ms: u64,
-    /// The earlier run with the same subject that it must end first, or another rollout of the same service.
+    /// The earlier run with the same subject that it must end first, or a rollout or reboot that must not overlap it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub waits_for: Option<String>,
     /// The exit status, in the state `done`.

@@ -2,12 +2,14 @@
 
 mod command_line;
 mod output_lines;
+mod reboot;
 mod retry;
 mod rollout;
 pub(crate) mod run;
 mod run_file;
 mod run_follower;
 mod run_input;
+mod run_order;
 mod run_output;
 pub(crate) mod runs;
 pub(crate) mod serve_commands;

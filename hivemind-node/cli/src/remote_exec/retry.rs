@@ -155,7 +155,12 @@ fn print_command(spec: &RunSpec, hosts: &[NodeName], printer: &Printer) {
         } else {
             ""
         };
-        printer.note(&format!("  with --rollout {}{outage}", rollout.service));
+        let kind = match &rollout.service {
+            _ if rollout.reboots => "--reboot".to_owned(),
+            service if rollout.replaces => format!("--rollout {service} --replace"),
+            service => format!("--rollout {service}"),
+        };
+        printer.note(&format!("  with {kind}{outage}"));
     }
 }
 

@@ -1,7 +1,7 @@
 //! `hivemind run --rollout`: its options, and what the CLI can tell before a host is touched. Each
 //! host decides again in its turn.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use clap::Args;
@@ -22,28 +22,47 @@ use crate::time_options::milliseconds;
 pub struct RolloutArgs {
     /// On one host of this service after the other: drain it, run the command, wait for a passing
     /// check, and resume. Stop at the first failure
-    #[arg(long, value_name = "SERVICE", value_parser = parse_service, conflicts_with = "service", help_heading = "Rollout")]
+    #[arg(long, value_name = "SERVICE", value_parser = parse_service, conflicts_with = "service", group = "turns", help_heading = "Rollout")]
     pub rollout: Option<String>,
+    /// Cancel the earlier rollouts of the service on these hosts, and begin with the hosts that they
+    /// have changed. Use it for a rollback. Commands that have started are not interrupted
+    #[arg(
+        long,
+        requires = "rollout",
+        conflicts_with = "reboot",
+        help_heading = "Rollout"
+    )]
+    pub replace: bool,
+    /// On one host after the other: drain it, run the command if there is one, reboot, wait for
+    /// passing checks, and resume. Stop at the first failure
+    #[arg(long, group = "turns", help_heading = "Rollout")]
+    pub reboot: bool,
     /// Time between the drain and the command, for DNS caches and proxies. Default: 10s
-    #[arg(long, value_name = "TIME", value_parser = parse_duration, requires = "rollout", help_heading = "Rollout")]
+    #[arg(long, value_name = "TIME", value_parser = parse_duration, requires = "turns", help_heading = "Rollout")]
     pub drain_time: Option<Duration>,
     /// Then wait up to this time for open connections. Default: 30s
-    #[arg(long, value_name = "TIME", value_parser = parse_duration, requires = "rollout", help_heading = "Rollout")]
+    #[arg(long, value_name = "TIME", value_parser = parse_duration, requires = "turns", help_heading = "Rollout")]
     pub drain_timeout: Option<Duration>,
-    /// The check must pass within this time after the command. Default: 1m
-    #[arg(long, value_name = "TIME", value_parser = parse_duration, requires = "rollout", help_heading = "Rollout")]
+    /// The check must pass within this time after the command. Default: 1m, or 5m after a reboot
+    #[arg(long, value_name = "TIME", value_parser = parse_duration, requires = "turns", help_heading = "Rollout")]
     pub healthy_timeout: Option<Duration>,
     /// It must pass once more after this time. Default: 2s
-    #[arg(long, value_name = "TIME", value_parser = parse_duration, requires = "rollout", help_heading = "Rollout")]
+    #[arg(long, value_name = "TIME", value_parser = parse_duration, requires = "turns", help_heading = "Rollout")]
     pub min_healthy: Option<Duration>,
-    /// Also drain the last healthy instance, and do not wait for a proxy that loads no changes
-    #[arg(long, requires = "rollout", help_heading = "Rollout")]
+    /// Also drain the last healthy instance or reboot a needed voter, and do not wait for a proxy
+    /// that loads no changes
+    #[arg(long, requires = "turns", help_heading = "Rollout")]
     pub allow_outage: bool,
 }
 
 impl RolloutArgs {
     pub(super) fn to_rollout(&self) -> Option<Rollout> {
-        let mut rollout = Rollout::new(self.rollout.as_ref()?);
+        let mut rollout = if self.reboot {
+            Rollout::reboot()
+        } else {
+            Rollout::new(self.rollout.as_ref()?)
+        };
+        rollout.replaces = self.replace;
         rollout.drain_time_ms = self.drain_time.map_or(rollout.drain_time_ms, milliseconds);
         rollout.drain_timeout_ms = self
             .drain_timeout
@@ -98,6 +117,19 @@ impl Instances {
         Ok(Instances(instances))
     }
 
+    /// Warns if a turn will empty a tag. The hosts protect only the service as a whole.
+    pub(super) fn warn_about_tags(&self, targets: &[String], printer: &Printer) {
+        let healthy = self.0.iter().filter(is_healthy);
+        let hosts: BTreeSet<&String> = healthy.map(|listed| &listed.detail.instance.host).collect();
+        let last = last_instances(&self.0, targets);
+        if hosts.len() > 1 && !last.is_empty() {
+            let last = name_list(last.iter().map(String::as_str));
+            printer.note(&format!(
+                "warning: {last}; clients of that tag get no instance during the turn"
+            ));
+        }
+    }
+
     /// Refuses a rollout to these hosts that would stop halfway, or take all healthy instances at
     /// once. `targets` is sorted.
     pub(super) fn check(
@@ -115,12 +147,6 @@ impl Instances {
                 "a rollout needs a health check to tell whether a release works, and there is none for {unchecked}; add `check` to the service"
             )));
         }
-        let is_healthy = |listed: &&ListedInstance| {
-            matches!(
-                listed.detail.instance.status,
-                ServiceStatus::Passing | ServiceStatus::Warning | ServiceStatus::Unchecked
-            )
-        };
         let hosts: BTreeSet<&String> = self
             .0
             .iter()
@@ -142,6 +168,46 @@ impl Instances {
     }
 }
 
+fn is_healthy(listed: &&ListedInstance) -> bool {
+    matches!(
+        listed.detail.instance.status,
+        ServiceStatus::Passing | ServiceStatus::Warning | ServiceStatus::Unchecked
+    )
+}
+
+/// Describes each service and tag whose healthy instances are all on one of the sorted `targets`.
+pub(super) fn last_instances(instances: &[ListedInstance], targets: &[String]) -> Vec<String> {
+    let mut hosts: BTreeMap<(&str, Option<String>), BTreeSet<&String>> = BTreeMap::new();
+    let is_up = |listed: &&ListedInstance| listed.down_since_ms.is_none();
+    for listed in instances.iter().filter(is_healthy).filter(is_up) {
+        let instance = &listed.detail.instance;
+        let tags = instance.tags.iter().map(|tag| Some(tag.to_lowercase()));
+        for tag in tags.chain([None]) {
+            hosts
+                .entry((&instance.name, tag))
+                .or_default()
+                .insert(&instance.host);
+        }
+    }
+    let mut found = Vec::new();
+    for ((service, tag), with_name) in &hosts {
+        let host = with_name.first().expect("each name has a host");
+        if with_name.len() > 1 || targets.binary_search(host).is_err() {
+            continue;
+        }
+        let last = format!("{host} has the last healthy instance of {service}");
+        match tag {
+            None => found.push(last),
+            Some(tag) if hosts[&(*service, None)].len() > 1 => {
+                found.push(format!("{last} with the tag {tag}"))
+            }
+            // The entry for the whole service says it.
+            Some(_) => {}
+        }
+    }
+    found
+}
+
 fn has_check(listed: &ListedInstance) -> bool {
     listed
         .detail
@@ -157,7 +223,7 @@ fn is_only_in_registry(listed: &ListedInstance) -> bool {
 }
 
 /// `None` for an empty list.
-fn list<'a>(instances: impl Iterator<Item = &'a ListedInstance>) -> Option<String> {
+pub(super) fn list<'a>(instances: impl Iterator<Item = &'a ListedInstance>) -> Option<String> {
     let describe = |listed: &ListedInstance| {
         let instance = &listed.detail.instance;
         let entry = instance

@@ -12,16 +12,20 @@ use hivemind_core::duration_text::parse as parse_duration;
 use hivemind_core::ids::{ClusterId, NodeName};
 use hivemind_core::size_text;
 use hivemind_core::wire::codec;
+use hivemind_core::wire::feature::V0_1_4;
 use hivemind_core::wire::host_selector::{HostSelector, SITE_LABEL};
-use hivemind_core::wire::run::{DEFAULT_DOMAIN, MethodName, RunSpec, SHELL_COMMAND, SignedRun};
+use hivemind_core::wire::run::{
+    DEFAULT_DOMAIN, MAX_TARGETS, MethodName, RunSpec, SHELL_COMMAND, SignedRun,
+};
 use hivemind_runtime::runs::input::add_input;
 
 use super::rollout::{Instances, RolloutArgs};
-use super::run_follower::{follow_run, name_list};
+use super::run_follower::{RunState, follow_run, name_list};
+use super::run_order::note_order;
 use super::signing_key::SigningKeyArgs;
-use super::{command_line, run_file, run_input, signing_key};
+use super::{command_line, reboot, run_file, run_input, signing_key};
 use crate::connection::client::ApiClient;
-use crate::connection::features::require_feature;
+use crate::connection::features::{require_feature, require_named_feature};
 use crate::error::CliError;
 use crate::system_clock::wall_time;
 use crate::terminal::input::confirm;
@@ -83,14 +87,15 @@ pub struct RunArgs {
     /// Print the hosts that match, and run nothing
     #[arg(long, help_heading = "Targets")]
     pub dry_run: bool,
-    /// At most this many hosts run the command at the same time
+    /// At most this many hosts run the command at the same time. To reboot hosts one by one, use
+    /// --reboot instead
     #[arg(long, value_name = "N|N%", value_parser = Share::parse, help_heading = "Run")]
     pub at_once: Option<Share>,
     /// Start on no further host after this many have failed
     #[arg(long, value_name = "N|N%", value_parser = Share::parse, help_heading = "Run")]
     pub stop_after: Option<Share>,
     /// A host that has not started after this time never does. Default: 10m, or 1d with --at-once,
-    /// --rollout or --file
+    /// --rollout, --reboot or --file
     #[arg(long, value_name = "TIME", value_parser = parse_duration, help_heading = "Run")]
     pub expires: Option<Duration>,
     /// Start the command again, up to N times, if a crash of its host interrupts it
@@ -198,6 +203,7 @@ pub(crate) async fn run(
             size_text::format(bytes)
         ));
     }
+    check_reboot_options(args, printer)?;
     let check = |spec: &RunSpec| {
         spec.check()
             .map_err(|error| CliError::Usage(error.to_string()))
@@ -232,6 +238,16 @@ pub(crate) async fn run(
     spec.stop_after = args
         .stop_after
         .map_or(spec.stop_after, |share| share.of(names.len()));
+    if let Some(rollout) = spec.rollout.as_mut().filter(|rollout| rollout.reboots) {
+        rollout.last_host = reboot::own_host(&client)
+            .await?
+            .filter(|own| names.contains(own));
+        if let Some(own) = &rollout.last_host {
+            printer.note(&format!(
+                "{own} goes last; if you lose this terminal, the run goes on, and `hivemind runs` shows its result"
+            ));
+        }
+    }
     if let Some(upload) = upload {
         spec.file = Some(run_file::send(&client, upload, printer).await?);
     }
@@ -248,6 +264,28 @@ pub(crate) async fn run(
         run_input::warn_if_waiting(printer);
     }
     result
+}
+
+fn check_reboot_options(args: &RunArgs, printer: &Printer) -> Result<(), CliError> {
+    if reboot::is_reboot_command(&args.command) {
+        printer.note(if args.rollout.reboot {
+            "warning: --reboot reboots each host after the command, so the command should not"
+        } else {
+            "warning: a run does not wait for a host to boot; use --reboot to reboot one host at a time"
+        });
+    }
+    if !args.rollout.reboot {
+        return Ok(());
+    }
+    if args.at_once.is_some_and(|share| share.of(MAX_TARGETS) != 1) {
+        return Err(CliError::Usage(
+            "--reboot takes one host at a time; leave out --at-once".to_owned(),
+        ));
+    }
+    if args.retry > 0 {
+        printer.note("warning: --retry has no effect, because a turn reboots at most once");
+    }
+    Ok(())
 }
 
 /// Asks for confirmation if the run reaches all hosts, and the options do not show that intent.
@@ -316,8 +354,13 @@ pub(super) async fn send(
     if let (Err(_), Some(file)) = (&sent, &run.request.spec.file) {
         run_file::discard(&client, file.upload()).await;
     }
+    let is_rollout = run.request.spec.rollout.is_some();
     let run: RunRef = sent?;
     if args.detach {
+        // The run was accepted, so a failure of this read must not fail the command.
+        if is_rollout && let Ok(state) = RunState::load(&client, &run.id).await {
+            note_order(&client, &state, printer).await;
+        }
         return printer.result(&run, |run| format!("{}\n", run.id));
     }
     printer.note(&format!(
@@ -354,10 +397,25 @@ async fn select(
         ));
     }
     let selection = client.query("/api/v1/targets/select", &body);
+    if args.rollout.reboot {
+        require_named_feature(client, V0_1_4, "--reboot").await?;
+        let selected: SelectedTargets = selection.await?;
+        reboot::check(
+            client,
+            &selected.targets,
+            args.rollout.allow_outage,
+            printer,
+        )
+        .await?;
+        return Ok(selected);
+    }
     let Some(service) = &args.rollout.rollout else {
         return selection.await;
     };
     require_feature(client, "a rollout").await?;
+    if args.rollout.replace {
+        require_named_feature(client, V0_1_4, "--replace").await?;
+    }
     // The skipped instances come first, because they can be the reason why no host matches.
     let instances = Instances::fetch(client, service, printer).await?;
     let selected: SelectedTargets = selection.await?;
@@ -365,6 +423,7 @@ async fn select(
         .at_once
         .map_or(1, |share| share.of(selected.targets.len()));
     instances.check(&selected.targets, at_once, args.rollout.allow_outage)?;
+    instances.warn_about_tags(&selected.targets, printer);
     Ok(selected)
 }
 

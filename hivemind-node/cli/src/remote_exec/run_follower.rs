@@ -4,7 +4,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
-use hivemind_api::model::{DescribedRun, DescribedRunDetail, Run, RunTarget, RunTargetState};
+use hivemind_api::model::{
+    DescribedRun, DescribedRunDetail, ReplacedTurn, Run, RunTarget, RunTargetState,
+};
 use hivemind_client::internal::RetryPolicy;
 use hivemind_client::percent_encoded;
 use serde::Serialize;
@@ -14,6 +16,7 @@ use tokio::time::{Instant, sleep};
 
 use super::output_lines::OutputLines;
 use super::run_file::{PROGRESS_INTERVAL, progress_text};
+use super::run_order::note_order;
 use super::run_output::{ReadPosition, read_output};
 use crate::connection::client::ApiClient;
 use crate::error::CliError;
@@ -26,6 +29,9 @@ use crate::terminal::printer::Printer;
 pub(crate) const POLL_INTERVAL: Duration = Duration::from_millis(250);
 /// How long to go on trying while the node does not answer.
 const NODE_RETRIES: RetryPolicy = RetryPolicy::lasting(Duration::from_secs(60)).waiting_for_node();
+/// The same during a reboot, which may include the machine of that node.
+const REBOOT_RETRIES: RetryPolicy =
+    RetryPolicy::lasting(Duration::from_mins(15)).waiting_for_node();
 /// How long to wait for hosts that are not reachable. They may be restarting.
 const ABSENCE_TIMEOUT: Duration = Duration::from_secs(5);
 /// The number of hosts whose output is read in one round.
@@ -52,6 +58,9 @@ pub(crate) struct RunState {
     /// The bytes of the file that the open targets have reported.
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     received: BTreeMap<String, u64>,
+    /// The turns of earlier rollouts that this one has replaced, as of the first response.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub(super) replaced: Vec<ReplacedTurn>,
     #[serde(skip)]
     version: u64,
 }
@@ -73,6 +82,7 @@ impl RunState {
             targets: BTreeMap::new(),
             unreachable: None,
             received: BTreeMap::new(),
+            replaced: first.replaced.clone(),
             version: 0,
         };
         if state.add(first) {
@@ -116,7 +126,12 @@ impl RunState {
                 self.version,
                 wait.as_millis()
             );
-            match NODE_RETRIES.run(|| client.get(&path)).await {
+            let retries = if self.described.reboot {
+                REBOOT_RETRIES
+            } else {
+                NODE_RETRIES
+            };
+            match retries.run(|| client.get(&path)).await {
                 Err(CliError::NoAnswer(error)) => {
                     return Err(CliError::ResultUnknown(format!(
                         "{error}; the run goes on: `hivemind runs show {id}` works on every node"
@@ -152,7 +167,7 @@ impl RunState {
     }
 
     /// Whether hosts that are not reachable have all slots of `--at-once`.
-    fn is_stalled(&self) -> bool {
+    pub(super) fn is_stalled(&self) -> bool {
         let is_active = |host: &&String| {
             self.targets.get(*host).is_some_and(|target| {
                 matches!(
@@ -269,24 +284,9 @@ pub(crate) async fn follow_run(
 
 impl Follower<'_> {
     async fn follow(&mut self, waits_for_all: bool) -> Result<(), CliError> {
-        let blockers: BTreeSet<&str> = self
-            .state
-            .targets
-            .values()
-            .filter_map(|target| target.waits_for.as_deref())
-            .collect();
-        if !blockers.is_empty() {
-            let runs = name_list(blockers.into_iter());
-            let rule = match self.state.described.rollout {
-                Some(_) => {
-                    "a service has one rollout at a time, and a host one command of each --domain"
-                }
-                None => "commands with another --domain do not",
-            };
-            self.printer.note(&format!(
-                "on some hosts, this command waits for the end of run {runs}; {rule}"
-            ));
-        }
+        note_order(&self.client, &self.state, self.printer).await;
+        // A host that reboots is absent on purpose. The voters end its turn if it does not return.
+        let waits_for_all = waits_for_all || self.state.described.reboot;
         let mut last_activity = Instant::now();
         let mut last_update = Instant::now();
         let mut last_progress = Instant::now();
@@ -476,9 +476,6 @@ impl Follower<'_> {
     /// A host on which a rollout fails gives the next step itself. After a cancellation or a crash,
     /// it cannot.
     fn note_unfinished_turns(&self) {
-        let Some(service) = &self.state.described.rollout else {
-            return;
-        };
         let is_unfinished = |target: &&RunTarget| match target.state {
             RunTargetState::Running | RunTargetState::Interrupted => true,
             RunTargetState::Cancelled => target.output.is_some(),
@@ -491,7 +488,15 @@ impl Follower<'_> {
             .filter(is_unfinished)
             .map(|target| target.host.as_str())
             .collect();
-        if !hosts.is_empty() {
+        if self.state.described.reboot {
+            for host in hosts {
+                self.printer.note(&format!(
+                    "{host} may stay drained; if it works, run `hivemind resume {host}`"
+                ));
+            }
+        } else if let Some(service) = &self.state.described.rollout
+            && !hosts.is_empty()
+        {
             let hosts = name_list(hosts.into_iter());
             self.printer.note(&format!(
                 "{service} may stay drained on {hosts}; the next rollout starts there"

@@ -147,11 +147,17 @@ async fn list(client: &ApiClient, args: &ListArgs, printer: &Printer) -> Result<
         all.runs.extend(page.runs);
         all.next = page.next;
     }
-    let row = |DescribedRun { run, rollout, .. }: &DescribedRun| {
-        let rollout = rollout
-            .as_ref()
-            .map(|service| format!("[rollout of {service}] "))
-            .unwrap_or_default();
+    let row = |DescribedRun {
+                   run,
+                   rollout,
+                   reboot,
+                   ..
+               }: &DescribedRun| {
+        let rollout = match rollout {
+            Some(service) => format!("[rollout of {service}] "),
+            None if *reboot => "[reboot] ".to_owned(),
+            None => String::new(),
+        };
         vec![
             run.id.clone(),
             rfc3339(Timestamp(run.time_ms)),
@@ -175,6 +181,8 @@ fn describe(state: &RunState) -> String {
         ("run", Some(run.id.clone())),
         ("command", Some(command_text(&run.method, &run.arguments))),
         ("rollout", state.described.rollout.clone()),
+        ("replace", state.described.replace.then(|| "yes".to_owned())),
+        ("reboot", state.described.reboot.then(|| "yes".to_owned())),
         (
             "file",
             state.described.file.as_ref().map(|file| {

@@ -28,6 +28,7 @@ const fileProgress = ({ name, bytes }, received = 0) => `has ${Math.floor((100 *
 const command = (run) => [
   h("span.mono", {}, [...(run.method === "shellcommand" ? [] : [run.method]), ...run.arguments].join(" ")),
   run.rollout !== undefined && h("span.note", {}, ` rollout of ${run.rollout}`),
+  run.reboot === true && h("span.note", {}, " reboot"),
 ];
 
 /** @param {Run} run */

@@ -22,7 +22,7 @@ const FILE: &str = "boot-1";
 const RETRY_INTERVAL: Duration = Duration::from_millis(250);
 
 /// A hash of the boot id. `None` if the system does not show one.
-pub(super) fn current_boot() -> Option<u64> {
+pub(crate) fn current_boot() -> Option<u64> {
     let id = fs::read(KERNEL_FILE).unwrap_or_default();
     if id.is_empty() {
         tracing::warn!(

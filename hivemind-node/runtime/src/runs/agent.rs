@@ -22,7 +22,7 @@ use tokio::time::sleep;
 use super::executor_message::FromExecutor;
 use super::executor_task::{ExecutorTask, QUEUE};
 use super::published_labels::publish_labels;
-use super::rollout::answer_rollouts;
+use super::rollout::{answer_reboots, answer_rollouts};
 use super::root_service;
 use super::transfers::{Released, Transfers};
 use crate::NodeHandle;
@@ -88,12 +88,14 @@ async fn run_agent(
     let (methods_sender, methods) = watch::channel(None);
     let socket = || commands.borrow().service.clone().unwrap_or_default();
     let (to_rollouts, rollout_requests) = mpsc::channel(QUEUE);
+    let (to_reboots, reboot_requests) = mpsc::channel(QUEUE);
     let (rollout_replies, from_rollouts) = mpsc::channel(QUEUE);
     let transfers = Transfers::new(node, folder.as_deref());
     let executors = Executors {
         to_local,
         to_service,
         to_rollouts,
+        to_reboots,
         from_rollouts,
         transfers,
         commands: commands.clone(),
@@ -103,7 +105,8 @@ async fn run_agent(
         () = local.run(local_requests, watch::Sender::new(true)) => {}
         () = root_service::connect(socket, service_requests, reply_sender) => {}
         () = executors.route(node, requests, replies, methods_sender) => {}
-        () = answer_rollouts(node, rollout_requests, rollout_replies) => {}
+        () = Box::pin(answer_reboots(node, reboot_requests, rollout_replies.clone())) => {}
+        () = Box::pin(answer_rollouts(node, rollout_requests, rollout_replies)) => {}
         () = describe_host(node, name, role_labels, commands.clone(), methods) => {}
         () = publish_labels(node, commands.clone()) => {}
         _ = node.stopped() => {}
@@ -115,6 +118,7 @@ struct Executors {
     to_local: mpsc::Sender<ToExecutor>,
     to_service: mpsc::Sender<ToExecutor>,
     to_rollouts: mpsc::Sender<RolloutRequest>,
+    to_reboots: mpsc::Sender<RolloutRequest>,
     from_rollouts: mpsc::Receiver<RolloutReply>,
     transfers: Transfers,
     commands: watch::Receiver<Commands>,
@@ -202,6 +206,7 @@ impl Executors {
                     FromExecutor::Output(request, chunk) => node.send_input(MachineInput::Output { request, chunk }).await,
                     // The executor repeats what is dropped.
                     FromExecutor::Rollout(request) => drop(self.to_rollouts.try_send(request)),
+                    FromExecutor::Reboot(request) => drop(self.to_reboots.try_send(request)),
                     FromExecutor::Methods(found) => {
                         if found.is_err() {
                             next_look.set(sleep(FAILED_DESCRIBE_INTERVAL));

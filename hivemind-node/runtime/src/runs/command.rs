@@ -10,6 +10,7 @@ use hivemind_core::ids::NodeName;
 use hivemind_core::wire::run::{End, RunId, RunSpec, TargetResult};
 use hivemind_core::wire::run_order::Order;
 use hivemind_process::{DEFAULT_PATH, Limits, Process, ProcessEnd, check_protected};
+use hivemind_types::internal::{is_after_reboot, is_bare_reboot, is_reboot};
 use nix::unistd::{Uid, User};
 use rustix::process::Signal;
 use tokio::sync::{Notify, mpsc};
@@ -19,7 +20,7 @@ use tokio::time::sleep;
 use super::checked_copy::{CheckedCopy, FetchedFile};
 use super::input::take_input;
 use super::output_store::{OutputStore, Printed};
-use super::rollout::{DaemonLink, Halt, Turn};
+use super::rollout::{DaemonLink, Halt, NoReboot, RebootTurn, Systemd, Turn};
 use crate::commands::{Call, Handler, Method};
 
 /// The exit status of a command that was stopped at one of its limits, as with the program
@@ -51,39 +52,95 @@ struct Ending {
     remarks: Vec<String>,
 }
 
-/// Runs a command until it ends, or until `stop` is notified. A rollout has a `daemon`.
+impl Ending {
+    fn success() -> Self {
+        Ending {
+            end: ProcessEnd::Exited(0),
+            leftovers: Vec::new(),
+            remarks: Vec::new(),
+        }
+    }
+
+    /// Records that a step of the rollout after the command has halted.
+    fn halt(&mut self, halt: Halt) {
+        match halt {
+            Halt::Cancelled => self.end = ProcessEnd::Stopped,
+            Halt::Failed(reason) => {
+                self.end = ProcessEnd::Exited(LIMIT_STATUS);
+                self.remarks.push(reason);
+            }
+        }
+    }
+}
+
+/// What the executor gives a command.
+pub(super) struct Resources {
+    pub(super) method: Option<Method>,
+    pub(super) file: Option<FetchedFile>,
+    pub(super) store: OutputStore,
+    /// Only for a rollout.
+    pub(super) daemon: Option<DaemonLink>,
+    /// The directory of the journal.
+    pub(super) directory: PathBuf,
+}
+
+/// Runs a command until it ends, or until `stop` is notified.
 pub(super) async fn run_command(
     order: &Order,
     host: &NodeName,
-    method: Option<Method>,
-    file: Option<FetchedFile>,
-    store: OutputStore,
-    daemon: Option<DaemonLink>,
+    resources: Resources,
     stop: &Notify,
 ) -> TargetResult {
+    let Resources {
+        method,
+        file,
+        store,
+        daemon,
+        directory,
+    } = resources;
     let spec = &order.run.request.spec;
     let nonce = order.run.request.nonce;
     let (output, chunks) = mpsc::channel(OUTPUT_QUEUE);
     let limit = spec.max_output;
-    let writer = spawn_blocking(move || store.write(nonce, chunks, limit));
+    let write = if is_after_reboot(order) {
+        OutputStore::append
+    } else {
+        OutputStore::write
+    };
+    let writer = spawn_blocking(move || write(&store, nonce, chunks, limit));
     let turn = spec
         .rollout
         .as_ref()
         .zip(daemon)
         .map(|(rollout, daemon)| Turn::new(rollout, daemon, &output));
     // A mistyped command or a changed file must not drain anything, so they are prepared first.
+    let mut file_copy = None;
     let prepare = async {
         let mut work = Work::prepare(order, host, method).await?;
-        let copy = work.add_file(file).await?;
-        Ok::<_, String>((work, copy))
+        file_copy = work.add_file(file).await?;
+        Ok::<_, String>(work.run(order, &output, stop))
     };
-    let ending = match (prepare.await, turn) {
-        (Err(reason), _) => Err(Halt::Failed(reason)),
-        (Ok((work, _copy)), None) => work.run(order, &output, stop).await,
-        (Ok((work, _copy)), Some(turn)) => {
-            Box::pin(roll_out(turn, work.run(order, &output, stop), stop)).await
+    let run = async {
+        let Some(turn) = turn else {
+            return prepare.await?.await;
+        };
+        if !is_reboot(spec) {
+            return roll_out(turn, prepare.await?, stop).await;
         }
+        let machine = Systemd::find(&directory)?;
+        let turn = RebootTurn::new(turn, &machine, nonce);
+        if is_after_reboot(order) {
+            return finish_reboot(turn, host, stop).await;
+        }
+        let command = if is_bare_reboot(spec) {
+            None
+        } else {
+            Some(prepare.await?)
+        };
+        begin_reboot(turn, command, host, stop).await
     };
+    let ending = Box::pin(run).await;
+    drop(file_copy);
     drop(output);
     match (ending, writer.await) {
         (Err(Halt::Failed(reason)), _) => TargetResult::new(End::Refused, reason),
@@ -100,24 +157,55 @@ async fn roll_out(
     stop: &Notify,
 ) -> Result<Ending, Halt> {
     turn.take_out(stop.notified()).await?;
-    let mut ending = match command.await {
-        Ok(ending) => ending,
-        Err(halt) => {
-            turn.undo().await;
-            return Err(halt);
-        }
-    };
+    let mut ending = turn.run(command).await?;
     if ending.end == ProcessEnd::Exited(0) {
         match turn.put_back(stop.notified()).await {
             Ok(()) => return Ok(ending),
-            Err(Halt::Cancelled) => ending.end = ProcessEnd::Stopped,
-            Err(Halt::Failed(reason)) => {
-                ending.end = ProcessEnd::Exited(LIMIT_STATUS);
-                ending.remarks.push(reason);
-            }
+            Err(halt) => ending.halt(halt),
         }
     }
     ending.remarks.push(turn.abandon().await);
+    Ok(ending)
+}
+
+/// Runs a command while the host is drained, and reboots. Returns only after a failure. An error
+/// means that the command has not started.
+async fn begin_reboot(
+    mut reboot: RebootTurn<'_, Systemd>,
+    command: Option<impl Future<Output = Result<Ending, Halt>>>,
+    host: &NodeName,
+    stop: &Notify,
+) -> Result<Ending, Halt> {
+    reboot.take_out(stop.notified()).await?;
+    let mut ending = match command {
+        Some(command) => reboot.turn.run(command).await?,
+        None => Ending::success(),
+    };
+    if ending.end == ProcessEnd::Exited(0) {
+        match reboot.reboot(stop.notified()).await {
+            NoReboot::Resumed(reason) => {
+                ending.halt(Halt::Failed(reason));
+                return Ok(ending);
+            }
+            NoReboot::Drained(halt) => ending.halt(halt),
+        }
+    }
+    ending.remarks.push(reboot.abandon(host).await);
+    Ok(ending)
+}
+
+/// An error means that the turn was interrupted before its reboot.
+async fn finish_reboot(
+    mut reboot: RebootTurn<'_, Systemd>,
+    host: &NodeName,
+    stop: &Notify,
+) -> Result<Ending, Halt> {
+    reboot.restore()?;
+    let mut ending = Ending::success();
+    if let Err(halt) = reboot.put_back(stop.notified()).await {
+        ending.halt(halt);
+        ending.remarks.push(reboot.abandon(host).await);
+    }
     Ok(ending)
 }
 

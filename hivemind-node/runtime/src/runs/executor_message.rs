@@ -19,4 +19,6 @@ pub(super) enum FromExecutor {
     Rollout(RolloutRequest),
     /// The end of the output of the run with this nonce. `None` if the host has none.
     OutputEnd(u128, Option<OutputChunk>),
+    /// Like `Rollout`, for the whole host.
+    Reboot(RolloutRequest),
 }

@@ -21,7 +21,7 @@ use tokio::sync::{Notify, mpsc, watch};
 use tokio::task::{JoinError, JoinSet};
 
 use super::checked_copy::{FetchedFile, remove_leftovers};
-use super::command::run_command;
+use super::command::{Resources, run_command};
 use super::executor_message::FromExecutor;
 use super::output_store::OutputStore;
 use super::rollout::DaemonLink;
@@ -288,13 +288,7 @@ impl ExecutorTask {
         tracing::info!(run = %order.id, key = %order.run.signer, subject = spec.subject(&host), "starting a command");
         let (rollout_replies, replies) = mpsc::channel(QUEUE);
         let daemon = spec.rollout.as_ref().map(|rollout| {
-            DaemonLink::new(
-                order.id,
-                nonce,
-                rollout.service.clone(),
-                self.replies.clone(),
-                replies,
-            )
+            DaemonLink::new(order.id, nonce, rollout, self.replies.clone(), replies)
         });
         self.running.insert(
             nonce,
@@ -315,11 +309,18 @@ impl ExecutorTask {
                 copies: folder.join(FILES_FOLDER),
                 budget: self.budget.clone(),
             });
+        let resources = Resources {
+            method,
+            file,
+            store,
+            daemon,
+            directory: self.folder.clone().expect("the store is in the directory"),
+        };
         // `run` passes a panic on to the supervisor.
         self.jobs.spawn(async move {
             // A failure leaves old output, which the next command removes.
             let _ = tokio::task::spawn_blocking(move || old_output.free_up_space(&running)).await;
-            let result = run_command(&order, &host, method, file, store, daemon, &stop).await;
+            let result = run_command(&order, &host, resources, &stop).await;
             tracing::info!(run = %order.id, state = result.end.name(), exit_status = result.end.exit_status(), "a command has ended");
             Job::Ended(nonce, result)
         });
@@ -397,6 +398,10 @@ mod tests {
                 "an older service refuses the offer of such a run",
             )
             .with_added_variant("FromExecutor::OutputEnd", "only as the reply to that")
+            .with_added_variant("FromExecutor::Reboot", "it needs the feature v0-1-4")
+            .with_added_variant("Action::CheckServices", "only in a reboot")
+            .with_added_variant("Action::CheckVotes", "only in a reboot")
+            .with_added_variant("Action::CheckCaughtUp", "only in a reboot")
             .assert_unchanged();
     }
 }

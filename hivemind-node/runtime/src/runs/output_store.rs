@@ -47,20 +47,40 @@ impl OutputStore {
     pub(super) fn write(
         &self,
         nonce: u128,
+        chunks: mpsc::Receiver<Vec<u8>>,
+        limit: u64,
+    ) -> Printed {
+        // If the file stays, the next step reports why it cannot be written.
+        let _ = fs::remove_file(self.path(nonce));
+        self.append(nonce, chunks, limit)
+    }
+
+    /// Like [`OutputStore::write`], but continues the output of a former process.
+    pub(super) fn append(
+        &self,
+        nonce: u128,
         mut chunks: mpsc::Receiver<Vec<u8>>,
         limit: u64,
     ) -> Printed {
-        let create = || {
-            OpenOptions::new()
-                .write(true)
-                .create(true)
-                .truncate(true)
-                .mode(0o600)
-                .open(self.path(nonce))
-        };
-        let mut file = fs::create_dir_all(&self.folder).and_then(|()| create());
         let mut hasher = Hasher::default();
         let mut bytes = 0;
+        let mut open = || -> io::Result<File> {
+            fs::create_dir_all(&self.folder)?;
+            let file = OpenOptions::new()
+                .read(true)
+                .append(true)
+                .create(true)
+                .mode(0o600)
+                .open(self.path(nonce))?;
+            let mut former = (&file).take(limit);
+            let mut buffer = [0; 8 << 10];
+            while let length @ 1.. = former.read(&mut buffer)? {
+                hasher.update(&buffer[..length]);
+                bytes += length as u64;
+            }
+            Ok(file)
+        };
+        let mut file = open();
         let mut excerpt = Vec::new();
         let mut is_cut = false;
         while !is_cut && let Some(mut chunk) = chunks.blocking_recv() {
@@ -192,6 +212,19 @@ mod tests {
         );
         assert!(failed.error.is_some() && !failed.is_cut);
         assert_eq!(failed.summary, printed.summary);
+    }
+
+    #[test]
+    fn continued_output_has_the_hash_of_the_whole() {
+        let folder = tempfile::tempdir().unwrap();
+        let store = OutputStore::new(folder.path().into(), DiskBudget::default());
+        let whole = write(&store, 1, &[b"before after"], 99).summary;
+        write(&store, 1, &[b"before "], 99);
+        let (sender, receiver) = mpsc::channel(1);
+        sender.try_send(b"after".to_vec()).unwrap();
+        drop(sender);
+        assert_eq!(store.append(1, receiver, 99).summary.hash, whole.hash);
+        assert_eq!(store.read(1, 0).unwrap().bytes, "before after");
     }
 
     #[test]

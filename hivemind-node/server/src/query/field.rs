@@ -106,6 +106,16 @@ pub(crate) const CHECKED: Field<bool> = Field {
     default: || false,
 };
 
+pub(crate) const ON_HOST: Field<Option<String>> = Field {
+    parameter: Parameter::in_query(
+        "on_host",
+        "Only the instances on this host. A stream ignores it.",
+        &[MaxLength(MAX_AFTER_LENGTH)],
+    ),
+    parse: |text| name_of_page(text).map(Some),
+    default: || None,
+};
+
 pub(crate) const DOWN: Field<bool> = Field {
     parameter: Parameter::in_query(
         "down",

@@ -14,7 +14,7 @@ use hivemind_core::regions::{
 };
 use hivemind_core::wire::access::Right;
 use hivemind_core::wire::codec;
-use hivemind_core::wire::feature::V0_1_3;
+use hivemind_core::wire::feature::{V0_1_3, V0_1_4};
 use hivemind_core::wire::host_selector::{
     BUILT_IN_LABEL, DNS_ZONE_LABEL, HostSelector, VERSION_LABEL,
 };
@@ -253,8 +253,11 @@ async fn send(request: &RequestContext) -> Result<Response, ApiError> {
         .map(|name| NodeName::new(name))
         .collect::<Result<_, _>>()
         .map_err(bad_body)?;
-    if run.request.spec.rollout.is_some() {
+    if let Some(rollout) = &run.request.spec.rollout {
         request.require_feature(V0_1_3, "a rollout")?;
+        if rollout.replaces || rollout.reboots {
+            request.require_feature(V0_1_4, "a run with --replace or --reboot")?;
+        }
     }
     if run.request.spec.file.is_some() || run.request.spec.keeps_output {
         request.require_feature(V0_1_3, "a run with a file or with kept output")?;
@@ -448,6 +451,18 @@ async fn show(request: &RequestContext, query: &RunDetailQuery) -> Result<Respon
             .map(|(host, bytes)| (host.to_string(), bytes))
             .collect();
     }
+    if detail.run.replace && after == 0 {
+        for turn in RegionAccess::new(request)
+            .read(requests::ReplacedTurns { id })
+            .await?
+        {
+            let mut replaced = model::ReplacedTurn::default();
+            replaced.run = turn.run.to_string();
+            replaced.host = turn.host.to_string();
+            replaced.active = turn.is_active;
+            detail.replaced.push(replaced);
+        }
+    }
     detail.next = through;
     detail.more = has_more;
     request.respond(&view, &detail)
@@ -551,11 +566,14 @@ fn host_json(
 
 fn described_run(run: &RunSummary) -> model::DescribedRun {
     let mut described = model::DescribedRun::from(run_json(run));
-    described.rollout = run
-        .spec()
-        .rollout
-        .as_ref()
-        .map(|rollout| rollout.service.clone());
+    match &run.spec().rollout {
+        Some(rollout) if rollout.reboots => described.reboot = true,
+        Some(rollout) => {
+            described.rollout = Some(rollout.service.clone());
+            described.replace = rollout.replaces;
+        }
+        None => {}
+    }
     described.file = run.spec().file.as_ref().map(file_json);
     described.keeps_output = run.spec().keeps_output;
     described

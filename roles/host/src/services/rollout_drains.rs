@@ -22,6 +22,9 @@ struct RolloutDrain {
     /// Whether the rollout is going to end the drain. It may not have survived a restart.
     #[serde(skip)]
     is_running: bool,
+    /// Whether the rollout has succeeded, and the drain waits for the next one.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    is_held: bool,
 }
 
 /// The drains by the labels of their services.
@@ -36,24 +39,28 @@ impl RolloutDrains {
 
     pub(super) fn set(&mut self, service: String, stage: RolloutStage) {
         match stage {
-            RolloutStage::Running(run) => self.0.insert(
-                service,
-                RolloutDrain {
+            RolloutStage::Running(run) | RolloutStage::Failed(run) | RolloutStage::Held(run) => {
+                let drain = RolloutDrain {
                     run,
                     resumed: BTreeSet::new(),
-                    is_running: true,
-                },
-            ),
-            RolloutStage::Failed(run) => self.0.insert(
-                service,
-                RolloutDrain {
-                    run,
-                    resumed: BTreeSet::new(),
-                    is_running: false,
-                },
-            ),
-            _ => self.0.remove(&service),
-        };
+                    is_running: matches!(stage, RolloutStage::Running(_)),
+                    is_held: matches!(stage, RolloutStage::Held(_)),
+                };
+                self.0.insert(service, drain);
+            }
+            RolloutStage::Released(run) => {
+                if self
+                    .0
+                    .get(&service)
+                    .is_some_and(|drain| drain.is_held && drain.run == run)
+                {
+                    self.0.remove(&service);
+                }
+            }
+            _ => {
+                self.0.remove(&service);
+            }
+        }
     }
 
     /// An operator resumes one of `all` instances of the host.
@@ -86,6 +93,10 @@ impl RolloutDrains {
             return;
         }
         services.rollout_drains = self.0.keys().cloned().collect();
+        let held = self.0.iter().filter(|(_, drain)| drain.is_held);
+        services.held_drains = held
+            .map(|(service, drain)| (service.clone(), drain.run))
+            .collect();
         for entry in &mut services.entries {
             if let Some(drain) = self.0.get(&entry.label())
                 && !drain.resumed.contains(&entry.key().to_string())
@@ -98,7 +109,7 @@ impl RolloutDrains {
     }
 
     pub(super) fn problems(&self) -> impl Iterator<Item = Symptom> {
-        self.0.iter().filter(|(_, drain)| !drain.is_running).map(
+        self.0.iter().filter(|(_, drain)| !drain.is_running && !drain.is_held).map(
             |(service, RolloutDrain { run, .. })| {
                 let message =
                     format!("a rollout has left the service `{service}` drained; see `hivemind runs show {run}`. Roll out a release that works, or run \

@@ -13,6 +13,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use hivemind_types::ids::NodeId;
 use hivemind_types::view::View;
 use hivemind_types::wire::codec::SECTION_LIMIT;
+use hivemind_types::wire::run::RunId;
 use miniz_oxide::deflate::compress_to_vec;
 use miniz_oxide::inflate::decompress_to_vec_with_limit;
 use serde::de::DeserializeOwned;
@@ -52,6 +53,8 @@ struct PlainSection {
     #[serde(skip_serializing_if = "is_default")]
     rollout_drains: BTreeSet<String>,
     #[serde(skip_serializing_if = "is_default")]
+    held_drains: BTreeMap<String, RunId>,
+    #[serde(skip_serializing_if = "is_default")]
     labels: Vec<String>,
     #[serde(skip_serializing_if = "is_default")]
     unchecked_ports: BTreeSet<u16>,
@@ -80,6 +83,7 @@ impl PlainSection {
             check_kinds,
             registry_drains: host.registry_drains.clone(),
             rollout_drains: host.rollout_drains.clone(),
+            held_drains: host.held_drains.clone(),
             labels: host.labels.clone(),
             unchecked_ports: host.unchecked_ports.clone(),
             is_ephemeral: host.is_ephemeral,
@@ -125,6 +129,7 @@ impl PlainSection {
         host.entries.splice(..0, plain);
         host.registry_drains = self.registry_drains;
         host.rollout_drains = self.rollout_drains;
+        host.held_drains = self.held_drains;
         host.labels = self.labels;
         host.unchecked_ports = self.unchecked_ports;
         host.is_ephemeral = self.is_ephemeral;

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use hivemind_core::wire::run::RunId;
+use hivemind_core::wire::run::{Rollout, RunId};
 use tokio::sync::mpsc;
 use tokio::time::timeout;
 
@@ -17,6 +17,7 @@ const ATTEMPTS: u32 = 12;
 /// The executor's end, for one turn.
 pub(in crate::runs) struct DaemonLink {
     last: RolloutRequest,
+    message: fn(RolloutRequest) -> FromExecutor,
     requests: mpsc::Sender<FromExecutor>,
     replies: mpsc::Receiver<RolloutReply>,
 }
@@ -25,7 +26,7 @@ impl DaemonLink {
     pub(in crate::runs) fn new(
         run: RunId,
         nonce: u128,
-        service: String,
+        rollout: &Rollout,
         requests: mpsc::Sender<FromExecutor>,
         replies: mpsc::Receiver<RolloutReply>,
     ) -> Self {
@@ -34,8 +35,13 @@ impl DaemonLink {
                 nonce,
                 number: 0,
                 run,
-                service,
+                service: rollout.service.clone(),
                 action: Action::Read,
+            },
+            message: if rollout.reboots {
+                FromExecutor::Reboot
+            } else {
+                FromExecutor::Rollout
             },
             requests,
             replies,
@@ -49,9 +55,7 @@ impl DaemonLink {
         self.last.action = action;
         for _ in 0..ATTEMPTS {
             // A full queue is like a lost request.
-            let _ = self
-                .requests
-                .try_send(FromExecutor::Rollout(self.last.clone()));
+            let _ = self.requests.try_send((self.message)(self.last.clone()));
             while let Ok(Some(reply)) = timeout(REPEAT_AFTER, self.replies.recv()).await {
                 if reply.number == self.last.number {
                     return reply.state;

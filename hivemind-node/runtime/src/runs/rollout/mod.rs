@@ -1,25 +1,36 @@
 //! The part of a rollout on one host. The run decides when it is the turn of the host.
 //!
 //! The executor leads the turn, because it has verified the signature and keeps the result. The
-//! daemon has the services, and answers the requests of the executor. It remembers nothing but the
+//! daemon has the services, and answers the requests of the executor. It stores the
 //! drain, so a turn in the root service survives its restart.
 //!
 //! | module | runs in | job |
 //! |---|---|---|
 //! | `turn` | the executor | the steps before and after the command |
+//! | `reboot` | the executor | the same for a whole host, before and after its boot |
+//! | `boot` | the executor | reboots the machine, and remembers the turn |
 //! | `link` | the executor | repeats each request until the daemon replies |
 //! | `own_service` | the daemon | drains, checks and resumes the instances of this host |
+//! | `own_host` | the daemon | the same for a reboot, and checks that the host can stop |
+//! | `later_turns` | the daemon | asks the region whether a turn was replaced, or another follows |
 //! | `connections` | the daemon | counts the connections of the instances |
 //! | `readers` | the daemon | asks DNS servers, proxies and observers what they serve |
 
+mod boot;
 mod connections;
+mod later_turns;
 mod link;
+mod own_host;
 mod own_service;
 mod readers;
+mod reboot;
 #[cfg(test)]
 mod tests;
 mod turn;
 
+pub(super) use boot::Systemd;
 pub(super) use link::DaemonLink;
+pub(super) use own_host::answer_reboots;
 pub(super) use own_service::answer_rollouts;
+pub(super) use reboot::{NoReboot, RebootTurn};
 pub(super) use turn::{Halt, Turn};

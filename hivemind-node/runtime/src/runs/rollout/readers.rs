@@ -1,7 +1,7 @@
 //! Asks the *readers* of services what they serve: DNS servers, proxies and observers. A plain host
 //! does not know the other instances.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
@@ -48,16 +48,25 @@ impl Readers {
 
     /// Adds the answers of the readers to `state`.
     pub(super) async fn ask_all(&self, service: &str, state: &mut ServiceState) {
+        let query = ServiceQuery {
+            service: service.to_owned(),
+            host: self.node.status().machine.name.to_string(),
+            instances: state.instances.clone(),
+        };
+        self.collect(Query::Service(query), state).await;
+    }
+
+    /// The same for all services of this host, also those in the registry.
+    pub(super) async fn ask_about_host(&self, query: HostQuery, state: &mut ServiceState) {
+        self.collect(Query::Host(query), state).await;
+    }
+
+    async fn collect(&self, query: Query, state: &mut ServiceState) {
         let Some(view) = self.node.view() else { return };
         let readers = choose_readers(&view);
         self.idle()
             .retain(|node, _| readers.iter().any(|reader| reader.node == *node));
-        let host = self.node.status().machine.name.to_string();
-        let query = Arc::new(ServiceQuery {
-            service: service.to_owned(),
-            host,
-            instances: state.instances.clone(),
-        });
+        let query = Arc::new(query);
         let mut answers = JoinSet::new();
         for reader in readers {
             state.silent_readers.push(reader.name.to_string());
@@ -90,7 +99,7 @@ impl Readers {
         state.silent_readers.dedup();
     }
 
-    async fn ask(self, reader: MemberInfo, query: Arc<ServiceQuery>) -> io::Result<ReaderState> {
+    async fn ask(self, reader: MemberInfo, query: Arc<Query>) -> io::Result<ReaderState> {
         let idle = self.idle().remove(&reader.node);
         if let Some(connection) = idle
             && let Ok(state) = self.ask_over(connection, &reader, &query).await
@@ -108,9 +117,12 @@ impl Readers {
         &self,
         mut connection: Connection,
         reader: &MemberInfo,
-        query: &ServiceQuery,
+        query: &Query,
     ) -> io::Result<ReaderState> {
-        let state = read_state(&mut connection, reader, query).await?;
+        let state = match query {
+            Query::Service(query) => read_state(&mut connection, reader, query).await?,
+            Query::Host(query) => read_host(&mut connection, reader, query).await?,
+        };
         connection.close_if_idle(IDLE_TIME, ());
         self.idle().insert(reader.node, connection);
         Ok(state)
@@ -119,6 +131,22 @@ impl Readers {
     fn idle(&self) -> MutexGuard<'_, BTreeMap<NodeId, Connection>> {
         self.idle.lock().unwrap_or_else(PoisonError::into_inner)
     }
+}
+
+enum Query {
+    Service(ServiceQuery),
+    Host(HostQuery),
+}
+
+/// This host, during a reboot.
+pub(super) struct HostQuery {
+    pub(super) host: String,
+    pub(super) is_drained: bool,
+    /// The service and port of each instance that would get clients without the reboot. The list of
+    /// a reader hides the health of a drained host.
+    pub(super) working: BTreeSet<(String, u16)>,
+    /// Whether to find out what the readers need, instead of what they serve.
+    pub(super) finds_last_instances: bool,
 }
 
 /// This host, and its instances of the service.
@@ -197,14 +225,11 @@ async fn read_state(
     state.needs_host = reaches_host;
     let mut pages = Pages::below(format!("{service}/"));
     while state.needs_host && pages.has_more() {
-        let is_substitute = |listed: &ListedInstance| {
-            listed.detail.instance.host != *host && is_reachable(listed) && is_healthy(listed)
-        };
         state.needs_host = !pages
             .read(connection, reader)
             .await?
             .iter()
-            .any(is_substitute);
+            .any(|listed| is_substitute(listed, host));
     }
     if reaches_host {
         let listeners = read_listeners(connection).await?;
@@ -216,6 +241,87 @@ async fn read_state(
             .map(|proxy| proxy.host);
     }
     Ok(state)
+}
+
+async fn read_host(
+    connection: &mut Connection,
+    reader: &MemberInfo,
+    query: &HostQuery,
+) -> io::Result<ReaderState> {
+    let mut state = ReaderState {
+        name: reader.name.to_string(),
+        ..ReaderState::default()
+    };
+    let mut instances = Vec::new();
+    let mut pages = Pages::on_host(&query.host);
+    while pages.has_more() {
+        instances.extend(pages.read(connection, reader).await?);
+    }
+    instances.retain(is_reachable);
+    let mut tags: BTreeMap<&str, BTreeSet<String>> = BTreeMap::new();
+    for listed in &instances {
+        let instance = &listed.detail.instance;
+        let works = query
+            .working
+            .contains(&(instance.name.clone(), instance.port));
+        state.serves_host |= instance.served || listed.only_in_dns;
+        state.awaits_host |= works && !query.is_drained && !is_healthy(listed);
+        if works || is_healthy(listed) {
+            tags.entry(&instance.name)
+                .or_default()
+                .extend(instance.tags.iter().cloned());
+        }
+    }
+    if query.finds_last_instances {
+        for (service, tags) in tags {
+            state.last_instance_of =
+                find_last_instance(connection, reader, &query.host, service, tags).await?;
+            if state.last_instance_of.is_some() {
+                break;
+            }
+        }
+    } else if !instances.is_empty() {
+        let listeners = read_listeners(connection).await?;
+        state.silent_dns_servers = listeners.silent_dns_servers;
+        state.outdated_proxy = listeners
+            .outdated_proxies
+            .into_iter()
+            .find(|proxy| {
+                instances
+                    .iter()
+                    .any(|listed| proxy.affects(&listed.detail.instance.name))
+            })
+            .map(|proxy| proxy.host);
+    }
+    Ok(state)
+}
+
+/// Names the service or one of these tags, if it has no healthy instance on another host.
+async fn find_last_instance(
+    connection: &mut Connection,
+    reader: &MemberInfo,
+    host: &str,
+    service: &str,
+    mut tags: BTreeSet<String>,
+) -> io::Result<Option<String>> {
+    let mut missing = Some(service.to_owned());
+    let mut pages = Pages::below(format!("{service}/"));
+    while missing.is_some() && pages.has_more() {
+        for listed in pages.read(connection, reader).await? {
+            if is_substitute(&listed, host) {
+                let found = &listed.detail.instance.tags;
+                tags.retain(|tag| !found.iter().any(|other| other.eq_ignore_ascii_case(tag)));
+                missing = tags
+                    .first()
+                    .map(|tag| format!("{service} with the tag {tag}"));
+            }
+        }
+    }
+    Ok(missing)
+}
+
+fn is_substitute(listed: &ListedInstance, host: &str) -> bool {
+    listed.detail.instance.host != host && is_reachable(listed) && is_healthy(listed)
 }
 
 async fn read_listeners(connection: &mut Connection) -> io::Result<Listeners> {
@@ -253,6 +359,8 @@ fn is_healthy(listed: &ListedInstance) -> bool {
 /// A part of the list of services, whose cursors begin with `SERVICE/HOST/`.
 struct Pages {
     prefix: String,
+    /// Further parameters of each request.
+    filter: String,
     after: Option<String>,
 }
 
@@ -261,6 +369,14 @@ impl Pages {
         Pages {
             after: Some(prefix.clone()),
             prefix,
+            filter: String::new(),
+        }
+    }
+
+    fn on_host(host: &str) -> Self {
+        Pages {
+            filter: format!("&on_host={}", percent_encoded(host)),
+            ..Pages::below(String::new())
         }
     }
 
@@ -276,7 +392,8 @@ impl Pages {
         reader: &MemberInfo,
     ) -> io::Result<Vec<ListedInstance>> {
         let path = format!(
-            "/api/v1/services?limit={PAGE_LENGTH}&after={}",
+            "/api/v1/services?limit={PAGE_LENGTH}{}&after={}",
+            self.filter,
             percent_encoded(self.after.as_ref().expect("there is a next page"))
         );
         let mut request = Request::get(path);

@@ -34,7 +34,7 @@ async fn take_turn(script: Script, stop: impl Future<Output = ()>) -> Outcome {
             match request.action {
                 Action::Drain | Action::Abandon => is_drained = true,
                 Action::Resume => is_drained = false,
-                Action::Read | Action::Survey | Action::Recheck => {}
+                _ => {}
             }
             let instance = InstanceState {
                 id: "web:80".to_owned(),
@@ -57,7 +57,7 @@ async fn take_turn(script: Script, stop: impl Future<Output = ()>) -> Outcome {
         let (output, _printed) = mpsc::channel(64);
         let mut turn = Turn::new(
             &rollout,
-            DaemonLink::new(RunId(1), 1, "web".to_owned(), to_daemon, from_daemon),
+            DaemonLink::new(RunId(1), 1, &rollout, to_daemon, from_daemon),
             &output,
         );
         turn.take_out(stop).await?;

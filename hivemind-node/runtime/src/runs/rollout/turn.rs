@@ -14,7 +14,7 @@ use tokio::time::{Instant, sleep, sleep_until};
 
 use super::link::DaemonLink;
 use crate::rollout_messages::{
-    Action, CheckResult, InstanceState, ServiceState, UNKNOWN_CONNECTIONS,
+    Action, CheckResult, InstanceState, PROXY_INSTANCE, ServiceState, UNKNOWN_CONNECTIONS,
 };
 
 /// How long a host waits for another healthy instance. A daemon may just be restarting.
@@ -22,7 +22,7 @@ const SUBSTITUTE_TIMEOUT: Duration = Duration::from_secs(5);
 /// How long a drain or its end may take to reach the readers.
 const READERS_TIMEOUT: Duration = Duration::from_secs(30);
 const READ_INTERVAL: Duration = Duration::from_millis(200);
-const SURVEY_INTERVAL: Duration = Duration::from_secs(1);
+pub(super) const SURVEY_INTERVAL: Duration = Duration::from_secs(1);
 /// The number of instances that a line of the output names.
 const MAX_NAMED: usize = 8;
 
@@ -34,9 +34,18 @@ pub(in crate::runs) enum Halt {
     Failed(String),
 }
 
+impl From<String> for Halt {
+    fn from(reason: String) -> Self {
+        Halt::Failed(reason)
+    }
+}
+
+/// Returns why the instances are not known to work, for people.
+type FindFault<'a> = &'a (dyn Fn(&ServiceState) -> Option<String> + Sync);
+
 /// The turn of this host.
 pub(in crate::runs) struct Turn<'a> {
-    rollout: &'a Rollout,
+    pub(super) rollout: &'a Rollout,
     daemon: DaemonLink,
     /// The output of the command, which also has the progress.
     output: &'a mpsc::Sender<Vec<u8>>,
@@ -70,10 +79,24 @@ impl<'a> Turn<'a> {
         result
     }
 
-    /// Call this if the command could not start.
-    pub(in crate::runs) async fn undo(&mut self) {
+    /// Runs the command. If it cannot start, the drain is undone.
+    pub(in crate::runs) async fn run<T>(
+        &mut self,
+        command: impl Future<Output = Result<T, Halt>>,
+    ) -> Result<T, Halt> {
+        self.print("running the command").await;
+        let result = command.await;
+        if result.is_err() {
+            self.undo().await;
+        }
+        result
+    }
+
+    pub(super) async fn undo(&mut self) {
         if let Some(action) = self.undo.take() {
             self.clean_up(action).await;
+            // The voters must learn of this first. They begin the next rollout with drained hosts.
+            sleep(SURVEY_INTERVAL).await;
         }
     }
 
@@ -83,7 +106,7 @@ impl<'a> Turn<'a> {
         &mut self,
         stop: impl Future<Output = ()>,
     ) -> Result<(), Halt> {
-        until_stopped(self.wait_until_healthy(), stop).await?;
+        until_stopped(self.wait_until_healthy(&fault_of), stop).await?;
         // The release works, so a cancellation has nothing to prevent any more.
         self.resume().await.map_err(Halt::Failed)
     }
@@ -97,7 +120,11 @@ impl<'a> Turn<'a> {
         )
     }
 
-    async fn clean_up(&mut self, action: Action) {
+    pub(super) async fn ask(&mut self, action: Action) -> Result<ServiceState, String> {
+        self.daemon.ask(action).await
+    }
+
+    pub(super) async fn clean_up(&mut self, action: Action) {
         if let Err(error) = self.daemon.ask(action).await {
             self.print(&format!("cannot change the drain: {error}"))
                 .await;
@@ -131,6 +158,15 @@ impl<'a> Turn<'a> {
         if needs_substitute {
             self.wait_for_substitute().await?;
         }
+        self.drain_and_wait(&before, needs_substitute).await
+    }
+
+    /// Drains the instances, and returns when their clients are gone.
+    pub(super) async fn drain_and_wait(
+        &mut self,
+        before: &ServiceState,
+        needs_substitute: bool,
+    ) -> Result<(), String> {
         self.undo = Some(if before.has_rollout_drain {
             Action::Abandon
         } else {
@@ -150,7 +186,6 @@ impl<'a> Turn<'a> {
             self.wait_for_readers(needs_substitute).await?;
             self.wait_for_clients(needs_substitute).await?;
         }
-        self.print("running the command").await;
         Ok(())
     }
 
@@ -193,7 +228,9 @@ impl<'a> Turn<'a> {
                 resumed.id
             ));
         }
-        if needs_substitute {
+        if needs_substitute && self.rollout.reboots {
+            self.daemon.ask(Action::CheckServices).await?;
+        } else if needs_substitute {
             self.require_substitute(&state)?;
         }
         Ok(state)
@@ -282,7 +319,10 @@ impl<'a> Turn<'a> {
         }
     }
 
-    async fn wait_until_healthy(&mut self) -> Result<(), String> {
+    pub(super) async fn wait_until_healthy(
+        &mut self,
+        fault_of: FindFault<'_>,
+    ) -> Result<(), String> {
         self.print("waiting for a passing check").await;
         self.daemon.ask(Action::Recheck).await?;
         let limit = Duration::from_millis(self.rollout.healthy_timeout_ms);
@@ -319,9 +359,13 @@ impl<'a> Turn<'a> {
         }
     }
 
-    async fn resume(&mut self) -> Result<(), String> {
-        self.daemon.ask(Action::Resume).await?;
-        let is_back = |state: &ServiceState| !state.readers.iter().any(|reader| reader.awaits_host);
+    pub(super) async fn resume(&mut self) -> Result<(), String> {
+        let resumed = self.daemon.ask(Action::Resume).await?;
+        if resumed.has_rollout_drain {
+            self.print("staying drained, because the next rollout follows on this host")
+                .await;
+            return Ok(());
+        }
         let state = self
             .poll(Action::Survey, Instant::now() + READERS_TIMEOUT, is_back)
             .await?;
@@ -366,7 +410,7 @@ impl<'a> Turn<'a> {
         &mut self,
         action: Action,
         deadline: Instant,
-        is_reached: fn(&ServiceState) -> bool,
+        is_reached: impl Fn(&ServiceState) -> bool,
     ) -> Result<ServiceState, String> {
         loop {
             let state = self.daemon.ask(action).await?;
@@ -383,34 +427,42 @@ impl<'a> Turn<'a> {
     }
 
     fn names(&self, instances: &[InstanceState]) -> String {
-        match instances.len() {
-            1..=MAX_NAMED => instances
-                .iter()
-                .map(|instance| instance.id.as_str())
-                .collect::<Vec<_>>()
-                .join(", "),
+        let ids = instances.iter().map(|instance| instance.id.as_str());
+        let ids: Vec<&str> = ids.filter(|id| *id != PROXY_INSTANCE).collect();
+        match ids.len() {
+            1..=MAX_NAMED => ids.join(", "),
+            _ if self.rollout.reboots => "the host".to_owned(),
             count => format!("{count} instances of {}", self.rollout.service),
         }
     }
 
-    async fn print(&self, progress: &str) {
+    pub(super) async fn print(&self, progress: &str) {
+        let kind = if self.rollout.reboots {
+            "reboot"
+        } else {
+            "rollout"
+        };
         // An error means that the output has reached its limit, which the result says.
         let _ = self
             .output
-            .send(format!("[rollout] {progress}\n").into_bytes())
+            .send(format!("[{kind}] {progress}\n").into_bytes())
             .await;
     }
 }
 
-async fn until_stopped(
-    step: impl Future<Output = Result<(), String>>,
+pub(super) async fn until_stopped<T>(
+    step: impl Future<Output = Result<T, String>>,
     stop: impl Future<Output = ()>,
-) -> Result<(), Halt> {
+) -> Result<T, Halt> {
     tokio::select! {
         biased;
         () = stop => Err(Halt::Cancelled),
         result = step => result.map_err(Halt::Failed),
     }
+}
+
+fn is_back(state: &ServiceState) -> bool {
+    !state.readers.iter().any(|reader| reader.awaits_host)
 }
 
 fn is_needed(state: &ServiceState) -> bool {
@@ -422,15 +474,19 @@ fn fault_of(state: &ServiceState) -> Option<String> {
     if state.instances.is_empty() {
         return Some("the service has no instance on this host".to_owned());
     }
-    state.instances.iter().find_map(
-        |InstanceState {
-             id, check, output, ..
-         }| match check {
-            CheckResult::Passing => None,
-            CheckResult::Unchecked => Some(format!("{id} has no check any more")),
-            CheckResult::Pending => Some(format!("the check of {id} has no new result")),
-            CheckResult::Warning => Some(format!("the check of {id} has a warning: {output}")),
-            CheckResult::Failing => Some(format!("the check of {id} fails: {output}")),
-        },
-    )
+    state.instances.iter().find_map(instance_fault)
+}
+
+pub(super) fn instance_fault(
+    InstanceState {
+        id, check, output, ..
+    }: &InstanceState,
+) -> Option<String> {
+    match check {
+        CheckResult::Passing => None,
+        CheckResult::Unchecked => Some(format!("{id} has no check any more")),
+        CheckResult::Pending => Some(format!("the check of {id} has no new result")),
+        CheckResult::Warning => Some(format!("the check of {id} has a warning: {output}")),
+        CheckResult::Failing => Some(format!("the check of {id} fails: {output}")),
+    }
 }

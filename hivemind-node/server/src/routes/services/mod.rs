@@ -9,6 +9,8 @@ mod own_drains;
 pub(crate) mod prometheus_targets;
 
 use std::collections::BTreeMap;
+use std::ops::Bound;
+use std::sync::Arc;
 
 use axum::response::Response;
 use hivemind_api::model::{FormerHost, ListedInstance, ServicePage};
@@ -22,6 +24,7 @@ use crate::operation::handler::WithQuery;
 use crate::operation::{Operation, PARTIAL_LIST_PROBLEMS, Responder, Route};
 use crate::query::route_query;
 use crate::request::context::RequestContext;
+use crate::request::response;
 
 pub(super) const ROUTES: &[Route] = &[Operation::read::<ServicePage<ListedInstance>>(
     "/api/v1/services",
@@ -40,6 +43,7 @@ route_query! {
         after: Option<String> = AFTER_NAME,
         limit: usize = LIMIT,
         down: bool = DOWN,
+        on_host: Option<String> = ON_HOST,
     }
 }
 
@@ -54,7 +58,7 @@ async fn services(request: &RequestContext, query: &ServicesQuery) -> Result<Res
         kind.items = |catalog| &catalog.with_down;
     }
     if request.wants_stream() {
-        return list_stream::start(
+        let mut stream = list_stream::start(
             request,
             &ListQuery {
                 after: query.after.clone(),
@@ -62,16 +66,35 @@ async fn services(request: &RequestContext, query: &ServicesQuery) -> Result<Res
             },
             view,
             kind,
-        );
+        )?;
+        if query.on_host.is_some() {
+            response::name_ignored(&mut stream, "on_host");
+        }
+        return Ok(stream);
     }
     let catalog = request.catalog()?;
-    let listed = (kind.items)(&catalog).clone();
-    let total = listed.len() as u64;
-    let (services, next) = page_of(
-        listed.into_iter().collect(),
-        query.after.as_deref(),
-        query.limit,
-    );
+    let items = (kind.items)(&catalog);
+    let is_selected = |listed: &ListedInstance| {
+        query
+            .on_host
+            .as_ref()
+            .is_none_or(|host| *host == listed.detail.instance.host)
+    };
+    let total = match query.on_host {
+        Some(_) => items.values().filter(|listed| is_selected(listed)).count(),
+        None => items.len(),
+    };
+    let start = query
+        .after
+        .clone()
+        .map_or(Bound::Unbounded, Bound::Excluded);
+    // One more than the limit shows whether there is another page.
+    let listed = items
+        .range((start, Bound::Unbounded))
+        .filter(|(_, listed)| is_selected(listed))
+        .take(query.limit + 1)
+        .map(|(key, listed)| (key.clone(), Arc::clone(listed)));
+    let (services, next) = page_of(listed.collect(), None, query.limit);
     let former = if query.after.is_none() {
         former_hosts(request, &catalog)
     } else {
@@ -80,7 +103,7 @@ async fn services(request: &RequestContext, query: &ServicesQuery) -> Result<Res
     let body = ServicePage {
         services,
         former,
-        total,
+        total: total as u64,
         complete: has_all_configs(&catalog.view),
         next,
     };

@@ -66,6 +66,10 @@ pub enum RolloutStage {
     Running(RunId),
     /// This run has left it drained, which is a problem.
     Failed(RunId),
+    /// This run has succeeded, but the service stays drained for the next rollout.
+    Held(RunId),
+    /// Like [`Ended`](Self::Ended), but only if this run still holds the drain.
+    Released(RunId),
     /// The drain of any rollout ends. The checks keep their results, because the rollout has waited
     /// for fresh ones.
     Ended,

@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use hivemind_types::wire::run::RunId;
 use serde::{Deserialize, Serialize};
 
 use super::check::CheckState;
@@ -30,6 +31,9 @@ pub struct HostServices {
     /// The labels of the services that a rollout has drained, also of those without an instance.
     #[serde(skip_serializing_if = "is_default")]
     pub rollout_drains: BTreeSet<String>,
+    /// Those of `rollout_drains` that only wait for the next rollout, each with the last one.
+    #[serde(skip_serializing_if = "is_default")]
+    pub held_drains: BTreeMap<String, RunId>,
     /// The labels in the settings of the host: `edge`, `rack=a7`.
     #[serde(skip_serializing_if = "is_default")]
     pub labels: Vec<String>,

@@ -137,6 +137,7 @@ impl RemoteHost<'_> {
         services
             .rollout_drains
             .retain(|label| includes(self.wanted, label));
+        services.held_drains.clear();
         services.registry_drains.retain(|key, _| {
             key.split_once(':')
                 .is_none_or(|(label, _)| includes(self.wanted, label))

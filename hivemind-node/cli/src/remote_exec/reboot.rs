@@ -1,0 +1,133 @@
+//! `hivemind run --reboot`: what the CLI can tell before a host is touched. Each host decides again
+//! in its turn.
+
+use std::collections::BTreeSet;
+
+use hivemind_api::model::{ServiceStatus, Status, VoterCopyState, VoterReport};
+use hivemind_core::ids::NodeName;
+
+use super::rollout::{last_instances, list};
+use super::run_follower::name_list;
+use crate::connection::client::ApiClient;
+use crate::connection::pagination::fetch_services_with_down;
+use crate::error::CliError;
+use crate::terminal::printer::Printer;
+
+/// Refuses a reboot that would stop halfway. `targets` is sorted.
+pub(super) async fn check(
+    client: &ApiClient,
+    targets: &[String],
+    allows_outage: bool,
+    printer: &Printer,
+) -> Result<(), CliError> {
+    let is_target = |host: &String| targets.binary_search(host).is_ok();
+    let mut outages = Vec::new();
+    if let Some(page) = unless_denied(fetch_services_with_down(client).await)? {
+        outages = last_instances(&page.services, targets);
+        let warnings = [
+            (
+                ServiceStatus::Unchecked,
+                "have no health check, so they get clients as soon as their host has booted",
+            ),
+            (
+                ServiceStatus::Failing,
+                "are failing, and stop the run unless they pass after the boot",
+            ),
+            (
+                ServiceStatus::Warning,
+                "have a warning, and stop the run unless they pass after the boot",
+            ),
+        ];
+        for (status, warning) in warnings {
+            let concerned = page.services.iter().filter(|listed| {
+                let instance = &listed.detail.instance;
+                instance.status == status
+                    && is_target(&instance.host)
+                    && listed.down_since_ms.is_none()
+            });
+            if let Some(names) = list(concerned) {
+                printer.note(&format!("warning: these instances {warning}: {names}"));
+            }
+        }
+    }
+    if let Some(report) = unless_denied(client.get::<VoterReport>("/api/v1/voters").await)? {
+        let needed: BTreeSet<&String> = report
+            .groups
+            .iter()
+            .filter(|group| group.tolerated_failures == 0)
+            .flat_map(|group| &group.copies)
+            .filter(|copy| copy.state == VoterCopyState::Current)
+            .filter_map(|copy| copy.member.name.as_ref())
+            .filter(|name| is_target(name))
+            .collect();
+        outages.extend(
+            needed
+                .iter()
+                .map(|name| format!("a quorum needs the vote of {name}")),
+        );
+    }
+    if outages.is_empty() {
+        return Ok(());
+    }
+    let outages = name_list(outages.iter().map(String::as_str));
+    if allows_outage {
+        printer.note(&format!("warning: {outages}"));
+        return Ok(());
+    }
+    Err(CliError::Refused(format!(
+        "nothing was rebooted, because {outages}; let another host take over, select the other \
+         hosts with --on, or pass --allow-outage"
+    )))
+}
+
+/// The host of the node that the CLI uses. It goes last, so that the operator sees the other turns.
+pub(super) async fn own_host(client: &ApiClient) -> Result<Option<NodeName>, CliError> {
+    let status = unless_denied(client.get::<Status>("/api/v1/status").await)?;
+    Ok(status.and_then(|status| NodeName::new(&status.name).ok()))
+}
+
+/// Whether a command plainly reboots its host.
+pub(super) fn is_reboot_command(command: &[String]) -> bool {
+    let words: Vec<&str> = command
+        .iter()
+        .flat_map(|argument| argument.split([' ', ';', '&']))
+        .filter_map(|word| word.rsplit('/').next())
+        .collect();
+    let has_pair = |pair: [&str; 2]| words.windows(2).any(|found| found == pair);
+    words == ["reboot"]
+        || has_pair(["", "reboot"])
+        || has_pair(["systemctl", "reboot"])
+        || has_pair(["shutdown", "-r"])
+}
+
+/// The grant for runs is enough for a reboot.
+fn unless_denied<T>(response: Result<T, CliError>) -> Result<Option<T>, CliError> {
+    match response {
+        Err(CliError::Denied(_)) => Ok(None),
+        response => response.map(Some),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_command_that_only_mentions_a_reboot_is_not_one() {
+        let cases = [
+            ("/sbin/reboot", true),
+            ("systemctl reboot", true),
+            ("apt-get upgrade && reboot", true),
+            ("shutdown -r now", true),
+            ("last reboot", false),
+            ("cat /run/reboot-required", false),
+        ];
+        for (command, reboots) in cases {
+            assert_eq!(
+                is_reboot_command(&[command.to_owned()]),
+                reboots,
+                "{command}"
+            );
+        }
+    }
+}
