@@ -3,6 +3,9 @@
 
 use std::sync::Arc;
 
+use hivemind_records::internal::{Rollouts, TurnOutlook};
+use hivemind_types::internal::is_after_reboot;
+
 use super::journal::MAX_ENTRIES;
 use super::*;
 use crate::fixture::FakeKeys;
@@ -62,6 +65,8 @@ struct TestHost {
     boots: u64,
     now: Timestamp,
     starts: usize,
+    /// What the key of the sender may do.
+    rule: &'static str,
 }
 
 impl TestHost {
@@ -80,6 +85,7 @@ impl TestHost {
             boots: 0,
             now: NOW,
             starts: 0,
+            rule: "shellcommand",
         }
     }
 
@@ -96,7 +102,7 @@ impl TestHost {
 
     /// Returns the last report.
     fn handle(&mut self, order: &Order, step: Step) -> Option<Progress> {
-        let rules = [format!("shellcommand={}", FakeKeys::of(1).public())
+        let rules = [format!("{}={}", self.rule, FakeKeys::of(1).public())
             .parse()
             .unwrap()];
         self.executor.handle_order(
@@ -128,7 +134,7 @@ impl TestHost {
                             .is_some(),
                         "the journal is on disk first"
                     );
-                    self.starts += 1;
+                    self.starts += usize::from(!is_after_reboot(&order));
                 }
                 ExecutorOutput::Stop(_) => {}
             }
@@ -298,9 +304,17 @@ impl TestRegion {
     }
 
     fn send(&mut self, nonce: u128, spec: RunSpec) -> RunId {
+        self.send_to(nonce, spec, hosts())
+    }
+
+    fn outlook(&self, id: RunId, host: &str) -> TurnOutlook {
+        Rollouts(self.0.runs()).outlook(id, "web", &name(host))
+    }
+
+    fn send_to(&mut self, nonce: u128, spec: RunSpec, targets: Vec<NodeName>) -> RunId {
         let command = RunCommand::Send {
             run: Arc::new(sign(nonce, spec)),
-            targets: hosts(),
+            targets,
             author: "ops".into(),
             credential: None,
         };
@@ -548,4 +562,139 @@ fn a_description_of_a_host_has_a_size_limit() {
         description,
     }));
     assert_eq!(result, RegionResult::Refused(RunError::TooLong.into()));
+}
+
+fn rollout() -> RunSpec {
+    RunSpec::program(["true"]).with_rollout(Rollout::new("web"))
+}
+
+fn replacement() -> RunSpec {
+    let mut spec = rollout();
+    spec.rollout.as_mut().unwrap().replaces = true;
+    spec
+}
+
+fn reboot() -> RunSpec {
+    RunSpec::program([""; 0]).with_rollout(Rollout::reboot())
+}
+
+fn ended(end: End) -> TargetState {
+    TargetState::Ended(Box::new(TargetResult::new(end, "")))
+}
+
+#[test]
+fn a_replacement_cancels_only_the_turns_of_its_service_and_hosts() {
+    let mut region = TestRegion(Region::new(), NOW);
+    let bad = region.send(1, rollout());
+    let other = region.send(2, rollout().with_rollout(Rollout::new("db")));
+    region.report(bad, "web1", TAKEN);
+    let good = region.send_to(3, replacement(), vec![name("web1"), name("web2")]);
+    assert_eq!(region.states(bad), ["taken", "cancelled", "waiting"]);
+    assert_eq!(region.states(other), ["waiting"; 3]);
+    let turns = Rollouts(region.0.runs()).replaced_turns(good);
+    let turns: Vec<_> = turns
+        .iter()
+        .map(|turn| (turn.run, turn.host.as_str(), turn.is_active))
+        .collect();
+    assert_eq!(turns, [(bad, "web1", true), (bad, "web2", false)]);
+    assert_eq!(region.outlook(bad, "web1").replaced_by, Some(good));
+    assert_eq!(region.outlook(bad, "web3").replaced_by, None);
+
+    region.report(bad, "web1", ended(End::Refused));
+    region.report(bad, "web3", TAKEN);
+    assert_eq!(region.states(bad), ["cancelled", "cancelled", "taken"]);
+    let summary = region.0.runs().run(bad).unwrap().summary();
+    assert_eq!(summary.cancellation, None, "replaced turns are no failures");
+}
+
+#[test]
+fn a_turn_is_overdue_only_while_its_rollout_goes_on_without_the_host() {
+    let mut region = TestRegion(Region::new(), NOW);
+    let first = region.send(1, rollout());
+    let second = region.send(2, rollout());
+    region.report(first, "web1", done(0));
+    region.report(first, "web2", done(0));
+    assert!(!region.outlook(first, "web3").has_overdue_turn);
+    region.report(second, "web1", done(0));
+    assert!(region.outlook(first, "web3").has_overdue_turn);
+    assert!(!region.outlook(second, "web3").has_overdue_turn);
+    region.wait(rollout().expires_ms);
+    assert!(!region.outlook(first, "web3").has_overdue_turn);
+}
+
+#[test]
+fn a_reboot_overlaps_no_other_turn_and_lets_only_a_replacement_pass() {
+    let mut region = TestRegion(Region::new(), NOW);
+    let mut unlimited = reboot();
+    unlimited.at_once = 0;
+    let id = region.send(1, unlimited);
+    region.report(id, "web1", TAKEN);
+    region.report(id, "web2", TAKEN);
+    assert_eq!(region.states(id), ["taken", "waiting", "waiting"]);
+    let rollback = region.send(2, replacement());
+    for (nonce, spec) in [(3, reboot()), (4, rollout())] {
+        let other = region.send_to(nonce, spec, vec![name(&format!("db{nonce}"))]);
+        region.report(other, &format!("db{nonce}"), TAKEN);
+        assert_eq!(region.states(other), ["waiting"]);
+    }
+    region.report(rollback, "web2", TAKEN);
+    assert_eq!(region.states(rollback), ["waiting"; 3]);
+    region.report(id, "web1", done(0));
+    region.report(rollback, "web2", TAKEN);
+    region.report(id, "web3", TAKEN);
+    assert_eq!(region.states(rollback), ["waiting", "taken", "waiting"]);
+    assert_eq!(region.states(id), ["done", "waiting", "waiting"]);
+}
+
+#[test]
+fn a_reboot_skips_an_absent_host_and_stops_at_a_failure() {
+    let mut region = TestRegion(Region::new(), NOW);
+    let id = region.send(1, reboot());
+    region.report(id, "web1", ended(End::Expired));
+    region.report(id, "web2", TAKEN);
+    assert_eq!(region.states(id), ["expired", "taken", "waiting"]);
+    region.report(id, "web2", done(124));
+    assert_eq!(region.states(id), ["expired", "done", "cancelled"]);
+}
+
+#[test]
+fn a_reboot_continues_after_each_boot_but_never_starts_again() {
+    let mut spec = reboot();
+    spec.retries = 5;
+    let order = offer(sign(1, spec));
+    let mut host = TestHost::new("web1");
+    assert_eq!(host.run(&order), "running");
+    host.now = Timestamp(u64::MAX);
+    for step in [
+        Step::Start { token: 0 },
+        Step::Start { token: 7 },
+        Step::Offer,
+    ] {
+        host.crash();
+        assert_eq!(state_of(host.handle(&order, step)), "running");
+    }
+    assert_eq!(host.starts, 1);
+    let mut without_journal = TestHost::new("web1");
+    let progress = without_journal.handle(&order, Step::Start { token: 0 });
+    assert_eq!(state_of(progress), "interrupted");
+}
+
+#[test]
+fn a_reboot_needs_its_own_rule_or_any_command() {
+    let with_command = RunSpec::program(["true"]).with_rollout(Rollout::reboot());
+    let cases = [
+        ("shellcommand", reboot(), "running"),
+        ("rolling-reboot", reboot(), "running"),
+        ("rolling-reboot", with_command, "declined"),
+        ("rollout", reboot(), "declined"),
+        ("reboot", reboot(), "declined"),
+    ];
+    for (rule, spec, state) in cases {
+        let mut host = TestHost::new("web1");
+        host.rule = rule;
+        assert_eq!(host.run(&offer(sign(1, spec))), state, "{rule}");
+    }
+    let mut changed = sign(1, rollout());
+    changed.request.spec.rollout.as_mut().unwrap().reboots = true;
+    assert_eq!(TestHost::new("web1").run(&offer(changed)), "declined");
 }

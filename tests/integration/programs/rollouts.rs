@@ -301,3 +301,122 @@ fn a_rollout_and_a_drain_name_a_dns_server_that_has_failed() {
         "{drained:?}"
     );
 }
+
+#[test]
+fn a_replacement_stops_each_command_that_has_not_started_and_begins_with_changed_hosts() {
+    let cluster = Cluster::new();
+    let (web1, _one) = cluster.start("web1");
+    let (web2, _two) = cluster.start("web2");
+    add_instance(&cluster, &web1, "web1");
+    add_instance(&cluster, &web2, "web2");
+    wait_for_statuses(&cluster, "passing passing");
+    roll_out(&cluster, "--on web2", "good").success();
+    let slow = cluster.detach("--rollout web --drain-time 1h", &install(&cluster, "bad"));
+    wait_for_statuses(&cluster, "draining passing");
+    let queued = roll_out(&cluster, "--detach", "bad");
+    assert!(
+        queued.stderr.contains(&slow) && queued.stderr.contains("--replace"),
+        "{queued:?}"
+    );
+    assert_eq!(take_touched(&cluster), "web2");
+
+    let rollback = roll_out(&cluster, "--replace", "good");
+    assert!(
+        rollback
+            .stderr
+            .contains(&format!("cancelled run {slow} on")),
+        "{rollback:?}"
+    );
+    rollback.success();
+    assert_eq!(take_touched(&cluster), "web2 web1");
+    cluster.wait_for(&slow, "cancelled cancelled");
+
+    // A command that has started ends, but its release gets no clients.
+    let started = cluster.detach(ROLLOUT, &cluster.gated_script());
+    until(
+        || "the command does not start".to_owned(),
+        || cluster.voter.path("starts").metadata().ok(),
+    );
+    let rollback = cluster.detach(&format!("{ROLLOUT} --replace"), "true");
+    fs::write(cluster.voter.path("go"), "").unwrap();
+    cluster.wait_for(&rollback, "done done");
+    assert_eq!(
+        cluster.wait_for(&started, "done cancelled")["targets"][0]["exit_status"],
+        0
+    );
+    let log = cluster
+        .voter
+        .hivemind(&["runs", "logs", &started, "web1"])
+        .success();
+    assert!(log.contains("staying drained"), "{log}");
+    wait_for_statuses(&cluster, "passing passing");
+}
+
+#[test]
+fn a_host_that_catches_up_stays_drained_until_no_turn_follows_or_it_is_needed() {
+    let cluster = Cluster::new();
+    let (web1, _one) = cluster.start("web1");
+    let (web2, mut daemon) = cluster.start("web2");
+    add_instance(&cluster, &web1, "web1");
+    add_instance(&cluster, &web2, "web2");
+    for is_cancelled in [true, false] {
+        wait_for_statuses(&cluster, "passing passing");
+        daemon.stop();
+        let options = format!("{ROLLOUT} --allow-outage");
+        let first = cluster.detach(&options, "true");
+        // This command keeps the second turn of web2 waiting.
+        let between = cluster.detach("--on web2 --retry", "sleep 600");
+        let second = cluster.detach(&options, "true");
+        cluster.wait_for(&second, "done waiting");
+        daemon = web2.start_daemon();
+        cluster.wait_for(&first, "done done");
+        cluster.wait_for(&between, "running");
+        wait_for_statuses(&cluster, "draining passing");
+        let cancel = |id: &str| cluster.voter.hivemind(&["runs", "cancel", id]).success();
+        if is_cancelled {
+            daemon.stop();
+            cancel(&second);
+            daemon = web2.start_daemon();
+        } else {
+            web1.hivemind(&["drain"]).success();
+        }
+        cluster.voter.poll(&["services", "web"], |list: &Value| {
+            list["services"][1]["status"] == "passing"
+        });
+        cancel(&between);
+    }
+}
+
+/// No host allows the key, so even a faulty product cannot reboot this machine.
+#[test]
+fn a_reboot_protects_votes_and_tags_and_never_waits_for_an_absent_host() {
+    let cluster = Cluster::new();
+    let db1 = cluster.add("db1", "");
+    let db2 = cluster.add("db2", "");
+    let _one = db1.start_daemon();
+    let two = db2.start_daemon();
+    let create = ["service", "create", "web", "--port", "5432"];
+    db1.hivemind(&[&create[..], &["--tag", "primary"]].concat())
+        .success();
+    db2.hivemind(&create).success();
+    wait_for_statuses(&cluster, "unchecked unchecked");
+    let refused = cluster.run("--reboot --all", "true");
+    assert_fails(
+        &refused,
+        1,
+        "db1 has the last healthy instance of web with the tag primary",
+    );
+    assert_fails(&refused, 1, "needs the vote");
+    assert_fails(
+        &cluster.run("--reboot --all --at-once 2", "true"),
+        2,
+        "--at-once",
+    );
+    assert_fails(
+        &cluster.run("--reboot --on db2", "true"),
+        1,
+        "does not allow",
+    );
+    two.stop();
+    assert_fails(&cluster.run("--reboot --on db2", "true"), 1, "db2: expired");
+}

@@ -1,6 +1,7 @@
 //! Checks S10 and S11 for runs: a command starts at most once on each target unless its run asks
 //! otherwise, the state of each target is true and never goes back, and nothing new starts after
-//! the credential of a run was revoked.
+//! the credential of a run was revoked. The turns of rollouts do not overlap, replaced ones do not
+//! wait, and a reboot never starts twice.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -8,8 +9,8 @@ use std::sync::Arc;
 use hivemind_core::ids::NodeName;
 use hivemind_core::regions::{Run, RunTable};
 use hivemind_core::wire::access::CredentialId;
-use hivemind_core::wire::run::{End, SignedRun, TargetResult, TargetState};
-use hivemind_core::wire::run_order::Order;
+use hivemind_core::wire::run::{End, RunSpec, SignedRun, TargetResult, TargetState};
+use hivemind_core::wire::run_order::{Order, Step};
 
 use super::{CheckContext, Invariant, Violation};
 
@@ -94,6 +95,9 @@ impl RunChecker {
             return Ok(());
         }
         self.version = table.version();
+        if let Some(details) = find_conflicting_turns(table) {
+            return Err(at.violation(Invariant::S10, details));
+        }
         for run in table.runs() {
             let summary = run.summary();
             let nonce = run.summary().signed.request.nonce;
@@ -166,10 +170,15 @@ impl RunChecker {
         {
             return violation(Invariant::S10, "although no sender has signed that");
         }
+        if reboots(spec) && order.step == (Step::Start { token: 0 }) {
+            // This is the part after the boot, which has no command.
+            return Ok(());
+        }
         let execution = self.executions.entry((nonce, at.name.clone())).or_default();
         execution.starts += 1;
-        let may_repeat = spec.retries > 0;
-        if execution.starts > 1 + u32::from(spec.retries)
+        let retries = if reboots(spec) { 0 } else { spec.retries };
+        let may_repeat = retries > 0;
+        if execution.starts > 1 + u32::from(retries)
             && !(may_repeat && self.forgetful.contains(at.name))
         {
             return violation(Invariant::S10, &format!("{} times", execution.starts));
@@ -188,7 +197,9 @@ impl RunChecker {
             state => return violation(Invariant::S10, &format!("in the state {state:?}")),
         }
         let has_same_subject = |other: &Order| {
-            other.run.request.spec.retries == 0 && other.run.request.spec.domain == spec.domain
+            let own = &other.run.request.spec;
+            let is_after_boot = reboots(own) && other.step == (Step::Start { token: 0 });
+            own.retries == 0 && !is_after_boot && own.domain == spec.domain
         };
         if running.any(has_same_subject) {
             violation(Invariant::S10, "while another one with its subject ran")
@@ -205,6 +216,41 @@ impl RunChecker {
             .ends
             .push(end);
     }
+}
+
+fn reboots(spec: &RunSpec) -> bool {
+    spec.rollout.as_ref().is_some_and(|rollout| rollout.reboots)
+}
+
+/// Describes two rollouts whose turns overlap, or a turn that still waits although it was replaced.
+fn find_conflicting_turns(table: &RunTable) -> Option<String> {
+    let rollouts: Vec<_> = table
+        .open_runs()
+        .filter_map(|run| Some((run, run.summary().spec().rollout.as_ref()?)))
+        .collect();
+    for (position, (later, own)) in rollouts.iter().enumerate() {
+        let id = later.summary().id;
+        if own.reboots && later.summary().active > 1 {
+            return Some(format!("run {id} reboots several hosts at once"));
+        }
+        for (earlier, other) in &rollouts[..position] {
+            let is_same_service = own.service == other.service;
+            let are_active = earlier.summary().active > 0 && later.summary().active > 0;
+            if are_active && (is_same_service || own.reboots || other.reboots) {
+                return Some(format!("run {id} overlaps run {}", earlier.summary().id));
+            }
+            let is_left = |(host, state): (&NodeName, &TargetState)| {
+                *state == TargetState::Waiting && later.targets().contains_key(host)
+            };
+            if own.replaces && is_same_service && earlier.open_targets().any(is_left) {
+                return Some(format!(
+                    "run {id} has not replaced run {}",
+                    earlier.summary().id
+                ));
+            }
+        }
+    }
+    None
 }
 
 /// Whether a result describes what happened.

@@ -722,6 +722,11 @@ fn a_command_that_starts_while_its_target_is_waiting_is_found() {
 }
 
 #[test]
+fn a_turn_that_reboots_twice_is_found() {
+    assert_found_in_runs(InjectedBug::RebootRepeated, Invariant::S10);
+}
+
+#[test]
 fn a_forged_command_that_starts_is_found() {
     assert_found_in_runs(InjectedBug::UnverifiedRun, Invariant::S10);
 }

@@ -25,6 +25,8 @@ mod own_service;
 mod readers;
 mod reboot;
 #[cfg(test)]
+mod reboot_tests;
+#[cfg(test)]
 mod tests;
 mod turn;
 

@@ -9,7 +9,7 @@ use hivemind_core::regions::{Run, RunCommand};
 use hivemind_core::wire::access::{Credential, CredentialId, Label, PresentedSecret};
 use hivemind_core::wire::command::Command;
 use hivemind_core::wire::grants::Grants;
-use hivemind_core::wire::run::{MethodName, RunId, RunSpec, SignedRun};
+use hivemind_core::wire::run::{MethodName, Rollout, RunId, RunSpec, SignedRun};
 use hivemind_core::wire::run_order::{Order, Step};
 use hivemind_core::wire::target_tree::TargetTree;
 
@@ -149,7 +149,8 @@ impl ScenarioRun<'_> {
                     .into_iter()
                     .map(|slot| self.world.node(slot).name.clone())
                     .collect();
-                let spec = self.random_spec();
+                let mut spec = self.random_spec();
+                spec.rollout = rollout_of(operators.nonce);
                 let run = self.world.sign_run(operators.nonce, spec, &targets);
                 let credential = (has_credential && self.rng.below(2) == 0).then_some(id);
                 let through = self
@@ -237,6 +238,18 @@ impl ScenarioRun<'_> {
             },
         )
     }
+}
+
+/// A quarter of the runs are rollouts of two services, replacements and reboots.
+fn rollout_of(nonce: u128) -> Option<Rollout> {
+    let mut rollout = match nonce % 16 {
+        1 | 5 => Rollout::new("web"),
+        9 => Rollout::new("db"),
+        13 => Rollout::reboot(),
+        _ => return None,
+    };
+    rollout.replaces = nonce % 16 == 5;
+    Some(rollout)
 }
 
 /// Describes a target that runs, and has not ended.
