@@ -44,6 +44,13 @@ class Costs:
         finally:
             span.end = self._now() + CACHED
 
+    @contextlib.contextmanager
+    def stale_proxy(self, host: Host) -> Iterator[None]:
+        """Within the context, the nginx of this host may send requests to the host's own instances although they are not ready."""
+        start = self._now()
+        yield
+        self._record.costs.append(Cost(Loss.REQUESTS, self._record.layout.instances_on(host), Span(start, self._now()), proxy=host.name))
+
     def connections_of(self, proxy: Host, seconds: float) -> None:
         """Its machine was shutting down, off or booting for these last seconds."""
         self._record.lost_proxies.append(LostProxy(proxy.name, Span(self._now() - seconds, self._now())))

@@ -148,6 +148,7 @@ def is_astray(request: Request) -> bool:
 
 def cause_of(record: Record, request: Request) -> Cause:
     costs = [cost for cost in record.costs if cost.span.overlaps(request.span) and cost.site in (None, request.site)]
+    costs = [cost for cost in costs if cost.proxy in (None, request.outcome.proxy)]
 
     def hosts_with(loss: Loss) -> set[str]:
         instances = [instance for cost in costs if cost.loss is loss for instance in cost.instances]

@@ -56,6 +56,8 @@ class Cost:
     span: Span
     #: It applies only to the users in this site. `None` means all.
     site: Site | None = None
+    #: It applies only to the requests through the proxy with this name. `None` means all.
+    proxy: str | None = None
 
 
 @dataclass(frozen=True)

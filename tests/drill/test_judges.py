@@ -1,6 +1,7 @@
 """Each judge fails for a record with its kind of fault, and a cost excuses no more than it states."""
 
 from collections.abc import Callable, Iterator
+from dataclasses import replace
 
 import pytest
 
@@ -149,6 +150,16 @@ def test_a_proxy_that_goes_down_costs_only_its_own_open_connections() -> None:
     assert not story.accepts("web", cut, time=101)
     assert not story.accepts("web", Outcome("no response", proxy="proxy2"), time=99)
     assert not story.accepts("web", Outcome("status 502", status=502, proxy="proxy1"), time=99)
+
+
+def test_a_stale_proxy_costs_only_its_requests_to_its_own_host() -> None:
+    story = Story()
+    with story.costs.stale_proxy(COMPANY.hosts["app1"]):
+        own = replace(refused_by("app1"), proxy="app1")
+    assert story.accepts("web", own, time=100)
+    assert not story.accepts("web", own, time=101)
+    assert not story.accepts("web", replace(own, proxy="app2"), time=100)
+    assert not story.accepts("web", replace(refused_by("app2"), proxy="app1"), time=100)
 
 
 def test_a_temporary_loss_ends_before_its_round() -> None:

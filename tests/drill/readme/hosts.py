@@ -21,6 +21,10 @@ from .rollouts import on
 POLL = 0.05
 #: The seconds for which a virtual machine is away during a reboot.
 QUICK_BOOT = 5
+#: The seconds from a boot to the first reload of nginx, at most.
+FIRST_RELOAD = 5
+#: The seconds for which the old workers of nginx still accept connections.
+RELOAD = 0.5
 #: The exit status of a run that still waits for an unreachable host.
 INCOMPLETE = 4
 
@@ -43,9 +47,15 @@ def without_power(cluster: ThreeMachines, costs: Costs, host: Host) -> Iterator[
                     cluster.switch_over(cluster.replicas()[:1])
             yield
     finally:
-        with unchecked_warm_up(costs, host):
-            machine.power_on()
-        costs.connections_of(host, time.monotonic() - start)
+        reloads = cluster.reloads()[host.name]
+        # nginx starts with its configuration from before the power loss. If that is still right, no reload follows.
+        with costs.stale_proxy(host):
+            with unchecked_warm_up(costs, host):
+                machine.power_on()
+            costs.connections_of(host, time.monotonic() - start)
+            with contextlib.suppress(TimeoutError):
+                until(lambda: cluster.reloads()[host.name] > reloads, FIRST_RELOAD)
+            time.sleep(RELOAD)
 
 
 class MachineEvent(BaseEvent[ThreeMachines]):
