@@ -113,6 +113,11 @@ class Reader(Sandbox):
             self._take(self._steps.pop(0))
         assert until is None, f"the rest of the pages lacks `{until}`"
 
+    def skip(self, until: str | None = None) -> None:
+        """Skips to a heading, or to the end. Only for sections that another test, or `./test long`, follows."""
+        end = self._steps.index(Heading(until)) if until else len(self._steps)
+        del self._steps[:end]
+
     def type(self, session: str) -> None:
         """Follows a text in the format of a `console` block."""
         for step in steps_in_session(session):

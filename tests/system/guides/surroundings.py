@@ -5,7 +5,7 @@ import shlex
 from reader import Reader
 
 #: On a busy machine, a rollout can add this warning.
-SLOW_DRAIN = r"for its clients(?: \w+ \| \[rollout\] warning: no confirmation of the drain from \w+(?:, \w+)*)*"
+SLOW_DRAIN = r"for its clients(?: \w+ \| \[\w+\] warning: no confirmation of the drain from \w+(?:, \w+)*)*"
 #: There, the check of a broken release can also time out, or end after the rollout.
 SLOW_CHECK = r"the check of web:8080 (?:fails: .*?|has no new result); web stays"
 #: The machines have nginx already. Its package would also start it.

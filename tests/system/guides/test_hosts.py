@@ -11,14 +11,16 @@ def test_a_host_is_added_drained_replaced_and_removed() -> None:
     with Reader("docs/guides/hosts.md") as reader:
         reader.events["A new machine gets the name web1."] = lambda: reader.boot("web1")
         reader.cluster("eu1")
-        reader.follow(until="Restart a host")
+        reader.follow(until="Take a host down for maintenance")
         reader.wait_for_daemon("web1")
         for name in ["eu1", "web1"]:
             reader.sh(name, "hivemind service create web --port 8080")
             reader.wait("eu1", "hivemind services", name)
         reader.follow(until="Remove a host")
         reader.wait("eu1", "hivemind member show web1", "reachable")
-        reader.follow()
+        reader.follow(until="Install kernel updates")
+        # test_reboots.py follows the rest.
+        reader.skip()
 
 
 def test_an_ephemeral_host_leaves_and_joins_by_itself() -> None:
