@@ -58,6 +58,11 @@ fn the_timer_keeps_the_last_backups_through_a_failure_and_a_purge() {
     machine.sh("systemctl reset-failed; systemctl start hivemind-backup");
     machine.wait_for_output(is_reported, "false");
 
+    // Without this directory, systemd cannot start any command of the unit.
+    machine.sh("echo ReadWritePaths=/missing >> /run/systemd/system/hivemind-backup.service.d/test.conf; systemctl daemon-reload");
+    assert_ne!(machine.run("systemctl start hivemind-backup").status, 0);
+    machine.wait_for_output(is_reported, "true");
+
     let kept = list();
     machine.sh("dpkg --purge hivemind; test ! -L /etc/systemd/system/timers.target.wants/hivemind-backup.timer");
     assert_eq!(list(), kept);

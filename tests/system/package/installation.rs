@@ -8,13 +8,14 @@ use hivemind_test_support::time_limit::TimedChild as _;
 
 use crate::sandbox::{NOTIFY_SOCKET, Sandbox};
 
-const FILES: [&str; 25] = [
+const FILES: [&str; 26] = [
     "/usr/bin/hivemind",
     "/usr/bin/hivemind-node",
     "/usr/bin/hivemind-lite",
     "/usr/share/man/man1/hivemind.1.gz",
     "/usr/share/man/man8/hivemind-node.8.gz",
     "/usr/lib/systemd/system/hivemind.service",
+    "/usr/lib/systemd/system/hivemind-backup-failed.service",
     "/usr/lib/systemd/system/hivemind-backup.service",
     "/usr/lib/systemd/system/hivemind-backup.timer",
     "/usr/lib/systemd/system/hivemind-nginx.path",
