@@ -93,7 +93,7 @@ pub mod internal {
         Readiness, Refusal, Reply, Request, Rules, Written, wire,
     };
     pub use crate::state::digest::{Agreement, ContentDigest, Difference};
-    pub use crate::state::rollouts::Rollouts;
+    pub use crate::state::run_table::Rollouts;
     pub use hivemind_types::internal::EffectHash;
 
     /// A struct for each request to a region.

@@ -13,12 +13,12 @@
 use std::collections::BTreeSet;
 
 use hivemind_records::internal::Rollouts;
-use hivemind_types::internal::{RolloutExt as _, drained_label, reboot_of_drain};
+use hivemind_types::internal::{RolloutExt as _, drained_label, is_reboot};
 
 use super::voter_view::VoterView;
 use crate::ids::NodeName;
 use crate::regions::Run;
-use crate::wire::run::{Rollout, RunId, TargetState};
+use crate::wire::run::{End, Rollout, TargetState};
 
 type Hosts<'a> = BTreeSet<&'a NodeName>;
 
@@ -45,9 +45,20 @@ impl Candidates<'_> {
 }
 
 struct UrgentRollout<'a> {
-    id: RunId,
+    run: &'a Run,
     rollout: &'a Rollout,
     hosts: Hosts<'a>,
+}
+
+impl UrgentRollout<'_> {
+    /// Whether this is a rollback that competes with an earlier rollout for the queues of the hosts.
+    fn overtakes(&self, run: &Run, rollout: &Rollout) -> bool {
+        let own = self.run.summary();
+        let other = run.summary();
+        let has_same_subject =
+            own.spec().method == other.spec().method && own.spec().domain == other.spec().domain;
+        self.rollout.replaces && !rollout.replaces && other.id < own.id && has_same_subject
+    }
 }
 
 #[derive(Default)]
@@ -77,7 +88,12 @@ impl<'a> RolloutTurns<'a> {
         if !waiting.is_empty() || run.summary().active > 0 {
             self.rolling.push(rollout);
         }
-        if Rollouts(view.runs).is_excluded(run) {
+        if Rollouts(view.runs).is_excluded(run)
+            || self
+                .urgent
+                .iter()
+                .any(|urgent| urgent.overtakes(run, rollout))
+        {
             return Candidates::None;
         }
         let newest_urgent = self
@@ -85,7 +101,7 @@ impl<'a> RolloutTurns<'a> {
             .iter()
             .rfind(|urgent| urgent.rollout.excludes(rollout));
         match newest_urgent {
-            Some(urgent) if urgent.id == run.summary().id => {
+            Some(urgent) if urgent.run.summary().id == run.summary().id => {
                 Candidates::Urgent(urgent.hosts.clone())
             }
             Some(_) => Candidates::None,
@@ -114,7 +130,7 @@ fn as_urgent<'a>(run: &'a Run, view: VoterView<'a>) -> Option<UrgentRollout<'a>>
         return None;
     }
     Some(UrgentRollout {
-        id: run.summary().id,
+        run,
         rollout,
         hosts,
     })
@@ -160,12 +176,23 @@ fn first_hosts<'a>(
 fn is_left_drained(host: &NodeName, rollout: &Rollout, view: VoterView<'_>) -> bool {
     if rollout.reboots {
         let member = view.cluster_state.member_by_name(host);
-        return member.is_some_and(|member| reboot_of_drain(member).is_some());
+        return member.is_some_and(|member| member.is_drained) && has_failed_reboot(host, view);
     }
     let label = drained_label(&rollout.service);
     view.runs
         .description(host)
         .is_some_and(|description| description.labels.contains(&label))
+}
+
+fn has_failed_reboot(host: &NodeName, view: VoterView<'_>) -> bool {
+    let reboots = view
+        .runs
+        .runs()
+        .filter(|run| is_reboot(run.summary().spec()));
+    let results = reboots.filter_map(|run| run.targets().get(host)?.state.result());
+    results
+        .last()
+        .is_some_and(|result| result.end != End::Done(0))
 }
 
 fn may_have_changed(run: &Run, host: &NodeName) -> bool {

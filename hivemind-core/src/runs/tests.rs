@@ -698,3 +698,17 @@ fn a_reboot_needs_its_own_rule_or_any_command() {
     changed.request.spec.rollout.as_mut().unwrap().reboots = true;
     assert_eq!(TestHost::new("web1").run(&offer(changed)), "declined");
 }
+
+#[test]
+fn a_replacement_passes_other_services_but_never_runs_beside_them_on_a_host() {
+    let mut region = TestRegion(Region::new(), NOW);
+    let other = region.send(1, rollout().with_rollout(Rollout::new("db")));
+    region.report(other, "web1", TAKEN);
+    let rollback = region.send(2, replacement());
+    region.report(rollback, "web1", TAKEN);
+    region.report(rollback, "web2", TAKEN);
+    assert_eq!(region.states(rollback), ["waiting", "taken", "waiting"]);
+    region.report(other, "web1", done(0));
+    region.report(other, "web2", TAKEN);
+    assert_eq!(region.states(other), ["done", "waiting", "waiting"]);
+}

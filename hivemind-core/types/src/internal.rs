@@ -26,10 +26,8 @@ pub use crate::replication::stream_name::{
     CHUNKS_TABLE, SESSIONS_TABLE, StreamName, StreamNameError, built_in_name,
 };
 pub use crate::ship_interest::{ShipInterest, UsedPart};
-pub use crate::wire::rollout::{
-    RolloutExt, drained_label, is_after_reboot, is_bare_reboot, is_reboot, reboot_drain_reason,
-    reboot_of_drain,
-};
+pub use crate::wire::reboot::{is_after_reboot, is_bare_reboot, is_reboot};
+pub use crate::wire::rollout::{RolloutExt, drained_label};
 
 /// Deserializes a free text from another node as short, printable ASCII.
 ///

@@ -19,6 +19,7 @@ mod announcements;
 mod api_node;
 pub mod audit;
 pub mod backup;
+mod boot_id;
 mod commands;
 mod driver;
 pub mod enroll;

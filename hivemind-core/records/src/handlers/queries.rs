@@ -26,7 +26,7 @@ use crate::request::runs::RunQuery;
 use crate::request::transaction::Transaction;
 use crate::request::{NeededRight, Page, Query, Readiness, Refusal, Reply, wire};
 use crate::state::data::RegionData;
-use crate::state::rollouts::Rollouts;
+use crate::state::run_table::Rollouts;
 use crate::state::streams::Streams;
 use crate::storage::ReadError;
 use crate::stream::Stream;

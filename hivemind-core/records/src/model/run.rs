@@ -209,11 +209,26 @@ impl Run {
 
     /// Whether a host must end this run before it takes a later one with this command.
     pub(crate) fn blocks(&self, host: &NodeName, later: &RunSpec) -> bool {
+        // A rollback does not wait until other services are deployed, or a fleet has rebooted.
+        let yields = self.summary.spec().rollout.is_some() && !self.replaces();
+        let is_overtaken = yields && replaces(later) && self.is_waiting_for(host);
+        (self.has_subject_of(later) || self.excludes(later))
+            && self.open.contains(host)
+            && !is_overtaken
+    }
+
+    /// Whether this is a rollback whose turn has begun on a host before that of an `earlier` run
+    /// with its subject.
+    pub(crate) fn has_overtaken(&self, earlier: &Run, host: &NodeName) -> bool {
+        self.replaces()
+            && self.has_subject_of(earlier.summary.spec())
+            && self.open.contains(host)
+            && !self.is_waiting_for(host)
+    }
+
+    fn has_subject_of(&self, other: &RunSpec) -> bool {
         let own = self.summary.spec();
-        let has_same_subject = (&own.method, &own.domain) == (&later.method, &later.domain);
-        // A rollback does not wait until a whole fleet has rebooted.
-        let is_overtaken = self.reboots() && replaces(later) && self.is_waiting_for(host);
-        (has_same_subject || self.excludes(later)) && self.open.contains(host) && !is_overtaken
+        own.method == other.method && own.domain == other.domain
     }
 
     fn is_waiting_for(&self, host: &NodeName) -> bool {

@@ -11,7 +11,6 @@ pub(crate) mod idempotency;
 pub(crate) mod protected_logs;
 mod recent;
 pub(crate) mod revisions;
-pub(crate) mod rollouts;
 mod run_audit;
 pub(crate) mod run_table;
 pub(crate) mod session_owners;

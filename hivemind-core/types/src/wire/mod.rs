@@ -17,6 +17,7 @@ pub mod imbl_serde;
 pub mod label;
 pub mod member_info;
 pub(crate) mod operation_layout;
+pub(crate) mod reboot;
 pub mod recovery;
 pub mod region;
 pub(crate) mod rollout;

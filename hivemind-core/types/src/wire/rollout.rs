@@ -1,15 +1,9 @@
 //! The options of a run that takes a service or a host out of rotation while its command runs.
 
-use super::access::Label;
-use super::member_info::MemberInfo;
-use super::run::{RunId, RunSpec, SHELL_COMMAND};
-use super::run_order::{Order, Step};
 use crate::ids::NodeName;
 
 /// The start of the built-in label with a service that a rollout has drained on a host.
 const DRAINED_LABEL: &str = "@rollout=";
-/// The start of the reason with which a reboot drains a host. It is a stored format.
-const REBOOT_DRAIN: &str = "reboot by run ";
 
 /// Each target drains a service, runs the command, waits for a fresh passing check, and resumes the
 /// service. After a failure, the service stays drained there. See
@@ -92,33 +86,6 @@ impl RolloutExt for Rollout {
     fn excludes(&self, other: &Rollout) -> bool {
         self.reboots || other.reboots || self.service == other.service
     }
-}
-
-/// Whether a run reboots its targets.
-pub fn is_reboot(spec: &RunSpec) -> bool {
-    spec.rollout.as_ref().is_some_and(|rollout| rollout.reboots)
-}
-
-/// Whether a run is a reboot without a command.
-pub fn is_bare_reboot(spec: &RunSpec) -> bool {
-    is_reboot(spec) && spec.method.as_str() == SHELL_COMMAND && spec.arguments.is_empty()
-}
-
-/// Whether an order that an executor starts is the part of a reboot after the boot. That part
-/// neither runs the command nor reboots.
-pub fn is_after_reboot(order: &Order) -> bool {
-    is_reboot(&order.run.request.spec) && order.step == Step::Start { token: 0 }
-}
-
-/// The reason with which this reboot drains a host.
-pub fn reboot_drain_reason(id: RunId) -> Label {
-    Label::new(&format!("{REBOOT_DRAIN}{id}")).expect("a short text")
-}
-
-/// The reboot that has drained a host. `None` if it is not drained, or by an operator.
-pub fn reboot_of_drain(host: &MemberInfo) -> Option<RunId> {
-    let reason = host.drain_reason.as_ref()?.as_str();
-    reason.strip_prefix(REBOOT_DRAIN)?.parse().ok()
 }
 
 /// The label of a host on which a rollout has drained this service.

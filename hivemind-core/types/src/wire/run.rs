@@ -10,7 +10,6 @@ use thiserror::Error;
 
 use super::codec;
 pub use super::rollout::Rollout;
-use super::rollout::is_bare_reboot;
 pub use super::run_file::{RunFile, RunFileError};
 use crate::ids::{ClusterId, Digest256, NodeName, PublicKey, SectionKind};
 use crate::keys::{Keys, Purpose, Signature};
@@ -232,6 +231,8 @@ impl RunSpec {
             .chain(&self.folder)
             .chain(variables);
         let is_shell_command = self.method.as_str() == SHELL_COMMAND;
+        let only_reboots = self.arguments.is_empty()
+            && self.rollout.as_ref().is_some_and(|rollout| rollout.reboots);
         let is_duration = |ms: u64| ms > 0 && Duration::from_millis(ms) <= MAX_DURATION;
         let has_invalid_times = |rollout: &Rollout| {
             !is_duration(rollout.healthy_timeout_ms) || !is_duration(rollout.total_ms())
@@ -254,7 +255,7 @@ impl RunSpec {
             Err(RunSpecError::Nul)
         } else if is_shell_command
             && self.arguments.first().is_none_or(String::is_empty)
-            && !is_bare_reboot(self)
+            && !only_reboots
         {
             Err(RunSpecError::NoProgram)
         } else if !is_shell_command

@@ -56,6 +56,9 @@ fn script_of(command: &[String]) -> Option<(&String, &[String])> {
 
 /// The command as it was typed.
 pub(super) fn command_text(method: &str, arguments: &[String]) -> String {
+    if method == SHELL_COMMAND && arguments.is_empty() {
+        return "(only the reboot)".to_owned();
+    }
     let as_typed = |(name, arguments): (&String, &[String])| {
         [&["--script".to_owned(), name.clone()], arguments].concat()
     };

@@ -11,6 +11,7 @@ mod run_follower;
 mod run_input;
 mod run_order;
 mod run_output;
+mod run_state;
 pub(crate) mod runs;
 pub(crate) mod serve_commands;
 pub(crate) mod signing_key;

@@ -7,7 +7,7 @@ use hivemind_api::model::{ServiceStatus, Status, VoterCopyState, VoterReport};
 use hivemind_core::ids::NodeName;
 
 use super::rollout::{last_instances, list};
-use super::run_follower::name_list;
+use super::run_state::name_list;
 use crate::connection::client::ApiClient;
 use crate::connection::pagination::fetch_services_with_down;
 use crate::error::CliError;
@@ -50,21 +50,9 @@ pub(super) async fn check(
             }
         }
     }
-    if let Some(report) = unless_denied(client.get::<VoterReport>("/api/v1/voters").await)? {
-        let needed: BTreeSet<&String> = report
-            .groups
-            .iter()
-            .filter(|group| group.tolerated_failures == 0)
-            .flat_map(|group| &group.copies)
-            .filter(|copy| copy.state == VoterCopyState::Current)
-            .filter_map(|copy| copy.member.name.as_ref())
-            .filter(|name| is_target(name))
-            .collect();
-        outages.extend(
-            needed
-                .iter()
-                .map(|name| format!("a quorum needs the vote of {name}")),
-        );
+    match unless_denied(client.get::<VoterReport>("/api/v1/voters").await)? {
+        Some(report) => outages.extend(needed_votes(&report, targets)),
+        None => printer.note("this credential cannot list the voters, so each host checks for outages only in its turn"),
     }
     if outages.is_empty() {
         return Ok(());
@@ -78,6 +66,40 @@ pub(super) async fn check(
         "nothing was rebooted, because {outages}; let another host take over, select the other \
          hosts with --on, or pass --allow-outage"
     )))
+}
+
+/// Describes the targets without which a Raft group has no quorum.
+fn needed_votes(report: &VoterReport, targets: &[String]) -> Option<String> {
+    let mut needed = BTreeSet::new();
+    let mut unready = BTreeSet::new();
+    let groups = report
+        .groups
+        .iter()
+        .filter(|group| group.tolerated_failures == 0);
+    for copy in groups.flat_map(|group| &group.copies) {
+        let Some(name) = &copy.member.name else {
+            continue;
+        };
+        if copy.state != VoterCopyState::Current {
+            unready.insert(name.as_str());
+        } else if targets.binary_search(name).is_ok() {
+            needed.insert(name.as_str());
+        }
+    }
+    if needed.is_empty() {
+        return None;
+    }
+    let mut text = format!(
+        "a quorum needs the vote of {}",
+        name_list(needed.into_iter())
+    );
+    if !unready.is_empty() {
+        text += &format!(
+            " (wait for {}; see `hivemind voters`)",
+            name_list(unready.into_iter())
+        );
+    }
+    Some(text)
 }
 
 /// The host of the node that the CLI uses. It goes last, so that the operator sees the other turns.

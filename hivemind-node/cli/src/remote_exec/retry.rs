@@ -17,7 +17,7 @@ use hivemind_runtime::runs::input::chosen_folder;
 use super::command_line::command_text;
 use super::run::{FollowArgs, send};
 use super::run_file;
-use super::run_follower::{RunState, has_ended, name_list};
+use super::run_state::{RunState, has_ended, name_list};
 use super::signing_key::{self, SigningKeyArgs};
 use crate::connection::client::ApiClient;
 use crate::error::CliError;

@@ -10,7 +10,7 @@ use hivemind_core::duration_text::parse as parse_duration;
 use hivemind_core::wire::run::Rollout;
 use hivemind_sections::catalog::names;
 
-use super::run_follower::name_list;
+use super::run_state::name_list;
 use crate::connection::client::ApiClient;
 use crate::connection::pagination::fetch_services_with_down;
 use crate::error::CliError;

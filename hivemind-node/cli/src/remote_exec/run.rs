@@ -20,8 +20,9 @@ use hivemind_core::wire::run::{
 use hivemind_runtime::runs::input::add_input;
 
 use super::rollout::{Instances, RolloutArgs};
-use super::run_follower::{RunState, follow_run, name_list};
+use super::run_follower::follow_run;
 use super::run_order::note_order;
+use super::run_state::{RunState, name_list};
 use super::signing_key::SigningKeyArgs;
 use super::{command_line, reboot, run_file, run_input, signing_key};
 use crate::connection::client::ApiClient;

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use hivemind_api::model::DescribedRun;
 
-use super::run_follower::{RunState, name_list};
+use super::run_state::{RunState, name_list};
 use crate::connection::client::ApiClient;
 use crate::terminal::printer::Printer;
 

@@ -16,10 +16,9 @@ use hivemind_core::time::Timestamp;
 use super::command_line::command_text;
 use super::output_lines::OutputLines;
 use super::retry::{RetryArgs, retry};
-use super::run_follower::{
-    MAX_WAITING_BYTES, POLL_INTERVAL, RunState, follow_run, has_ended, state_text,
-};
+use super::run_follower::{MAX_WAITING_BYTES, POLL_INTERVAL, follow_run};
 use super::run_output::{ReadPosition, read_output};
+use super::run_state::{RunState, has_ended, state_text};
 use crate::cluster::role_list::{REGIONS, regions_in, roles_in, table_with_regions};
 use crate::connection::client::ApiClient;
 use crate::connection::pagination::fetch_described;

@@ -10,7 +10,7 @@ mod identity_setup;
 mod local_sessions;
 mod membership;
 mod other_instance;
-pub(crate) mod reboot;
+mod reboot;
 mod second_cluster;
 mod seed_resolver;
 mod service_registration;

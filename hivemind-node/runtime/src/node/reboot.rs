@@ -5,7 +5,6 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use hivemind_core::keys;
 use hivemind_core::machine::Phase;
 use hivemind_core::wire::command::{Outcome, Refusal};
 use hivemind_core::wire::control_operation::ControlOperation;
@@ -16,25 +15,9 @@ use tokio::time::sleep;
 use super::local_sessions::end_sessions_of_former_boots;
 use crate::NodeHandle;
 
-const KERNEL_FILE: &str = "/proc/sys/kernel/random/boot_id";
 /// The file in the data folder with the last boot that the cluster knows: 16 hexadecimal digits.
 const FILE: &str = "boot-1";
 const RETRY_INTERVAL: Duration = Duration::from_millis(250);
-
-/// A hash of the boot id. `None` if the system does not show one.
-pub(crate) fn current_boot() -> Option<u64> {
-    let id = fs::read(KERNEL_FILE).unwrap_or_default();
-    if id.is_empty() {
-        tracing::warn!(
-            "cannot detect reboots, because /proc/sys/kernel/random/boot_id is unreadable"
-        );
-        return None;
-    }
-    keys::hash(&[id.trim_ascii()])
-        .0
-        .first_chunk()
-        .map(|bytes| u64::from_be_bytes(*bytes))
-}
 
 /// A missing or damaged file proves no reboot, so it ends nothing.
 fn saved_boot(path: &Path) -> Option<u64> {

@@ -25,13 +25,14 @@ use tokio::time::sleep;
 
 use super::address_monitor::AddressMonitor;
 use super::error::NodeStartError;
-use super::reboot::{current_boot, report_reboot};
+use super::reboot::report_reboot;
 use super::seed_resolver::SeedResolver;
 use super::service_registration::unique_addresses;
 use super::transfer_monitor::report_stalls;
 use super::{Node, NodeHandle};
 use crate::backup::region_source::serve_voters;
 use crate::backup::uploads::BackupUploads;
+use crate::boot_id::current_boot;
 use crate::driver::{AppliedEvents, Driver, DriverInputs, DriverOutputs, Request};
 use crate::enroll::ca_key_store::CaKeyStore;
 use crate::enroll::{CaKeySync, CertificateRenewal};

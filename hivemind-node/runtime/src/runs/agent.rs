@@ -105,7 +105,7 @@ async fn run_agent(
         () = local.run(local_requests, watch::Sender::new(true)) => {}
         () = root_service::connect(socket, service_requests, reply_sender) => {}
         () = executors.route(node, requests, replies, methods_sender) => {}
-        () = Box::pin(answer_reboots(node, reboot_requests, rollout_replies.clone())) => {}
+        () = Box::pin(answer_reboots(node, folder.as_deref(), reboot_requests, rollout_replies.clone())) => {}
         () = Box::pin(answer_rollouts(node, rollout_requests, rollout_replies)) => {}
         () = describe_host(node, name, role_labels, commands.clone(), methods) => {}
         () = publish_labels(node, commands.clone()) => {}

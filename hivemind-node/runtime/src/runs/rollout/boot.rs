@@ -10,7 +10,7 @@ use nix::unistd::Uid;
 use serde::{Deserialize, Serialize};
 use tokio::task::spawn_blocking;
 
-use crate::node::reboot::current_boot;
+use crate::boot_id::current_boot;
 
 /// The file with the [`BootRecord`] of the last reboot, beside the journal.
 const FILE: &str = "reboot-1";

@@ -12,12 +12,14 @@
 //! | `link` | the executor | repeats each request until the daemon replies |
 //! | `own_service` | the daemon | drains, checks and resumes the instances of this host |
 //! | `own_host` | the daemon | the same for a reboot, and checks that the host can stop |
+//! | `host_drain` | the daemon | keeps the drain of a reboot apart from that of an operator |
 //! | `later_turns` | the daemon | asks the region whether a turn was replaced, or another follows |
 //! | `connections` | the daemon | counts the connections of the instances |
 //! | `readers` | the daemon | asks DNS servers, proxies and observers what they serve |
 
 mod boot;
 mod connections;
+mod host_drain;
 mod later_turns;
 mod link;
 mod own_host;

@@ -1,32 +1,21 @@
 //! Carries out the requests of reboots, which concern the whole host. All errors are for people.
-//!
-//! A reboot uses the same drain as `hivemind drain`, so `hivemind resume` ends it from any machine.
-//! Its reason tells it from the drain of an operator, which a reboot never changes.
 
 use std::collections::BTreeSet;
-use std::sync::Arc;
+use std::path::Path;
 use std::time::Duration;
 
-use hivemind_client::Consistency;
-use hivemind_client::internal::{Requests as _, requests};
 use hivemind_core::groups::{CopyState, GroupHealth};
 use hivemind_core::ids::NodeId;
-use hivemind_core::problem::ProblemKind;
-use hivemind_core::view::View;
-use hivemind_core::wire::command::Outcome;
-use hivemind_core::wire::control_operation::ControlOperation;
 use hivemind_core::wire::member_info::MemberInfo;
-use hivemind_core::wire::region::RegionName;
-use hivemind_core::wire::run::RunId;
 use hivemind_sections::catalog::{Change, HostServices, ServiceEntry, Target};
 use hivemind_sections::internal::ProxyHandle;
 use hivemind_sections::{Section as _, ServiceRegistry, ServiceSelector};
-use hivemind_types::internal::{reboot_drain_reason, reboot_of_drain};
 use tokio::net::TcpStream;
 use tokio::sync::mpsc;
 use tokio::time::{Instant, sleep, timeout};
 
 use super::connections::count_connections;
+use super::host_drain::{HostDrain, own_member};
 use super::own_service::{change_services, instance_state, read_services};
 use super::readers::{HostQuery, Readers};
 use crate::NodeHandle;
@@ -34,52 +23,50 @@ use crate::rollout_messages::{
     Action, CheckResult, InstanceState, PROXY_INSTANCE, RolloutReply, RolloutRequest, ServiceState,
 };
 
-/// How long a drain waits for a quorum. The executor waits twice as long.
-const QUORUM_TIMEOUT: Duration = Duration::from_mins(1);
-const RETRY_DELAY: Duration = Duration::from_millis(500);
 /// A voter or a proxy that has not responded within this time does not count.
 const RESPONSE_TIMEOUT: Duration = Duration::from_secs(2);
 const POLL_INTERVAL: Duration = Duration::from_millis(50);
-/// While a reboot has drained this host, it asks this often whether its turn has ended.
-const WATCH_INTERVAL: Duration = Duration::from_secs(5);
 
 /// Returns when the requests end, or the node stops.
 pub(in crate::runs) async fn answer_reboots(
     node: &NodeHandle,
+    directory: Option<&Path>,
     mut requests: mpsc::Receiver<RolloutRequest>,
     replies: mpsc::Sender<RolloutReply>,
 ) {
     let readers = Readers::new(node.clone());
+    let drain = HostDrain::load(node, directory);
     let answer_all = async {
         while let Some(mut request) = requests.recv().await {
             // One turn runs at a time, and it waits only for its last request.
             while let Ok(later) = requests.try_recv() {
                 request = later;
             }
-            let state = Box::pin(answer(node, &readers, &request)).await;
+            let state = Box::pin(answer(node, &readers, &drain, &request)).await;
             // The executor repeats its request if the queue is full.
             let _ = replies.try_send(request.reply(state));
         }
     };
     tokio::select! {
         () = answer_all => {}
-        () = report_left_drain(node) => {}
+        () = drain.report_if_left() => {}
     }
 }
 
 async fn answer(
     node: &NodeHandle,
     readers: &Readers,
+    drain: &HostDrain<'_>,
     request: &RolloutRequest,
 ) -> Result<ServiceState, String> {
     match request.action {
         Action::Read | Action::Survey | Action::CheckServices => {}
         Action::Drain => {
             refuse_if_ephemeral(node).await?;
-            set_drain(node, Some(request.run)).await?;
+            drain.set(Some(request.run)).await?;
         }
-        Action::Abandon => set_drain(node, Some(request.run)).await?,
-        Action::Resume => set_drain(node, None).await?,
+        Action::Abandon => drain.set(Some(request.run)).await?,
+        Action::Resume => drain.set(None).await?,
         Action::Recheck => recheck(node).await?,
         Action::CheckVotes => check_votes(node).await?,
         Action::CheckCaughtUp => check_caught_up(node).await?,
@@ -87,24 +74,18 @@ async fn answer(
     let own = own_member(node).await?;
     let services = all_services(node).await?;
     let mut state = state_of(node, &own, &services).await;
+    let is_own_drain = drain.run_of(&own).is_some();
+    state.has_rollout_drain = is_own_drain;
     if request.action == Action::Survey {
         let ((), connections) = tokio::join!(
-            readers.ask_about_host(host_query(&own, &services), &mut state),
+            readers.ask_about_host(host_query(&own, &services, is_own_drain), &mut state),
             count_connections(&services.entries)
         );
         state.connections = connections;
     } else if request.action == Action::CheckServices {
-        check_services(readers, host_query(&own, &services)).await?;
+        check_services(readers, host_query(&own, &services, is_own_drain)).await?;
     }
     Ok(state)
-}
-
-/// Waits for the node to join, if it has just started.
-async fn own_member(node: &NodeHandle) -> Result<Arc<MemberInfo>, String> {
-    let find = |view: &View| view.cluster_state.host(view.node).cloned();
-    let view = node.wait_for_view(|view| find(view).is_some()).await;
-    view.and_then(|view| find(&view))
-        .ok_or_else(|| "the daemon has stopped".to_owned())
 }
 
 /// A node without the role `host` has none.
@@ -116,10 +97,7 @@ async fn all_services(node: &NodeHandle) -> Result<HostServices, String> {
 }
 
 async fn state_of(node: &NodeHandle, own: &MemberInfo, services: &HostServices) -> ServiceState {
-    let mut state = ServiceState {
-        has_rollout_drain: reboot_of_drain(own).is_some(),
-        ..ServiceState::default()
-    };
+    let mut state = ServiceState::default();
     for entry in &services.entries {
         let mut instance = instance_state(services, entry, own.is_drained);
         instance.id = format!("{}:{}", entry.label(), entry.port);
@@ -148,8 +126,8 @@ async fn is_proxy_listening(node: &NodeHandle) -> bool {
     )
 }
 
-fn host_query(own: &MemberInfo, services: &HostServices) -> HostQuery {
-    let is_drained_by_operator = own.is_drained && reboot_of_drain(own).is_none();
+fn host_query(own: &MemberInfo, services: &HostServices, is_own_drain: bool) -> HostQuery {
+    let is_drained_by_operator = own.is_drained && !is_own_drain;
     let works = |entry: &&ServiceEntry| {
         let instance = instance_state(services, entry, is_drained_by_operator);
         !instance.is_drained && instance.check != CheckResult::Failing
@@ -184,44 +162,6 @@ async fn refuse_if_ephemeral(node: &NodeHandle) -> Result<(), String> {
         );
     }
     Ok(())
-}
-
-/// Drains the host for a run, or ends the drain of any reboot.
-async fn set_drain(node: &NodeHandle, run: Option<RunId>) -> Result<(), String> {
-    let deadline = Instant::now() + QUORUM_TIMEOUT;
-    loop {
-        match try_set_drain(node, run).await {
-            Err(_) if Instant::now() < deadline => sleep(RETRY_DELAY).await,
-            result => {
-                return result
-                    .map_err(|cause| format!("cannot change the drain of the host: {cause}"));
-            }
-        }
-    }
-}
-
-async fn try_set_drain(node: &NodeHandle, run: Option<RunId>) -> Result<(), String> {
-    // An older view may lack the drain of an operator.
-    node.read().await.map_err(|error| error.to_string())?;
-    let own = own_member(node).await?;
-    let current = reboot_of_drain(&own);
-    if current == run || (own.is_drained && current.is_none()) {
-        return Ok(());
-    }
-    let operation = ControlOperation::SetDrained {
-        key: own.key,
-        is_drained: run.is_some(),
-        reason: run.map(reboot_drain_reason),
-    };
-    match node.propose_operation(operation).await {
-        Outcome::Committed { .. } => node
-            .read()
-            .await
-            .map(drop)
-            .map_err(|error| error.to_string()),
-        Outcome::Refused(refusal) => Err(refusal.to_string()),
-        Outcome::OutcomeUnknown => Err("the voters do not respond".to_owned()),
-    }
 }
 
 async fn check_services(readers: &Readers, mut query: HostQuery) -> Result<(), String> {
@@ -296,38 +236,5 @@ async fn own_groups(node: &NodeHandle, own: NodeId) -> Result<Vec<GroupHealth>, 
                 .filter(|group| group.hosts().contains(&own))
                 .collect());
         }
-    }
-}
-
-/// Reports a problem while the drain of a reboot outlasts its turn. Returns when the node stops.
-async fn report_left_drain(node: &NodeHandle) {
-    let drain_of = |view: &View| reboot_of_drain(view.cluster_state.host(view.node)?);
-    while let Some(view) = node.wait_for_view(|view| drain_of(view).is_some()).await {
-        let id = drain_of(&view).expect("the host is drained");
-        let host = node.status().machine.name;
-        let report = async {
-            let region = node.region(RegionName::GLOBAL);
-            loop {
-                sleep(WATCH_INTERVAL).await;
-                let query = requests::IsRunOpen {
-                    id,
-                    hosts: vec![host.clone()],
-                };
-                if matches!(region.read(query, Consistency::Latest).await, Ok(false)) {
-                    break;
-                }
-            }
-            let problem = format!(
-                "a reboot has left {host} drained; see `hivemind runs show {id}`. Repair the \
-                 host, and run `hivemind resume {host}`"
-            );
-            node.set_problems_of("reboot", ProblemKind::Role, Some(problem));
-            std::future::pending().await
-        };
-        tokio::select! {
-            () = Box::pin(report) => {}
-            _ = node.wait_for_view(|view| drain_of(view) != Some(id)) => {}
-        }
-        node.set_problems_of("reboot", ProblemKind::Role, None);
     }
 }

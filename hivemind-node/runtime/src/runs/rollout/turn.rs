@@ -297,7 +297,11 @@ impl<'a> Turn<'a> {
                 self.print(&format!(
                     "cannot see all connections of {} (in a container, or on another machine?); \
                      waiting {} as if some were open (--drain-timeout)",
-                    self.names(&state.instances),
+                    if self.rollout.reboots {
+                        "some instances".to_owned()
+                    } else {
+                        self.names(&state.instances)
+                    },
                     duration_text::format(drain_timeout)
                 ))
                 .await;

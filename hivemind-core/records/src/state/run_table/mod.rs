@@ -1,5 +1,7 @@
 //! All runs of a region, and the descriptions of their hosts.
 
+mod rollouts;
+
 use std::ops::Bound;
 use std::sync::Arc;
 
@@ -14,7 +16,7 @@ use hivemind_types::wire::run::{End, MAX_TARGETS, RunId, RunReport, SignedRun, T
 use imbl::{OrdMap, OrdSet};
 use serde::{Deserialize, Serialize};
 
-use super::rollouts::Rollouts;
+pub use self::rollouts::Rollouts;
 use super::run_audit;
 use crate::model::{Cancellation, NewRecord, Run, RunSummary, Subject, SubjectFilter, Target};
 use crate::request::runs::{RunAnswer, RunChanges, RunCommand, RunError, RunQuery};
@@ -106,12 +108,12 @@ impl RunTable {
     }
 
     /// The runs before one, the newest first.
-    pub(super) fn runs_before(&self, id: RunId) -> impl Iterator<Item = &Run> {
+    fn runs_before(&self, id: RunId) -> impl Iterator<Item = &Run> {
         self.runs.range(..id).rev().map(|(_, run)| run)
     }
 
     /// The runs after one, the oldest first.
-    pub(super) fn runs_after(&self, id: RunId) -> impl Iterator<Item = &Run> {
+    fn runs_after(&self, id: RunId) -> impl Iterator<Item = &Run> {
         self.runs
             .range((Bound::Excluded(id), Bound::Unbounded))
             .map(|(_, run)| run)
@@ -121,11 +123,15 @@ impl RunTable {
     fn blocker(&self, run: &Run, host: &NodeName) -> Option<RunId> {
         self.earlier_blocker(run, host)
             .or_else(|| self.active_rollout(run))
+            .or_else(|| {
+                self.open_runs()
+                    .find(|other| other.has_overtaken(run, host))
+            })
             .map(|other| other.summary().id)
     }
 
     /// An earlier run that a host must end before it takes `run`.
-    pub(super) fn earlier_blocker(&self, run: &Run, host: &NodeName) -> Option<&Run> {
+    fn earlier_blocker(&self, run: &Run, host: &NodeName) -> Option<&Run> {
         let spec = run.summary().spec();
         let mut blockers = self
             .open_runs()
@@ -143,7 +149,7 @@ impl RunTable {
 
     /// Another rollout that works on the services of `run`. Together, they would drain more hosts
     /// than either allows.
-    pub(super) fn active_rollout(&self, run: &Run) -> Option<&Run> {
+    fn active_rollout(&self, run: &Run) -> Option<&Run> {
         let own = run.summary();
         own.spec().rollout.as_ref()?;
         self.open_runs().find(|other| {

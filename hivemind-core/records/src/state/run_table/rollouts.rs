@@ -7,7 +7,7 @@
 use hivemind_types::ids::NodeName;
 use hivemind_types::wire::run::{End, RunId, TargetState};
 
-use super::run_table::RunTable;
+use super::RunTable;
 use crate::model::{Run, Target};
 use crate::request::runs::{ReplacedTurn, TurnOutlook};
 
