@@ -175,8 +175,10 @@ async fn a_program_cannot_start_more_processes_than_its_limit() {
         .unwrap()
         .end
     };
-    assert_eq!(start(1_000).await, ProcessEnd::Exited(0));
+    // The limit is added to the processes that the user has, so the low one must not follow 200
+    // that are still ending.
     assert_ne!(start(20).await, ProcessEnd::Exited(0));
+    assert_eq!(start(1_000).await, ProcessEnd::Exited(0));
 }
 
 /// This test starts its own program again, and kills it.
