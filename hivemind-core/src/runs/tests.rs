@@ -604,7 +604,10 @@ fn a_replacement_cancels_only_the_turns_of_its_service_and_hosts() {
     region.report(bad, "web3", TAKEN);
     assert_eq!(region.states(bad), ["cancelled", "cancelled", "taken"]);
     let summary = region.0.runs().run(bad).unwrap().summary();
-    assert_eq!(summary.cancellation, None, "replaced turns are no failures");
+    assert_eq!(
+        summary.cancellation, None,
+        "replaced turns are not failures"
+    );
 }
 
 #[test]

@@ -42,7 +42,7 @@ pub(super) async fn note_order(client: &ApiClient, state: &RunState, printer: &P
     }
     for id in blockers.into_iter().take(MAX_BLOCKERS) {
         let reason = match RunState::load(client, id).await {
-            Ok(blocker) if blocker.is_stalled() => format!(
+            Ok(blocker) if blocker.is_stalled() && !blocker.described.reboot => format!(
                 "{}. Its host does not respond; `hivemind runs cancel --force {id}` ends that turn",
                 reason(&state.described, &blocker.described)
             ),

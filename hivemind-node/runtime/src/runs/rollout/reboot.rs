@@ -81,6 +81,9 @@ impl<'a, B: Boot> RebootTurn<'a, B> {
         self.wait_until_dispensable().await?;
         let needs_substitute = !self.turn.rollout.allows_outage;
         self.turn.drain_and_wait(&before, needs_substitute).await?;
+        // A service may have been missing for a moment, as Patroni is after a switchover.
+        let after = self.turn.ask(Action::Read).await?;
+        self.record.services.extend(services_of(&after));
         self.wait_until_dispensable().await
     }
 

@@ -50,6 +50,7 @@ enum Fault {
     FailsWhenDrained(Action),
     FailsAfterCommand(Action),
     MissingAfterBoot(&'static str),
+    RegisteredOnlyDuringDrain,
     UnhealthyAfterBoot,
     NoNewBoot,
 }
@@ -81,6 +82,9 @@ fn reply(
         (PROXY_INSTANCE, CheckResult::Unchecked),
     ] {
         if has_booted && fault == Fault::MissingAfterBoot(id) {
+            continue;
+        }
+        if fault == Fault::RegisteredOnlyDuringDrain && (has_booted || !is_drained) {
             continue;
         }
         if has_booted && fault == Fault::UnhealthyAfterBoot {
@@ -174,6 +178,7 @@ async fn only_a_host_that_has_returned_whole_is_resumed() {
     assert_eq!(take_turn(Fault::None, &Rollout::reboot()).await, REBOOTED);
     for fault in [
         Fault::NoNewBoot,
+        Fault::RegisteredOnlyDuringDrain,
         Fault::Fails(Action::CheckCaughtUp),
         Fault::UnhealthyAfterBoot,
         Fault::MissingAfterBoot("web:80"),
