@@ -120,8 +120,7 @@ class ThreeMachines(Reader):
         return Command(program)
 
     def roll_out(self, service: Service, release: str, *options: str) -> Command:
-        """Each service has its own domain, as the manual advises for several deploys at once."""
-        return self.hivemind("run", "--rollout", service.name, "--domain", service.name, *options, "--", "deploy", service.name, release)
+        return self.hivemind("run", "--rollout", service.name, *options, "--", "deploy", service.name, release)
 
     def new_release(self, quality: str = "good") -> str:
         """`application` explains the qualities."""
