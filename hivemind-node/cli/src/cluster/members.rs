@@ -765,8 +765,8 @@ pub(crate) async fn leave(
         ),
         printer,
     )?;
-    let host = Lookup::run(find_host(client, name.as_str(), "local")).await;
     let progress = printer.progress(format!("removing {name}"));
+    let host = Lookup::run(find_host(client, name.as_str(), "local")).await;
     let result: ActionResult = client
         .post(
             &format!("/api/v1/members/{name}/leave"),
