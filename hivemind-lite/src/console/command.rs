@@ -236,7 +236,7 @@ mod tests {
             ("stat", "`status`"),
             ("hosts", "hivemind members"),
             ("Quit", "`quit`"),
-            ("reboot now", "`help`"),
+            ("dance now", "`help`"),
             ("kill", "kill NAME"),
             ("isolate", "isolate NAME"),
             ("kill web1 web2", "`help`"),
