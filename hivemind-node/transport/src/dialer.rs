@@ -8,6 +8,7 @@ use std::time::Duration;
 
 use hivemind_core::ids::PublicKey;
 use hivemind_supervisor::{Backoff, catch_panic};
+use tokio::sync::oneshot;
 use tokio::time::{Instant, timeout, timeout_at};
 
 use super::acknowledgements::extended_timeout;
@@ -302,26 +303,85 @@ async fn shake_hands(
         }
         None => shared.endpoint.connect(address, SERVER_NAME),
     };
-    let refusal = move |error: quinn::ConnectionError| {
-        tracing::debug!(%address, %error, "a handshake failed");
-        refusal_reason(&error)
-    };
-    let mut connecting = dialed
+    let connecting = dialed
         .inspect_err(|error| tracing::debug!(%address, %error, "cannot dial an address"))
         .map_err(|_| ConnectionRefusal::Handshake)?;
-    let server_hello = async move {
-        connecting.handshake_data().await.map_err(refusal)?;
-        Ok(connecting)
-    };
-    let connecting = first_answer(shared, address, server_hello).await?;
+    let (answered, answer) = oneshot::channel();
+    let (finished, result) = oneshot::channel();
+    // Not supervised: one handshake, which the next dial repeats.
+    shared.tasks.spawn(run_handshake(
+        shared.clone(),
+        *target,
+        connecting,
+        answered,
+        finished,
+    ));
+    first_answer(shared, address, received(answer)).await?;
     let limit = extended_timeout(shared.settings.handshake_timeout, started.elapsed());
-    let connect = async {
-        let connection = connecting.await.map_err(refusal)?;
-        exchange_hellos(connection, &shared.hello).await
-    };
-    let established = timeout(limit, connect)
+    timeout(limit, received(result))
         .await
-        .map_err(|_| ConnectionRefusal::Handshake)??;
+        .unwrap_or(Err(ConnectionRefusal::Handshake))
+}
+
+async fn received<T>(
+    step: oneshot::Receiver<Result<T, ConnectionRefusal>>,
+) -> Result<T, ConnectionRefusal> {
+    step.await.unwrap_or(Err(ConnectionRefusal::Handshake))
+}
+
+/// Runs a handshake, and reports the first answer and the result to its dial.
+///
+/// A dial fails soon, because failure detection waits for it. But an overloaded peer has paid for
+/// the handshake by then, and a new one would be just as late. So one that the peer has answered
+/// continues without its dial.
+async fn run_handshake(
+    shared: Arc<Shared>,
+    target: DialTarget,
+    mut connecting: quinn::Connecting,
+    mut answered: oneshot::Sender<Result<(), ConnectionRefusal>>,
+    mut finished: oneshot::Sender<Result<EstablishedConnection, ConnectionRefusal>>,
+) {
+    let address = connecting.remote_address();
+    let answer = tokio::select! {
+        answer = connecting.handshake_data() => answer.map(drop),
+        () = answered.closed() => return,
+    };
+    let has_failed = answer.is_err();
+    let _ = answered.send(answer.map_err(|error| handshake_refusal(address, &error)));
+    if has_failed {
+        return;
+    }
+    let given_up = async {
+        finished.closed().await;
+        // A ship decides itself which handshakes its link carries.
+        if shared.ship_links.ship_towards(target.key()).is_none() {
+            tokio::time::sleep(shared.settings.max_handshake_time()).await;
+        }
+    };
+    let result = tokio::select! {
+        result = finish_handshake(&shared, &target, connecting) => result,
+        () = given_up => return,
+    };
+    if let Err(Ok(established)) = finished.send(result) {
+        start_connection(&shared, established, true);
+    }
+}
+
+fn handshake_refusal(address: SocketAddr, error: &quinn::ConnectionError) -> ConnectionRefusal {
+    tracing::debug!(%address, %error, "a handshake failed");
+    refusal_reason(error)
+}
+
+async fn finish_handshake(
+    shared: &Shared,
+    target: &DialTarget,
+    connecting: quinn::Connecting,
+) -> Result<EstablishedConnection, ConnectionRefusal> {
+    let address = connecting.remote_address();
+    let connection = connecting
+        .await
+        .map_err(|error| handshake_refusal(address, &error))?;
+    let established = exchange_hellos(connection, &shared.hello).await?;
     let is_expected = match target {
         DialTarget::Key(key) => established.peer == *key,
         DialTarget::Address(_) => true,

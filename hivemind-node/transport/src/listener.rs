@@ -100,7 +100,7 @@ async fn handle_incoming(
 ) {
     // The round trip is unknown until the handshake is almost complete. A stalled handshake loses
     // its slot sooner if another needs it.
-    let limit = shared.settings.handshake_timeout.saturating_mul(5);
+    let limit = shared.settings.max_handshake_time();
     let handshake = tokio::time::timeout(limit, complete_handshake(&shared, incoming, &arrivals));
     let result = tokio::select! {
         result = handshake => result.unwrap_or(Err(ConnectionRefusal::Handshake)),

@@ -67,6 +67,13 @@ pub struct TransportSettings {
     pub features: BTreeSet<FeatureName>,
 }
 
+impl TransportSettings {
+    /// The time for which both sides continue a handshake that has begun.
+    pub(super) fn max_handshake_time(&self) -> Duration {
+        self.handshake_timeout.saturating_mul(5)
+    }
+}
+
 impl Default for TransportSettings {
     fn default() -> Self {
         TransportSettings {

@@ -712,6 +712,37 @@ async fn frames_for_an_unused_address_are_discarded() {
 }
 
 #[tokio::test]
+async fn a_handshake_that_is_answered_after_its_dial_has_failed_is_completed() {
+    let ca = ca();
+    let mut client = start(&ca);
+    let server = start(&ca);
+    // The packets wait in this socket, as they do in that of an overloaded peer.
+    let queue = UdpSocket::bind(loopback_address()).await.unwrap();
+    let to = Destination {
+        addresses: vec![queue.local_addr().unwrap()],
+        ..server.destination()
+    };
+    client
+        .transport
+        .send(&to, Channel::Datagram, Bytes::from_static(b"ping"));
+    while !matches!(client.next().await, TransportEvent::DialUnanswered { .. }) {}
+
+    let ends = [client.transport.local_addr(), server.transport.local_addr()];
+    let relay = async {
+        let mut packet = vec![0; 65_536];
+        loop {
+            let (length, from) = queue.recv_from(&mut packet).await.unwrap();
+            let other_end = ends.into_iter().find(|end| *end != from).unwrap();
+            queue.send_to(&packet[..length], other_end).await.unwrap();
+        }
+    };
+    tokio::select! {
+        stats = client.wait_for_stats(|stats| stats.open == 1) => assert_eq!(stats.dialed, 1),
+        () = relay => {}
+    }
+}
+
+#[tokio::test]
 async fn an_unanswered_dial_is_reported_after_it_ended() {
     let settings = TransportSettings {
         handshake_timeout: Duration::from_millis(50),
