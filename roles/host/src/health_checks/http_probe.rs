@@ -2,6 +2,7 @@
 
 use std::error::Error;
 use std::io::{self, ErrorKind};
+use std::net::SocketAddr;
 
 use hivemind_net::grpc::{HealthCall, HealthError};
 use hivemind_net::http::header::{
@@ -328,9 +329,12 @@ impl HttpProbe {
 
 /// Opens a TCP connection to `host:port`.
 async fn connect(address: &str) -> Result<TcpStream, String> {
-    hivemind_net::connect_to(address)
-        .await
-        .map_err(|error| format!("cannot connect to {address}: {error}"))
+    let connected = match address.parse::<SocketAddr>() {
+        // A check has its own timeout, so it can save the system calls that set up keepalives.
+        Ok(address) => TcpStream::connect(address).await,
+        Err(_) => hivemind_net::connect_to(address).await,
+    };
+    connected.map_err(|error| format!("cannot connect to {address}: {error}"))
 }
 
 #[cfg(test)]

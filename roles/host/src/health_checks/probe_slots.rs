@@ -1,5 +1,5 @@
 //! Limits the probes that run at once, so that hanging checks leave the node the open files that it
-//! needs for its disk.
+//! needs for its disk. Also starts probes together.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
@@ -9,7 +9,7 @@ use hivemind_sections::catalog::Probe;
 use hivemind_types::role::ProblemReporter;
 use rustix::process::{Resource, getrlimit};
 use tokio::sync::{Semaphore, SemaphorePermit};
-use tokio::time::timeout;
+use tokio::time::{Instant, timeout};
 
 /// Probes may have one of this many files that the process can open.
 const SHARE: u64 = 4;
@@ -18,9 +18,14 @@ const FILES_OF_PROGRAM: u32 = 6;
 /// A longer wait for a permit is a problem.
 const LATE_AFTER: Duration = Duration::from_secs(10);
 
+/// Probes start at multiples of this time. Waking the daemon costs as much as a probe.
+const TICK: Duration = Duration::from_millis(100);
+
 /// The open files that all probes of a host share. Probes get them in the order of their arrival.
 pub(crate) struct ProbeSlots {
     files: Semaphore,
+    /// The first tick.
+    origin: Instant,
     late_probes: AtomicUsize,
     problem: ProblemReporter,
 }
@@ -38,9 +43,19 @@ impl ProbeSlots {
     fn with_files(files: usize, problem: ProblemReporter) -> Self {
         ProbeSlots {
             files: Semaphore::new(files),
+            origin: Instant::now(),
             late_probes: AtomicUsize::new(0),
             problem,
         }
+    }
+
+    /// The tick at or before `due`, unless that would shorten each `interval`.
+    pub(crate) fn align(&self, due: Instant, interval: Duration) -> Instant {
+        if !interval.as_nanos().is_multiple_of(TICK.as_nanos()) {
+            return due;
+        }
+        let excess = due.duration_since(self.origin).as_nanos() % TICK.as_nanos();
+        due - Duration::from_nanos(excess as u64)
     }
 
     /// Waits until a probe may run. Its check keeps its result meanwhile, because the delay says

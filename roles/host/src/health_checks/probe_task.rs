@@ -198,7 +198,7 @@ impl ProbeTask {
                 );
             }
             sleep_until(next_check).await;
-            next_check = Instant::now() + interval;
+            next_check = slots.align(Instant::now() + interval, interval);
         }
     }
 }
