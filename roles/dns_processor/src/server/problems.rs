@@ -4,13 +4,14 @@ use std::net::SocketAddr;
 use std::time::Duration;
 
 use hivemind_net::is_local_in_scope;
-use hivemind_types::internal::{ExpectedDuring, ProblemSubject, Symptom};
+use hivemind_types::internal::{ExpectedDuring, ProblemSeverity, ProblemSubject, Symptom};
 use hivemind_types::problem::ProblemKind;
 use hivemind_types::role::ProblemReporter;
 use tokio::time::{MissedTickBehavior, interval};
 
 use super::Shared;
-use crate::zone::{RejectedData, Zone};
+use crate::dns_name::DnsName;
+use crate::zone::{NameEntry, RejectedData, Zone};
 
 /// How often to check whether the machine has the addresses of the server.
 const ADDRESS_INTERVAL: Duration = Duration::from_secs(2);
@@ -47,6 +48,11 @@ pub(super) async fn report(shared: &Shared, addresses: &[SocketAddr], reporter: 
                 .into_iter()
                 .map(|message| named("outside-names", message).about(role.clone())),
         );
+        symptoms.extend(large_services(&shared.zone()).map(|message| {
+            named("large-services", message)
+                .about(role.clone())
+                .with_severity(ProblemSeverity::Notice)
+        }));
         reporter.report(symptoms);
     }
 }
@@ -63,6 +69,7 @@ pub(crate) fn missing_address(address: &SocketAddr) -> String {
 fn unserved_data(zone: &Zone) -> Vec<String> {
     let oversized = zone
         .oversized()
+        .filter(|name| !is_service(zone, name))
         .map(|name| format!("answers for {name} lack records, because they do not all fit into a DNS message; divide them among several names or tags"));
     let without_address = zone
         .hosts_without_address()
@@ -71,6 +78,20 @@ fn unserved_data(zone: &Zone) -> Vec<String> {
         .chain(without_address)
         .chain(zone.rejected().iter().map(ignored_data))
         .collect()
+}
+
+/// Describes the services with more instances than fit into an answer. That is normal for an agent
+/// on each host, and a client needs only one instance.
+fn large_services(zone: &Zone) -> Option<String> {
+    let name = zone.oversized().find(|name| is_service(zone, name))?;
+    Some(format!(
+        "{name} has more instances than fit into a DNS message, so answers have a part of them; a client that needs all can read /api/v1/services"
+    ))
+}
+
+fn is_service(zone: &Zone, name: &DnsName) -> bool {
+    zone.lookup(name.key().as_slice())
+        .is_some_and(NameEntry::is_service)
 }
 
 fn ignored_data(
@@ -86,12 +107,41 @@ fn ignored_data(
 #[cfg(test)]
 mod tests {
     use hivemind_sections::{
-        DnsRecord, DnsSection, Readiness, RecordData, Section as _, Service, ServiceSection,
+        DnsRecord, DnsSection, HostSection, Readiness, RecordData, Section as _, Service,
+        ServiceSection,
     };
     use hivemind_types::ids::{NodeId, NodeName, Seq};
 
     use super::*;
     use crate::zone::{PublishedHost, ZoneSettings};
+
+    #[test]
+    fn a_service_on_thousands_of_hosts_is_only_a_notice() {
+        let services = ServiceSection {
+            services: vec![Service::new("node", 9100)],
+        };
+        let mut edit = Zone::new(ZoneSettings::new(&["hive."]).unwrap()).edit();
+        for number in 1..=2_000 {
+            let addresses = HostSection {
+                addresses: vec![(0x0a00_0000 + number as u32).to_be_bytes().into()],
+            };
+            let sections = [
+                (HostSection::kind(), addresses.encode().into()),
+                (ServiceSection::kind(), services.encode().into()),
+            ];
+            let host = PublishedHost {
+                name: NodeName::new(&format!("host{number}")).unwrap(),
+                joined: number,
+                seq: Seq(1),
+                sections: sections.into(),
+                readiness: Readiness::Ready,
+            };
+            edit.set_host(NodeId::new(1, number), Some(host));
+        }
+        let zone = edit.finish();
+        assert_eq!(unserved_data(&zone), Vec::<String>::new());
+        assert!(large_services(&zone).is_some());
+    }
 
     #[test]
     fn omitted_records_and_services_without_an_address_are_problems() {
