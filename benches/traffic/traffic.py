@@ -72,6 +72,13 @@ def udp(seconds: int, has_sites: bool = False) -> Figures:
     yield from none_fails(f"UDP is dropped everywhere for {seconds} s, {'with' if has_sites else 'without'} sites", record)
 
 
+def udp_in_neighborhoods(seconds: int) -> Figures:
+    # A neighborhood has at most 48 members.
+    web = Service("web", 8080, tuple(f"app{number}" for number in range(1, 49)), "www.example.org")
+    record = observe(UdpDropped(small(web, voters=3), "all", seconds))
+    yield from none_fails(f"UDP is dropped everywhere for {seconds} s, in two neighborhoods", record)
+
+
 def restart(_seconds: int) -> Figures:
     mail = Service("mail", 8081, ("app1", "app2"), "mail.example.org", source=Source.REGISTRY)
     layout = small(WEB, mail, voters=3)
@@ -175,6 +182,7 @@ ROWS: dict[str, Callable[[int], Figures]] = {
     "killed-sites": partial(killed, has_sites=True),
     "udp": udp,
     "udp-sites": partial(udp, has_sites=True),
+    "udp-neighborhoods": udp_in_neighborhoods,
     "restart": restart,
     "strays": strays,
     "script": partial(deployment, Script, "drain, restart and resume on four hosts"),

@@ -21,7 +21,7 @@ use hivemind_membership::context::{links, transmit};
 #[cfg(test)]
 use hivemind_membership::fixture;
 use hivemind_membership::protocol::control_outcome;
-use hivemind_membership::sites;
+use hivemind_membership::{sites, suspects};
 use hivemind_types::{bounded_map, caught_panic};
 #[doc(hidden)]
 pub use hivemind_types::{

@@ -6,6 +6,7 @@ pub mod configs;
 pub mod control;
 pub mod events;
 pub mod sites;
+pub mod suspects;
 pub mod swim;
 
 // What they share.

@@ -143,6 +143,7 @@ use crate::runs::Runs;
 use crate::settings::Settings;
 use crate::sites::Sites;
 use crate::storage::Identity;
+use crate::suspects::Suspects;
 use crate::time::{Now, Time};
 use crate::timers::{Timer, Timers};
 use crate::view::View;
@@ -173,6 +174,7 @@ pub struct Machine {
     refused_ships: RefusedShips,
     membership: Membership,
     sites: Sites,
+    suspects: Suspects,
     /// Runs on voters and learners only.
     control: Option<Box<ControlPlane>>,
     /// All other Raft groups.

@@ -31,6 +31,7 @@ pub(super) struct ViewBuilder {
     home_voters: OrdMap<NodeId, NodeId>,
     overdue_restarts: OrdSet<NodeId>,
     revived: OrdSet<NodeId>,
+    suspects: OrdSet<NodeId>,
     port_probes: Option<Arc<PortProbes>>,
     returning_hosts: ReturningHosts,
     /// On a limited ship: the used part of each config from another site.
@@ -68,6 +69,15 @@ impl ViewBuilder {
                 .extend(probes.changed_hosts(self.port_probes.as_deref(), view));
         }
         self.port_probes = Some(probes);
+    }
+
+    pub(super) fn set_suspects(&mut self, members: OrdSet<NodeId>) {
+        if self.suspects != members {
+            let former = std::mem::replace(&mut self.suspects, members.clone());
+            self.changed
+                .reachability
+                .extend(former.symmetric_difference(members));
+        }
     }
 
     pub(super) fn set_nearest_sites(&mut self, sites: Arc<[Option<SiteName>]>) {
@@ -171,6 +181,7 @@ impl ViewBuilder {
         }
         self.returning_hosts.complete(&mut view, &mut changed);
         PortProbes::set(&mut view, self.port_probes.clone());
+        PortProbes::set_suspects(&mut view, self.suspects.clone());
         view.set_nearest_sites(Arc::clone(&self.nearest_sites));
         view.set_home_voters(self.home_voters.clone());
         view.set_overdue_restarts(self.overdue_restarts.clone());
@@ -186,6 +197,10 @@ impl ViewBuilder {
 fn corrupt_view(settings: &Settings, view: &mut View, changed: &mut ViewChanges) {
     if settings.has_bug(InjectedBug::ViewMissesRestarts) {
         view.cluster_state.forget_restarts();
+    }
+    if settings.has_bug(InjectedBug::SuspectsHidden) {
+        let suspects = PortProbes::suspects(view).clone();
+        view.unreachable.extend(suspects);
     }
     if settings.has_bug(InjectedBug::LastConfigsDropped) {
         view.set_last_configs(OrdMap::new());

@@ -5,7 +5,8 @@ mod peer;
 
 pub(crate) use hivemind_membership::protocol::node_message::{
     ClockMessage, ControlGroupMessage, EncodedPeerMessage, HandoverMessage, Interest, NodeFrame,
-    NodeMessage, SiteMessage, backup, batch, channel, comparison, items, ship, symptoms,
+    NodeMessage, SiteMessage, SuspectList, backup, batch, channel, comparison, items, ship,
+    symptoms,
 };
 
 pub(crate) use self::peer::PeerMessage;

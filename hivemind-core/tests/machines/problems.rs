@@ -444,3 +444,30 @@ fn a_voter_lists_the_problems_of_a_host_that_it_cannot_reach() {
     net.run(seconds(2));
     assert!(!listed(&mut net, "v1", 3).0.contains(&problem));
 }
+
+#[test]
+fn any_number_of_dead_hosts_is_critical_even_if_the_leader_removes_none() {
+    for (count, dead) in [(4, 3), (4, 4), (10, 9), (10, 10)] {
+        let mut net = cluster();
+        let hosts = Vec::from_iter((1..=count).map(|number| format!("h{number}")));
+        for host in &hosts[2..] {
+            net.start(host, NodeKind::Host, &["v1"]);
+        }
+        net.run(seconds(10));
+        hosts[..dead].iter().for_each(|host| net.kill(host));
+        net.run(seconds(60));
+        for voter in ["v1", "v2", "v3"] {
+            let causes = causes(&mut net, voter);
+            let all = causes
+                .iter()
+                .flat_map(|cause| cause.effects.iter().chain([cause]));
+            let down = all.filter(|one| {
+                one.id.ends_with("/down") && one.severity == ProblemSeverity::Critical
+            });
+            assert_eq!(down.count(), dead, "{voter}: {causes:#?}");
+        }
+        hosts[..dead].iter().for_each(|host| net.restart(host));
+        net.run(seconds(60));
+        assert_causes(&mut net, "v1", &[]);
+    }
+}

@@ -138,6 +138,8 @@ pub enum InjectedBug {
     UnusedChangesSent,
     /// L1: a cut-off site ignores a host that had failed before the cut, and runs again.
     RevivedHostIgnored,
+    /// S5: a suspect leaves the answers, although its ports are open.
+    SuspectsHidden,
     /// L1: the shore sends its events to a ship that lacks an enabled feature.
     RefusedShipInformed,
     /// S9: the sender of an event counts the bytes that it has sent, and not those that the region

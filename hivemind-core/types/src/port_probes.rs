@@ -24,6 +24,8 @@ pub struct PortProbes {
 pub struct HostProbes {
     /// Whether its daemon announced a restart a few seconds ago.
     pub has_just_stopped: bool,
+    /// Whether it counts as up, and is probed only because a voter suspects it.
+    pub is_suspect: bool,
     /// A port is missing for less than a second after the host has fallen silent.
     pub ports: BTreeMap<SocketAddr, PortState>,
 }

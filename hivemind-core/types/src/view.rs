@@ -1,5 +1,7 @@
 //! The view: a snapshot of everything that one node knows about the cluster. Roles read only this.
 
+use std::collections::BTreeSet;
+use std::net::SocketAddr;
 use std::sync::Arc;
 
 use bytes::Bytes;
@@ -7,7 +9,7 @@ use imbl::{OrdMap, OrdSet};
 
 use crate::cluster_state::ClusterState;
 use crate::ids::{NodeId, NodeName};
-use crate::port_probes::PortProbes;
+use crate::port_probes::{PortProbes, PortState};
 use crate::wire::host_config::SignedConfig;
 use crate::wire::member_info::MemberInfo;
 use crate::wire::site::SiteName;
@@ -195,6 +197,34 @@ impl PortProbes {
     /// Replaces the results in a view.
     pub fn set(view: &mut View, probes: Option<Arc<Self>>) {
         view.cluster_state.local.port_probes = probes;
+    }
+
+    /// The members that await their removal, according to a voter.
+    pub fn suspects(view: &View) -> &OrdSet<NodeId> {
+        &view.cluster_state.local.suspects
+    }
+
+    /// Replaces the [suspects](Self::suspects) in a view.
+    pub fn set_suspects(view: &mut View, members: OrdSet<NodeId>) {
+        view.cluster_state.local.suspects = members;
+    }
+
+    /// The ports of a suspect that accept no connection. Their instances are down, although their
+    /// host still counts as up.
+    pub fn dead_ports(view: &View, node: NodeId) -> BTreeSet<SocketAddr> {
+        let mut dead = BTreeSet::new();
+        if let Some(probes) = Self::of(view)
+            && let Some(member) = view.member(node)
+            && let Some(results) = probes.hosts.get(&member.name)
+            && results.is_suspect
+        {
+            let closed = results
+                .ports
+                .iter()
+                .filter(|(_, state)| **state == PortState::Closed);
+            dead.extend(closed.map(|(port, _)| *port));
+        }
+        dead
     }
 
     /// The hosts that restart, are unreachable, or are down. A host can occur several times.

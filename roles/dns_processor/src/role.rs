@@ -6,7 +6,7 @@ use std::sync::{Arc, OnceLock};
 
 use bytes::Bytes;
 use hivemind_sections::catalog::{CatalogHost, HostServices, RegistryHost, Viewpoint};
-use hivemind_sections::internal::Datacenters;
+use hivemind_sections::internal::{Datacenters, PortProbes};
 use hivemind_sections::{DnsSection, HostSection, Readiness, Section};
 use hivemind_types::ids::{NodeId, SectionKind, Seq};
 use hivemind_types::role::{Role, RoleSpec};
@@ -174,6 +174,7 @@ fn set_members(
             .configs
             .get(&node)
             .is_some_and(|signed| signed.config.node != node);
+        let dead_ports = PortProbes::dead_ports(view, node);
         match RegistryHost::of(view, node)
             .and_then(|registered| registered_host_of(view, node, registered))
         {
@@ -184,6 +185,7 @@ fn set_members(
                     Some(host),
                     HostContext {
                         has_old_results,
+                        dead_ports,
                         voter,
                         datacenter,
                         ..context
@@ -205,6 +207,7 @@ fn set_members(
                     HostContext {
                         placement,
                         has_old_results,
+                        dead_ports,
                         voter,
                         datacenter,
                         ..HostContext::default()

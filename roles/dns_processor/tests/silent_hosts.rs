@@ -153,7 +153,10 @@ impl Cluster {
             ..PortProbes::default()
         };
         for (name, host) in plan.hosts {
-            let mut results = HostProbes::default();
+            let mut results = HostProbes {
+                is_suspect: host.is_suspect,
+                ..HostProbes::default()
+            };
             for port in host.ports.union(&host.lost_ports) {
                 let is_closed = host.lost_ports.contains(port)
                     || closed.iter().any(|number| address(*number) == port.ip());
@@ -202,6 +205,34 @@ impl Cluster {
         assert_eq!(of_proxies, served.iter().copied().map(address).collect());
         served
     }
+}
+
+#[test]
+fn a_suspect_loses_only_the_instances_whose_ports_are_dead() {
+    for site in SITES {
+        let mut cluster = Cluster::new(site, |_| ());
+        PortProbes::set_suspects(&mut cluster.view, [2, 3].map(node).into_iter().collect());
+        assert_eq!(cluster.served(), [2, 3, 4]);
+        cluster.try_ports(&[2, 4]);
+        assert_eq!(cluster.served(), [3, 4]);
+        assert_eq!(cluster.resolve("web.service.consul."), [3, 4]);
+
+        PortProbes::set_suspects(&mut cluster.view, [2, 3, 4].map(node).into_iter().collect());
+        cluster.try_ports(&[2, 3, 4]);
+        assert_eq!(cluster.served(), [2, 3, 4], "the fault may be on this side");
+
+        PortProbes::set_suspects(&mut cluster.view, Default::default());
+        cluster.try_ports(&[2]);
+        assert_eq!(cluster.served(), [2, 3, 4]);
+    }
+}
+
+#[test]
+fn an_instance_of_a_suspect_stays_if_its_port_cannot_be_probed() {
+    let mut cluster = Cluster::new(None, |services| services.entries[0].checks.clear());
+    PortProbes::set_suspects(&mut cluster.view, [node(2)].into_iter().collect());
+    cluster.try_ports(&[2]);
+    assert_eq!(cluster.served(), [2, 3, 4]);
 }
 
 #[test]

@@ -17,6 +17,8 @@ pub enum LatencyMetric {
     /// From the crash of a host, or the loss of its incoming traffic, until no subscriber's DNS
     /// server returns its name.
     RemovedFromDns,
+    /// From the death of many machines until no DNS server returns an instance on any of them.
+    AllRemovedFromDns,
     /// From the crash of a host until its removal is committed.
     LeaveCommitted,
     /// From the crash of the leader, and a client's request to another voter, until the answer.
@@ -56,6 +58,7 @@ impl LatencyMetric {
             LatencyMetric::CaughtUp => "start to caught up",
             LatencyMetric::VisibleToAll => "start to visible to all",
             LatencyMetric::RemovedFromDns => "crash to removed from DNS",
+            LatencyMetric::AllRemovedFromDns => "dead rack to last out of DNS",
             LatencyMetric::LeaveCommitted => "crash to removal committed",
             LatencyMetric::VoterAnsweredAfterLeaderCrash => "leader crash to voter answers",
             LatencyMetric::MemberAnsweredAfterLeaderCrash => "leader crash to member answers",
@@ -80,6 +83,7 @@ impl LatencyMetric {
             LatencyMetric::CaughtUp => "caught_up",
             LatencyMetric::VisibleToAll => "visible_to_all",
             LatencyMetric::RemovedFromDns => "removed_from_dns",
+            LatencyMetric::AllRemovedFromDns => "all_removed_from_dns",
             LatencyMetric::LeaveCommitted => "leave_committed",
             LatencyMetric::VoterAnsweredAfterLeaderCrash => "voter_answered_after_leader_crash",
             LatencyMetric::MemberAnsweredAfterLeaderCrash => "member_answered_after_leader_crash",

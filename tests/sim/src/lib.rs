@@ -43,6 +43,7 @@ pub mod nat;
 pub mod network;
 pub mod node;
 pub mod parallel_runs;
+mod port_prober;
 pub mod prebuilt_cluster;
 pub mod process_delay;
 pub mod process_queue;

@@ -1,6 +1,7 @@
 //! The roles of simulated nodes: hosts publish sections; subscribers run the product's DNS role and
 //! keep a directory of active configs, which the checkers compare.
 
+use std::collections::BTreeSet;
 use std::net::{IpAddr, Ipv4Addr};
 use std::sync::Arc;
 
@@ -14,13 +15,18 @@ use hivemind_core::wire::region::RegionName;
 use hivemind_dns_processor::answer::{self, Code, Outcome, Transport};
 use hivemind_dns_processor::role::DnsProcessor;
 pub use hivemind_dns_processor::zone::{RejectedData, Zone, ZoneSettings};
+use hivemind_sections::catalog::{CheckSpec, HostServices, ServiceEntry};
 use hivemind_sections::{
-    DnsRecord, DnsSection, HostSection, RecordData, Section as Content, Service, ServiceSection,
+    DnsRecord, DnsSection, Health, HealthStatus, HostSection, RecordData, Section as Content,
+    Service, ServiceSection,
 };
 use imbl::OrdMap;
 
 /// The section kinds that simulated hosts publish and simulated subscribers read.
 pub const SECTION_KINDS: [&str; 3] = ["host", "service", "dns"];
+
+/// The number of services among which the hosts are divided.
+const SERVICES: u32 = 8;
 
 /// The active config of one host.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -169,12 +175,12 @@ impl Role for PublisherRole {
 /// Returns version `version` of what host `number` publishes: an address, a service and a DNS
 /// record.
 pub fn host_sections(number: u32, version: u32) -> Vec<Section> {
-    let [_, high, mid, low] = number.to_be_bytes();
     let address = HostSection {
-        addresses: vec![IpAddr::V4(Ipv4Addr::new(10, high, mid, low))],
+        addresses: vec![host_address(number)],
     };
     let port = 1024 + (version % 60_000) as u16;
-    let service = Service::new(&format!("service{}", number % 8), port).tag(&format!("v{version}"));
+    let service =
+        Service::new(&format!("service{}", number % SERVICES), port).tag(&format!("v{version}"));
     let text = RecordData::Txt(vec![format!("version {version}").into_bytes()]);
     let record = DnsRecord {
         name: format!("host{number}.txt.hive."),
@@ -189,6 +195,33 @@ pub fn host_sections(number: u32, version: u32) -> Vec<Section> {
         encoded(&ServiceSection {
             services: vec![service],
         }),
+    ]
+}
+
+/// Returns the address that host `number` publishes.
+pub fn host_address(number: u32) -> IpAddr {
+    let [_, high, mid, low] = number.to_be_bytes();
+    IpAddr::V4(Ipv4Addr::new(10, high, mid, low))
+}
+
+/// Like [`host_sections`], with three instances that pass a TCP check. Readers can probe their ports.
+pub fn checked_sections(number: u32) -> Vec<Section> {
+    let passing = Health {
+        status: HealthStatus::Passing,
+        output: String::new(),
+    };
+    let mut check = CheckSpec::default().state(String::new(), passing);
+    check.kind = "tcp".to_owned();
+    let instance = |port| {
+        let mut entry = ServiceEntry::new(&format!("service{}", number % SERVICES), port);
+        entry.checks.insert("check".to_owned(), check.clone());
+        entry
+    };
+    vec![
+        encoded(&HostSection {
+            addresses: vec![host_address(number)],
+        }),
+        encoded(&HostServices::new((8000..8003).map(instance).collect())),
     ]
 }
 
@@ -227,15 +260,37 @@ impl<'a> SubscriberOutput<'a> {
     }
 }
 
-/// Returns whether DNS has an address for a host. Sends a real query packet, as a resolver would.
-pub fn resolves(zone: &Zone, host: &NodeName) -> bool {
-    // RFC 1035 section 4.1: a header with one question; the question; type A, class IN.
+/// RFC 1035 section 4.1: a header with one question; the question; type A, class IN.
+fn address_query(labels: [&str; 3]) -> Vec<u8> {
     let mut query = vec![0, 1, 0, 0, 0, 1, 0, 0, 0, 0, 0, 0];
-    for label in [host.as_str(), "node", "hive"] {
+    for label in labels {
         query.push(u8::try_from(label.len()).expect("a label has at most 63 octets"));
         query.extend(label.as_bytes());
     }
     query.extend([0, 0, 1, 0, 1]);
+    query
+}
+
+/// Returns the addresses in the DNS answers for all services.
+pub fn served_addresses(zone: &Zone) -> BTreeSet<IpAddr> {
+    let mut addresses = BTreeSet::new();
+    for number in 0..SERVICES {
+        let query = address_query([&format!("service{number}"), "service", "hive"]);
+        let mut response = Vec::new();
+        answer::answer(zone, &query, Transport::Tcp, &mut response);
+        let count = u16::from_be_bytes([response[6], response[7]]);
+        // The records follow the question. Each has 16 bytes, and ends with its address.
+        let (records, _) = response[query.len()..].as_chunks::<16>();
+        for &[.., a, b, c, d] in &records[..count.into()] {
+            addresses.insert(IpAddr::from([a, b, c, d]));
+        }
+    }
+    addresses
+}
+
+/// Returns whether DNS has an address for a host. Sends a real query packet, as a resolver would.
+pub fn resolves(zone: &Zone, host: &NodeName) -> bool {
+    let query = address_query([host.as_str(), "node", "hive"]);
     let outcome = answer::answer(zone, &query, Transport::Tcp, &mut Vec::new());
     matches!(
         outcome,

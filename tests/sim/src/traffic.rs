@@ -33,7 +33,7 @@ const RAFT_NAMES: &[&str] = &[
 ];
 
 /// Names of the variants in `message`, in their order.
-const NAMES: [(&str, &[&str]); 15] = [
+const NAMES: [(&str, &[&str]); 16] = [
     (
         "admission",
         &[
@@ -121,6 +121,7 @@ const NAMES: [(&str, &[&str]); 15] = [
     ("interest", &[]),
     ("ship", &["uses", "follow", "differences", "following"]),
     ("symptoms", &["report", "request", "response", "forwarded"]),
+    ("suspects", &["list"]),
 ];
 
 /// Variant number of config messages.
@@ -131,6 +132,8 @@ const GROUP: u8 = 6;
 const COMPARISON: u8 = 8;
 /// The same for the messages that pass the copy of a state machine to its program.
 const HANDOVER: u8 = 10;
+/// Variant number of the list of suspects, which has no second enum.
+const SUSPECTS: u8 = 15;
 
 impl MessageKind {
     /// The messages that carry the log entries of a region.
@@ -169,6 +172,7 @@ pub fn read_frame_kind(frame: &[u8]) -> Option<(Header, MessageKind)> {
             let (_, group_bytes) = codec::decode_prefix::<u32, 16>(rest).ok()?;
             Some((header, MessageKind(*subsystem, *rest.get(group_bytes)?)))
         }
+        [SUSPECTS, ..] => Some((header, MessageKind(SUSPECTS, 0))),
         [subsystem, variant, ..] => Some((header, MessageKind(*subsystem, *variant))),
         _ => None,
     }

@@ -74,6 +74,23 @@ fn in_a_partition_neighborhoods_take_turns_with_reports_and_removals_go_on() {
 }
 
 #[test]
+fn a_dead_rack_leaves_dns_before_it_leaves_the_membership() {
+    let result = passing(Scenario::DeadRack, 120, None);
+    assert!(millis(&result, LatencyMetric::AllRemovedFromDns).1 <= 15_000);
+    assert!(result.incidents.of(Incident::Leave) < 40);
+}
+
+#[test]
+fn a_false_alarm_takes_no_instance_out_before_its_removal() {
+    assert!(
+        passing(Scenario::FalseAlarm, 120, None)
+            .incidents
+            .of(Incident::Leave)
+            > 0
+    );
+}
+
+#[test]
 fn only_crashed_hosts_behind_nat_are_removed() {
     assert_eq!(
         passing(Scenario::Nat, 60, None)

@@ -255,6 +255,9 @@ pub enum ProblemsMessage {
 
 /// The maximum number of members in one [`FailureReport`]: as many as fit in a datagram.
 pub const MAX_REPORTED_MEMBERS: usize = 100;
+/// A failure report is repeated for this time after it has named a new member, and in each turn of
+/// its neighborhood.
+pub(crate) const REPORT_TURN: std::time::Duration = std::time::Duration::from_secs(4);
 
 /// The members that the sender cannot reach with its own pings, at most [`MAX_REPORTED_MEMBERS`].
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]

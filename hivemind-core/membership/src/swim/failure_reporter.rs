@@ -9,8 +9,6 @@
 //! the removals take. So in a large cluster, the neighborhoods take turns with reports that name no
 //! new member.
 
-use std::time::Duration;
-
 use hivemind_types::cluster_state::ClusterState;
 use hivemind_types::ids::NodeId;
 use hivemind_types::time::Time;
@@ -18,10 +16,7 @@ use hivemind_types::time::Time;
 use super::direct_probe::{DirectProbe, ProbeState};
 use crate::context::Context;
 use crate::context::timers::Timer;
-use crate::protocol::message::{FailureReport, MAX_REPORTED_MEMBERS};
-
-/// A report is repeated for this time after it has named a new member, and in each turn.
-const TURN: Duration = Duration::from_secs(4);
+use crate::protocol::message::{FailureReport, MAX_REPORTED_MEMBERS, REPORT_TURN};
 
 /// Decides when the next failure report is due.
 #[derive(Debug, Default)]
@@ -79,11 +74,11 @@ impl FailureReporter {
             self.set_timer(round, again, ctx);
         }
         self.last_sent = ctx.now.time;
-        let turn = ctx.now.wall.0 / TURN.as_millis() as u64
+        let turn = ctx.now.wall.0 / REPORT_TURN.as_millis() as u64
             + state
                 .neighborhood_of(ctx.node)
                 .map_or(0, |(id, _)| u64::from(id.0));
-        let is_due = ctx.now.time.since(self.news_at) < TURN
+        let is_due = ctx.now.time.since(self.news_at) < REPORT_TURN
             || turn.is_multiple_of(state.turns_at_voters())
             || state.is_voter(ctx.node);
         (is_due && !(former.is_empty() && self.named.is_empty())).then_some(report)

@@ -651,6 +651,18 @@ impl Membership {
         )
     }
 
+    /// On a voter: the members of the neighborhoods that seem to have failed as a whole.
+    #[doc(hidden)]
+    pub fn silent_members(&self, cluster_state: &ClusterState, ctx: &Context<'_>) -> Vec<NodeId> {
+        let silent = self.neighborhood_monitor.silent_neighborhoods(ctx);
+        silent
+            .iter()
+            .filter_map(|id| cluster_state.neighborhoods().get(id))
+            .flat_map(|neighborhood| neighborhood.members.iter().copied())
+            .filter(|node| !cluster_state.is_behind_nat(*node))
+            .collect()
+    }
+
     /// The next thing that the machine must do. Call this after every method that takes a context,
     /// until it returns `None`.
     #[inline]

@@ -139,6 +139,16 @@ impl NeighborhoodMonitor {
         probes
     }
 
+    /// The neighborhoods that this voter watches, and whose keepalives are missing.
+    pub(super) fn silent_neighborhoods(&self, ctx: &Context<'_>) -> Vec<NeighborhoodId> {
+        let timeout = ctx.settings.membership.keepalive_interval * MISSED_KEEPALIVES;
+        self.last_contact
+            .iter()
+            .filter(|(_, at)| ctx.now.time.since(**at) >= timeout)
+            .map(|(id, _)| *id)
+            .collect()
+    }
+
     /// Handles a keepalive. It counts only if the sender is a member of that neighborhood.
     pub(super) fn handle_keepalive(
         &mut self,

@@ -93,6 +93,7 @@ fn needs_no_trust(message: &NodeMessage) -> bool {
         | NodeMessage::Configs(_)
         | NodeMessage::Problems(_)
         | NodeMessage::Symptoms(_)
+        | NodeMessage::Suspects(_)
         | NodeMessage::Runs(_)
         | NodeMessage::Comparison { .. }
         | NodeMessage::Clock(_)

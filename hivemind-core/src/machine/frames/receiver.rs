@@ -379,6 +379,7 @@ impl Machine {
     /// A member sent a valid frame. Only a response to a ping shows that it also receives frames.
     fn record_frame(&mut self, node: NodeId, is_ping_response: bool) {
         self.problems.on_frame(node);
+        self.suspects.record_frame(node, self.now.time);
         self.record_site_contact(node);
         self.membership
             .record_frame(node, is_ping_response, &mut context!(self));

@@ -644,6 +644,7 @@ impl Machine {
             }
             self.announce_settings();
             self.check_sites();
+            self.check_suspects();
             self.check_date();
             self.roll_out_features(!is_pending);
             self.start_missing_groups(is_pending);

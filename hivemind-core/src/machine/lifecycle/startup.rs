@@ -227,6 +227,7 @@ impl Machine {
             effects: Default::default(),
             membership: Membership::new(),
             sites: Default::default(),
+            suspects: Default::default(),
             control: None,
             groups: Groups::new(groups),
             event_log: None,

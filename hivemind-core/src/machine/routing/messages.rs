@@ -31,9 +31,7 @@ impl Machine {
         }
         match message {
             NodeMessage::Membership(MembershipMessage::FailureReport(report)) => {
-                if let Some(control) = &mut self.control {
-                    control.handle_failure_report(from, &report, &mut context!(self));
-                }
+                self.handle_failure_report(from, &report)
             }
             NodeMessage::Membership(MembershipMessage::ProbeRequest { suspect }) => {
                 if let Some(control) = &mut self.control {
@@ -118,6 +116,7 @@ impl Machine {
                 return self.handle_symptoms_message(from, message.into());
             }
             NodeMessage::Symptoms(message) => return self.handle_symptoms_message(from, message),
+            NodeMessage::Suspects(list) => self.handle_suspect_list(from, list),
             NodeMessage::Runs(message) => return self.handle_runs_message(from, message),
             NodeMessage::Admission(_) => {
                 debug_assert!(false, "admission messages are handled before")

@@ -12,3 +12,4 @@ mod runs;
 pub(crate) mod ships;
 mod sites;
 mod sources;
+mod suspects;

@@ -379,10 +379,7 @@ impl Machine {
             }
             // This node is a voter, so its failure report is also for itself.
             MembershipOutput::FailureReport(report) => {
-                let own = self.node();
-                if let Some(control) = &mut self.control {
-                    control.handle_failure_report(own, &report, &mut context!(self));
-                }
+                self.handle_failure_report(self.node(), &report)
             }
         }
     }

@@ -14,6 +14,7 @@ use crate::wire::site::SiteName;
 #[derive(Clone, Debug, Default)]
 pub(crate) struct LocalKnowledge {
     pub(crate) last_configs: OrdMap<NodeId, Arc<SignedConfig>>,
+    pub(crate) suspects: OrdSet<NodeId>,
     pub(crate) port_probes: Option<Arc<PortProbes>>,
     pub(crate) nearest_sites: Arc<[Option<SiteName>]>,
     pub(crate) home_voters: OrdMap<NodeId, NodeId>,

@@ -121,7 +121,7 @@ fn node_settings() -> Vec<Setting> {
         Setting::new(
             "keep_silent_instances",
             true,
-            "Whether the answers of this node keep an instance whose daemon restarts or is silent, while its port accepts connections.",
+            "Whether the answers of this node keep an instance whose daemon restarts or is silent, while its port accepts connections. With false, it probes no ports, not even after a mass failure.",
         ),
         Setting::new(
             "min_free_space",

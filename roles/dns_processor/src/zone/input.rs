@@ -1,6 +1,6 @@
 //! What the zone is computed from: the hosts and the name servers of the cluster.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::net::{IpAddr, SocketAddr};
 
 use bytes::Bytes;
@@ -30,6 +30,8 @@ pub(crate) struct HostContext {
     pub(crate) placement: Placement,
     /// Whether it has joined again, maybe after a crash, and its new config has not arrived yet.
     pub(crate) has_old_results: bool,
+    /// Its ports that accept no connection, if it is suspected.
+    pub(crate) dead_ports: BTreeSet<SocketAddr>,
     /// The services that programs have registered for it.
     pub(crate) registered: Vec<ServiceEntry>,
     /// Its name and checks, if it is outside the cluster and has these.

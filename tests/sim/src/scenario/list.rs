@@ -2,7 +2,7 @@
 
 use clap::ValueEnum;
 
-use super::{SimRunOptions, busy_fleet, chaos, overload};
+use super::{SimRunOptions, busy_fleet, chaos, dead_rack, overload};
 use crate::latency_samples::LatencyMetric;
 
 /// The value of `--scenario`.
@@ -29,6 +29,11 @@ pub enum Scenario {
     /// 50, 80 and 90 % of the nodes crash at once. Measures how fast the others learn of the next
     /// event.
     MassCrash,
+    /// A tenth of the machines dies at once. Measures how fast the last one leaves DNS.
+    DeadRack,
+    /// As many daemons fall silent, but their applications work. None may leave DNS before its
+    /// removal.
+    FalseAlarm,
     /// Half of the subscribers are cut off while hosts publish. Measures how fast they resync, and
     /// with how many bytes.
     Partition,
@@ -123,6 +128,8 @@ impl Scenario {
             Scenario::Starvation => "starvation",
             Scenario::LeaderCrash => "leader-crash",
             Scenario::MassCrash => "mass-crash",
+            Scenario::DeadRack => "dead-rack",
+            Scenario::FalseAlarm => "false-alarm",
             Scenario::Partition => "partition",
             Scenario::Chaos => "chaos",
             Scenario::GrayFailure => "gray-failure",
@@ -179,6 +186,7 @@ impl Scenario {
             | Scenario::DifferingCopies
             | Scenario::StateMachine
             | Scenario::Pieces => SimRunOptions::MIN_NODES,
+            Scenario::DeadRack | Scenario::FalseAlarm => dead_rack::NODES,
             Scenario::Runs => 24,
             Scenario::BusyFleet => busy_fleet::NODES,
             Scenario::Pauses => 10,

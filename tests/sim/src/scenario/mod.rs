@@ -6,6 +6,7 @@ mod chaos;
 mod crash;
 mod damaged_copy;
 mod damaged_files;
+mod dead_rack;
 mod deaf_host;
 mod delays;
 mod differing_copies;
@@ -362,6 +363,8 @@ impl ScenarioRun<'_> {
             Scenario::Starvation => self.run_starvation(),
             Scenario::LeaderCrash => self.run_leader_crashes(),
             Scenario::MassCrash => self.run_mass_crashes(),
+            Scenario::DeadRack => self.run_dead_rack(),
+            Scenario::FalseAlarm => self.run_false_alarm(),
             Scenario::Partition => self.run_partitions(),
             Scenario::Chaos => self.run_chaos(),
             Scenario::GrayFailure => self.run_gray_failures(),
@@ -530,10 +533,14 @@ impl ScenarioRun<'_> {
     fn add_host(&mut self) -> Slot {
         let number = self.next_host;
         self.next_host += 1;
+        let sections = match self.options.scenario {
+            Scenario::DeadRack | Scenario::FalseAlarm => roles::checked_sections(number),
+            _ => roles::host_sections(number, 0),
+        };
         self.world.add(
             node_name(&format!("host{number}")),
             NodeKind::Host,
-            roles::host_sections(number, 0),
+            sections,
         )
     }
 

@@ -431,6 +431,24 @@ fn a_site_that_hides_its_own_hosts_when_its_link_returns_is_found() {
 }
 
 #[test]
+fn a_dead_rack_that_stays_in_dns_is_found() {
+    assert_found_in(
+        Scenario::DeadRack,
+        InjectedBug::PortResultsIgnored,
+        &[Invariant::L2],
+    );
+}
+
+#[test]
+fn a_suspect_that_leaves_dns_with_open_ports_is_found() {
+    assert_found_in(
+        Scenario::FalseAlarm,
+        InjectedBug::SuspectsHidden,
+        &[Invariant::S5],
+    );
+}
+
+#[test]
 fn a_ship_that_pays_for_unused_changes_is_found() {
     assert_found_in(
         Scenario::BusyFleet,

@@ -20,6 +20,7 @@ use super::{
 fn report_ports(cluster: &mut SimCluster, state: PortState) -> Result<(), SimClusterError> {
     let results = |number| HostProbes {
         has_just_stopped: false,
+        is_suspect: false,
         ports: [(SocketAddr::from(([10, 0, 0, number], 1024)), state)].into(),
     };
     let probes = PortProbes {

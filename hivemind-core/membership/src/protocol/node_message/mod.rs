@@ -10,6 +10,7 @@ mod interest;
 pub mod items;
 pub mod ship;
 mod site;
+mod suspects;
 pub mod symptoms;
 
 use bytes::Bytes;
@@ -26,6 +27,7 @@ pub use self::handover::HandoverMessage;
 pub use self::interest::Interest;
 use self::ship::ShipMessage;
 pub use self::site::SiteMessage;
+pub use self::suspects::SuspectList;
 use self::symptoms::SymptomsMessage;
 use super::control_outcome::ControlOutcome;
 use super::frame::{self, Channel, Header};
@@ -94,6 +96,8 @@ pub enum NodeMessage {
     Ship(ShipMessage),
     /// Reports and lists problems, with the feature `v0-1-3`.
     Symptoms(SymptomsMessage),
+    /// Names the members whose ports a subscriber should probe, with the feature `v0-1-4`.
+    Suspects(SuspectList),
 
     // Add variants here. The remaining ones have no number: the module `released` disguises them.
     /// Finds out which sites are reachable.

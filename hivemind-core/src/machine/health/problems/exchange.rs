@@ -149,6 +149,7 @@ impl Machine {
         let mut silent = SilentHostList::new(
             state,
             control,
+            &self.suspects,
             &self.problems.missed_aboard(state, self.now.time),
             |host| planned.is_away(host),
             self.now,

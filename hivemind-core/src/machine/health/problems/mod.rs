@@ -227,6 +227,7 @@ impl Machine {
                 SilentHostList::new(
                     state,
                     leader,
+                    &self.suspects,
                     &missed_aboard,
                     |host| planned.is_away(host),
                     self.now,

@@ -1,7 +1,7 @@
 //! Finds the hosts that are down, and the sites that are cut off.
 //!
-//! They follow from the replicated state. So each voter lists the same ones, also while the leader
-//! changes.
+//! They follow from the replicated state, and from the failure reports that all voters get.
+//! So each voter lists the same ones.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -16,6 +16,7 @@ use crate::control::{ABSENT_AFTER_MS, ControlPlane};
 use crate::duration_text;
 use crate::ids::{NodeId, NodeName, SectionKind};
 use crate::problem::ProblemKind;
+use crate::suspects::Suspects;
 use crate::time::{Now, Timestamp};
 use crate::view::View;
 use crate::wire::member_info::MemberInfo;
@@ -26,6 +27,8 @@ use crate::wire::region::RegionName;
 const MAX_SEPARATE: usize = 8;
 /// The maximum number of hosts that a larger outage lists as its effects.
 const MAX_PARTS: usize = 100;
+/// The leader usually removes a failed member within this time of its first report.
+const REMOVAL_TIME_MS: u64 = 4_000;
 
 struct SilentHost<'a> {
     name: &'a NodeName,
@@ -59,6 +62,7 @@ impl<'a> SilentHostList<'a> {
     pub(super) fn new(
         state: &'a ClusterState,
         control: &'a ControlPlane,
+        suspects: &Suspects,
         missed_aboard: &BTreeSet<NodeId>,
         is_planned: impl Fn(&NodeName) -> bool,
         now: Now,
@@ -98,6 +102,27 @@ impl<'a> SilentHostList<'a> {
                     status,
                 },
             );
+        }
+        // A leader that hears no host removes none. That outage must not look smaller than one of a
+        // single host.
+        let leader = control.leader().unwrap_or(NodeId::NONE);
+        for (node, reported_at) in suspects.lost_by_quorum(leader, state) {
+            let silence_ms = now.time.since(reported_at).as_millis() as u64;
+            if let Some(member) = state.member(node)
+                && silence_ms >= REMOVAL_TIME_MS
+                && !control.is_ephemeral_host(&member.key)
+            {
+                hosts.entry(&member.name).or_insert(SilentHost {
+                    name: &member.name,
+                    member: Some(member),
+                    since: Timestamp(log_time.0.saturating_sub(silence_ms)),
+                    status: if silence_ms < ABSENT_AFTER_MS {
+                        Silence::Failed
+                    } else {
+                        Silence::Absent
+                    },
+                });
+            }
         }
         for enrolled in control.absent_hosts(state, now) {
             let name = &enrolled.name;
@@ -168,7 +193,7 @@ impl<'a> SilentHostList<'a> {
             .filter(|host| !covered.contains(host.name))
             .collect();
         if others.len() > MAX_SEPARATE {
-            outages.extend(self.with_parts(many_hosts(), &others, reporter));
+            outages.extend(self.with_parts(many_hosts(&others), &others, reporter));
             return outages;
         }
         for host in others {
@@ -192,7 +217,7 @@ impl<'a> SilentHostList<'a> {
             .filter(|host| host.status == Silence::Absent)
             .collect();
         let mut symptoms = if absent.len() > MAX_SEPARATE {
-            vec![many_hosts().explained_by(absent.iter().map(|host| host.subject()))]
+            vec![many_hosts(&absent).explained_by(absent.iter().map(|host| host.subject()))]
         } else {
             absent.iter().map(|host| self.host_symptom(host)).collect()
         };
@@ -313,14 +338,9 @@ impl<'a> SilentHostList<'a> {
             "{name} is absent: it is not running, or has no contact to the cluster.{roles} If it is gone for good, run \
              `hivemind member delete {name}`"
         );
-        let severity = if host.member.is_some() {
-            ProblemSeverity::Critical
-        } else {
-            ProblemSeverity::Warning
-        };
         Symptom::new(ProblemKind::AbsentHost, "down", message)
             .about(host.subject())
-            .with_severity(severity)
+            .with_severity(host.severity())
     }
 
     fn site_symptom(&self, site: &str, hosts: &[&SilentHost<'_>]) -> Symptom {
@@ -364,6 +384,14 @@ impl SilentHost<'_> {
         ProblemSubject::Host(self.name.to_string())
     }
 
+    fn severity(&self) -> ProblemSeverity {
+        if self.member.is_some() {
+            ProblemSeverity::Critical
+        } else {
+            ProblemSeverity::Warning
+        }
+    }
+
     fn lacks_link(&self) -> bool {
         matches!(self.status, Silence::Hidden | Silence::CutOff)
     }
@@ -390,10 +418,13 @@ pub(super) fn roles_lost_with<'a>(state: &ClusterState, host: &'a MemberInfo) ->
         .collect()
 }
 
-fn many_hosts() -> Symptom {
+fn many_hosts(hosts: &[&SilentHost<'_>]) -> Symptom {
     let message =
         format!("more than {MAX_SEPARATE} admitted hosts are absent; see `hivemind members --all`");
-    Symptom::new(ProblemKind::AbsentHost, "hosts-down", message).about(ProblemSubject::Cluster)
+    let severity = hosts.iter().map(|host| host.severity()).max();
+    Symptom::new(ProblemKind::AbsentHost, "hosts-down", message)
+        .about(ProblemSubject::Cluster)
+        .with_severity(severity.expect("an outage has a host"))
 }
 
 /// The hosts with some property that are down or cut off. Only a complete state knows them.

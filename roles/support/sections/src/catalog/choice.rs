@@ -125,6 +125,14 @@ impl Tally {
         self.0[health_rank as usize] -= count;
     }
 
+    /// Whether both tallies serve the same health ranks.
+    pub fn serves_like(&self, other: &Tally) -> bool {
+        use HealthRank::{Doubtful, Down, Flapping, Healthy, Silent, Unconfirmed};
+        [Healthy, Flapping, Silent, Unconfirmed, Doubtful, Down]
+            .into_iter()
+            .all(|health_rank| self.serves(health_rank) == other.serves(health_rank))
+    }
+
     /// Whether clients get the instances with this health rank.
     pub fn serves(&self, health_rank: HealthRank) -> bool {
         let [healthy, flapping, silent, ..] = self.0;

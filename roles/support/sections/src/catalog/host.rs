@@ -2,10 +2,11 @@
 //! names, addresses and health.
 
 use std::collections::BTreeSet;
-use std::net::IpAddr;
+use std::net::{IpAddr, SocketAddr};
 use std::sync::Arc;
 
 use hivemind_types::ids::{NodeId, NodeName};
+use hivemind_types::internal::PortProbes;
 use hivemind_types::view::View;
 use hivemind_types::wire::host_config::SignedConfig;
 use hivemind_types::wire::member_info::MemberInfo;
@@ -38,6 +39,8 @@ pub struct CatalogHost {
     /// Its name and metadata, if it is outside the cluster and has these.
     pub outside_node: Option<OutsideNode>,
     is_outside: bool,
+    /// See [`PortProbes::dead_ports`].
+    pub(crate) dead_ports: BTreeSet<SocketAddr>,
 }
 
 /// An instance as clients see it.
@@ -73,6 +76,7 @@ impl CatalogHost {
             error: None,
             outside_node: None,
             is_outside: false,
+            dead_ports: BTreeSet::new(),
         }
     }
 
@@ -197,6 +201,7 @@ impl CatalogHost {
         }
         CatalogHost {
             readiness: Readiness::of_host(view.availability(node)),
+            dead_ports: PortProbes::dead_ports(view, node),
             ..Self::new(member.name.clone(), addresses, services)
         }
     }
@@ -296,6 +301,10 @@ impl CatalogHost {
                 && !instance.is_withheld()
                 && !self.placement.is_out_of_reach
             {
+                let is_dead = instance
+                    .probed_port()
+                    .is_some_and(|port| self.dead_ports.contains(&port));
+                let host = if is_dead { Readiness::Down } else { host };
                 instance.health_rank = HealthRank::of_entry(&self.services, entry)
                     .map(|health_rank| health_rank.on_host(host));
                 instance.readiness = instance.health_rank.map(HealthRank::readiness);
@@ -306,6 +315,11 @@ impl CatalogHost {
 }
 
 impl CatalogInstance<'_> {
+    /// Where a node connects to find out whether the instance runs.
+    pub(super) fn probed_port(&self) -> Option<SocketAddr> {
+        Some(SocketAddr::new(*self.addresses.first()?, self.entry.port))
+    }
+
     /// Whether it has only private addresses on another ship.
     pub fn is_withheld(&self) -> bool {
         self.addresses.is_empty() && !self.withheld_addresses.is_empty()

@@ -16,6 +16,7 @@ mod host_services;
 pub mod names;
 mod placement;
 pub(crate) mod probe_plan;
+pub(crate) mod probe_schedule;
 pub(crate) mod registry_host;
 pub(crate) mod remote_services;
 mod selector;

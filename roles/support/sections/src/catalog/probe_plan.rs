@@ -11,6 +11,7 @@ use hivemind_types::time::Timestamp;
 use hivemind_types::view::View;
 use imbl::OrdMap;
 use imbl::ordmap::DiffItem;
+use imbl::ordset::DiffItem as SetDiffItem;
 
 use super::names;
 use super::placement::Viewpoint;
@@ -22,7 +23,7 @@ use crate::{HostSection, HttpSection, Section as _};
 pub struct ProbePlan {
     /// See [`PortProbes::routed_services`].
     pub routed_services: Arc<BTreeSet<String>>,
-    /// The silent hosts that have such ports.
+    /// The silent and the suspected hosts that have such ports.
     pub hosts: BTreeMap<NodeName, PlannedHost>,
 }
 
@@ -33,6 +34,8 @@ pub struct PlannedHost {
     pub restart: Option<Timestamp>,
     /// Whether the way to it leads over the link of a ship, on which each byte may cost.
     pub is_beyond_uplink: bool,
+    /// Whether it counts as up, and is probed only because a voter suspects it.
+    pub is_suspect: bool,
     /// The ports to probe.
     pub ports: BTreeSet<SocketAddr>,
     /// The ports that count as closed without a probe, because another machine may answer there.
@@ -106,12 +109,15 @@ impl ProbePlanner {
             let placement = &host.last_heard.placement;
             planned.is_beyond_uplink = placement.is_on_other_ship
                 || (view.cluster_state.is_aboard(view.node) && placement.distance.rank() > 0);
+            planned.is_suspect = host.is_suspect;
             let claim = Claim::of(view, node);
             let is_taken = instance
                 .addresses
                 .iter()
                 .any(|address| owners.get(address).is_some_and(|owner| *owner > claim));
-            if is_taken || (host.is_ephemeral(&instance) && view.member(node).is_none()) {
+            let is_released = host.is_ephemeral(&instance) && view.member(node).is_none();
+            // A suspect loses an instance only to a failed probe.
+            if (is_taken || is_released) && !host.is_suspect {
                 planned.lost_ports.insert(port);
             } else {
                 planned.ports.insert(port);
@@ -216,6 +222,8 @@ fn changed_hosts(before: &View, view: &View) -> BTreeSet<NodeId> {
         before.cluster_state.absent_by_id(),
         view.cluster_state.absent_by_id(),
     ));
+    let suspects = PortProbes::suspects(before).diff(PortProbes::suspects(view));
+    hosts.extend(suspects.map(|(SetDiffItem::Add(node) | SetDiffItem::Remove(node))| *node));
     let has_moved = before.node != view.node || before.site() != view.site();
     for node in PortProbes::unheard_hosts(before).chain(PortProbes::unheard_hosts(view)) {
         if has_moved || before.availability(node) != view.availability(node) {

@@ -29,6 +29,8 @@ pub struct SilentHost {
     pub last_heard: CatalogHost,
     /// Its last config.
     pub config: Option<Arc<SignedConfig>>,
+    /// See [`HostProbes::is_suspect`](hivemind_types::internal::HostProbes::is_suspect).
+    pub(super) is_suspect: bool,
     is_restarting: bool,
     is_on_this_machine: bool,
 }
@@ -38,13 +40,18 @@ impl SilentHost {
     /// no ports.
     pub fn of(viewpoint: Viewpoint<'_>, node: NodeId) -> Option<Self> {
         PortProbes::of(viewpoint.view())?;
+        if is_heard(viewpoint.view(), node) {
+            return None;
+        }
         Self::find(viewpoint, node)
     }
 
+    /// Like [`of`](Self::of), but also returns a host that is up and suspected.
     pub(super) fn find(viewpoint: Viewpoint<'_>, node: NodeId) -> Option<Self> {
         let view = viewpoint.view();
         let member = view.cluster_state.host(node)?;
-        if member.is_drained || is_heard(view, node) {
+        let is_up = is_heard(view, node);
+        if member.is_drained || (is_up && !PortProbes::suspects(view).contains(&node)) {
             return None;
         }
         let config = last_config(view, node);
@@ -56,6 +63,7 @@ impl SilentHost {
         Some(SilentHost {
             last_heard,
             config: config.cloned(),
+            is_suspect: is_up,
             is_restarting: view.is_restarting(node),
             is_on_this_machine: node == view.node || is_on_loopback(member),
         })
@@ -95,17 +103,17 @@ impl SilentHost {
             .collect()
     }
 
-    /// The instances that an open port may keep, each with that port.
+    /// The instances whose ports decide whether they stay in rotation, each with that port.
     pub(super) fn candidates<'a>(
         &'a self,
         routed: &BTreeSet<String>,
     ) -> impl Iterator<Item = (SocketAddr, CatalogInstance<'a>)> {
         self.last_heard.instances().filter_map(move |instance| {
             let entry = instance.entry;
-            let port = SocketAddr::new(*instance.addresses.first()?, entry.port);
-            // A former primary accepts connections too.
-            let may_stay =
-                HealthRank::of(&instance)?.passes() && entry.when_all_fail != WhenAllFail::Empty;
+            let port = instance.probed_port()?;
+            // A former primary accepts connections too, so its port can only take it out.
+            let may_stay = HealthRank::of(&instance)?.passes()
+                && (self.is_suspect || entry.when_all_fail != WhenAllFail::Empty);
             // Another port may use UDP, or its server may count an empty connection as an attack.
             let expects_connections =
                 self.last_heard.services.checks_port_of(entry) || routed.contains(&entry.label());

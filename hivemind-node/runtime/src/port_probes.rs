@@ -4,38 +4,29 @@
 //! A probe opens a TCP connection and closes it without sending anything. While all hosts are
 //! heard, there are none.
 
-mod schedule;
-
-use std::net::SocketAddr;
 use std::sync::Arc;
-use std::time::Duration;
 
 use hivemind_core::internal::{Source, SourceState};
 use hivemind_core::machine::MachineInput;
+use hivemind_core::time::Time;
 use hivemind_core::view::View;
 use hivemind_net::is_local_address;
-use hivemind_sections::internal::{PortProbes, PortState, ProbePlanner, is_on_loopback};
+use hivemind_sections::internal::{
+    PortProbe, PortProbes, PortState, ProbePlanner, ProbeSchedule, is_on_loopback,
+};
 use tokio::net::TcpSocket;
 use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep, sleep_until, timeout};
 
-use self::schedule::{Probe, Schedule};
 use crate::NodeHandle;
-
-/// The least time between two rounds. The results of a round reach the roles together.
-const ROUND: Duration = Duration::from_millis(50);
-/// The maximum number of probes that a round starts: 500 in a second.
-const MAX_PER_ROUND: usize = 25;
-/// The maximum number of sockets.
-const MAX_RUNNING: usize = 256;
-/// The kernel repeats a lost SYN after a second, so one lost packet closes no port.
-const CONNECT_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// The task that tries ports.
 pub(crate) struct PortProber {
     node: NodeHandle,
     planner: ProbePlanner,
-    schedule: Schedule,
+    schedule: ProbeSchedule,
+    /// The origin of the times in the schedule.
+    origin: Instant,
     sent: Option<Arc<PortProbes>>,
 }
 
@@ -46,11 +37,12 @@ impl PortProber {
         let mut prober = PortProber {
             node,
             planner: ProbePlanner::default(),
-            schedule: Schedule::default(),
+            schedule: ProbeSchedule::default(),
+            origin: Instant::now(),
             sent: None,
         };
         if let Ok(Some(view)) = prober.node.query(|machine| machine.view().cloned()).await {
-            prober.follow(&view);
+            prober.follow(&view, Time::ZERO);
         }
         prober.send_results().await;
         prober
@@ -60,28 +52,26 @@ impl PortProber {
     pub(crate) async fn run(&mut self) {
         // The probes of a run that has failed will never end.
         self.planner = ProbePlanner::default();
-        self.schedule = Schedule::default();
+        self.schedule = ProbeSchedule::default();
         let mut running = JoinSet::new();
         let mut planned: Option<Arc<View>> = None;
         loop {
+            let now = Time::from_origin(self.origin.elapsed());
             if let Some(view) = self.node.view()
                 && planned
                     .as_ref()
                     .is_none_or(|planned| !Arc::ptr_eq(planned, &view))
             {
-                self.follow(&view);
+                self.follow(&view, now);
                 planned = Some(view);
             }
             while let Some(ended) = running.try_join_next() {
                 // A probe is only cancelled when the runtime shuts down.
                 let Ok((probe, state)) = ended else { return };
-                self.schedule.finish(&probe, state, Instant::now());
+                self.schedule.finish(&probe, state, now);
             }
             let is_one_machine = planned.as_deref().is_some_and(is_on_one_machine);
-            for probe in self.schedule.advance(
-                Instant::now(),
-                MAX_PER_ROUND.min(MAX_RUNNING - running.len()),
-            ) {
+            for probe in self.schedule.advance(now) {
                 // Not supervised: it ends with its timeout, or with this task.
                 running.spawn(run_probe(probe, is_one_machine));
             }
@@ -104,11 +94,13 @@ impl PortProber {
             }
 
             tokio::select! {
-                () = sleep(ROUND) => {}
+                () = sleep(ProbeSchedule::ROUND) => {}
                 _ = self.node.stopped() => return,
             }
             let due = if running.is_empty() {
-                self.schedule.next_due()
+                self.schedule
+                    .next_due()
+                    .map(|due| self.origin + due.since_origin())
             } else {
                 Some(Instant::now())
             };
@@ -119,12 +111,9 @@ impl PortProber {
         }
     }
 
-    fn follow(&mut self, view: &Arc<View>) {
-        self.schedule.follow(
-            self.planner.plan(view),
-            !view.condition.incomplete,
-            Instant::now(),
-        );
+    fn follow(&mut self, view: &Arc<View>, now: Time) {
+        self.schedule
+            .follow(self.planner.plan(view), !view.condition.incomplete, now);
     }
 
     async fn send_results(&mut self) {
@@ -145,28 +134,28 @@ fn is_on_one_machine(view: &View) -> bool {
         .any(is_on_loopback)
 }
 
-async fn run_probe(probe: Probe, is_one_machine: bool) -> (Probe, PortState) {
+async fn run_probe(probe: PortProbe, is_one_machine: bool) -> (PortProbe, PortState) {
     // In a cluster on a single machine, other addresses are only examples. They may belong to
     // strangers.
     let is_example = is_one_machine && !is_local_address(probe.port.ip());
     let state = if is_example {
         PortState::Closed
     } else {
-        connect(probe.port).await
+        connect(&probe).await
     };
     (probe, state)
 }
 
-async fn connect(port: SocketAddr) -> PortState {
+async fn connect(probe: &PortProbe) -> PortState {
     // A lack of sockets says nothing about the other machine.
-    let Ok(socket) = (if port.is_ipv4() {
+    let Ok(socket) = (if probe.port.is_ipv4() {
         TcpSocket::new_v4()
     } else {
         TcpSocket::new_v6()
     }) else {
         return PortState::Unknown;
     };
-    match timeout(CONNECT_TIMEOUT, socket.connect(port)).await {
+    match timeout(probe.timeout, socket.connect(probe.port)).await {
         Ok(Ok(_)) => PortState::Open,
         // Neither does the lack of a source address, for example if IPv6 is disabled.
         Ok(Err(error)) if error.kind() == std::io::ErrorKind::AddrNotAvailable => {
