@@ -151,12 +151,26 @@ fn incomplete() -> ClientError {
 }
 
 async fn instances_over_http(http: &HttpClient, label: &str) -> Result<Vec<Instance>, ClientError> {
+    match read_pages(http, label, || routes::services().with("service", label)).await {
+        // Nodes before 0.1.4 do not know the parameter.
+        Err(error) if error.kind() == ApiErrorKind::BadRequest => {
+            read_pages(http, label, routes::services).await
+        }
+        instances => instances,
+    }
+}
+
+async fn read_pages(
+    http: &HttpClient,
+    label: &str,
+    route: impl Fn() -> routes::Route,
+) -> Result<Vec<Instance>, ClientError> {
     // The list is sorted by a text that begins like this.
     let start = format!("{label}/");
     let mut next = Some(start.clone());
     let mut instances = Vec::new();
     while let Some(after) = next.filter(|after| after.starts_with(&start)) {
-        let request = routes::services().with("after", after).get();
+        let request = route().with("after", after).get();
         let request = request.header(
             HeaderName::from_static(PREFER_COMPLETE.0),
             HeaderValue::from_static(PREFER_COMPLETE.1),

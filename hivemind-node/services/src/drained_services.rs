@@ -37,7 +37,7 @@ impl DrainedServices {
         self.0.is_empty()
     }
 
-    /// Takes the health of all services, and returns the notices.
+    /// Takes the health of at least the unhealthy services, and returns the notices.
     pub(crate) fn update(
         &mut self,
         services: BTreeMap<String, ServiceHealth>,

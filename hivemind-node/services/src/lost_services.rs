@@ -1,7 +1,7 @@
 //! Reports the services that have no healthy instance, that stay drained, or that run on silent
 //! hosts.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::time::Duration;
 
 use hivemind_api::model::{ServiceInstance, ServiceStatus};
@@ -15,11 +15,11 @@ use hivemind_sections::catalog::HostServices;
 use hivemind_sections::internal::{HostProbes, PortProbes, PortState};
 use tokio::time::sleep;
 
-use crate::catalog::{Catalog, SharedCatalog};
+use crate::catalog::{Catalog, ServiceHealth, SharedCatalog};
 use crate::drained_services::DrainedServices;
 use crate::history::problem_file;
 
-/// The minimum time between two looks at all instances.
+/// The minimum time between two looks at the catalog.
 const PAUSE: Duration = Duration::from_millis(500);
 /// The maximum time, while a service is drained.
 const DRAINED_INTERVAL: Duration = Duration::from_secs(15);
@@ -39,7 +39,7 @@ pub async fn report(mut node: NodeHandle, catalog: &SharedCatalog) {
         if is_complete {
             let health = current
                 .as_ref()
-                .map(Catalog::service_health)
+                .map(Catalog::unhealthy_services)
                 .unwrap_or_default();
             node.report_symptoms("drained services", drained.update(health, node.wall_time()));
         }
@@ -100,26 +100,23 @@ fn is_reporter(view: &View) -> bool {
 }
 
 fn problems(catalog: &Catalog, view: &View) -> Vec<Symptom> {
-    let mut lost = catalog.service_health();
+    let mut lost = catalog.unhealthy_services();
     lost.retain(|_, health| health.is_lost());
-    if lost.is_empty() {
-        return Vec::new();
-    }
-    // Hosts explain the loss only if no instance fails by itself.
-    let is_explained = |service: &str| lost.get(service).is_some_and(|health| health.failing == 0);
-    let mut down_hosts = down_hosts(catalog, view, is_explained);
-    let describe = |name: &String| {
+    let describe = |(name, health): (&String, &ServiceHealth)| {
         let message = format!(
             "the service `{name}` has no healthy instance; `hivemind services {name}` shows why"
         );
         // The hosts report failing checks with the same id.
         let symptom = Symptom::new(ProblemKind::Role, "unhealthy", message)
             .about(ProblemSubject::Service(name.clone()));
-        symptom
-            .with_severity(ProblemSeverity::Critical)
-            .explained_by(down_hosts.remove(name.as_str()).unwrap_or_default())
+        let symptom = symptom.with_severity(ProblemSeverity::Critical);
+        // Hosts explain the loss only if no instance fails by itself.
+        if health.failing > 0 {
+            return symptom;
+        }
+        symptom.explained_by(down_hosts(catalog, view, name))
     };
-    lost.keys().map(describe).collect()
+    lost.iter().map(describe).collect()
 }
 
 /// A notice for each service that has stopped with a drained host, or has lost a tag with it. It
@@ -128,41 +125,20 @@ fn stopped_services(catalog: &Catalog) -> Vec<Symptom> {
     let view = &catalog.view;
     let has_stopped =
         |node| view.member(node).is_none() || view.is_restarting(node) || view.has_failed(node);
-    let stopped: BTreeSet<&str> = view
+    let stopped = view
         .cluster_state
         .hosts()
-        .filter(|host| host.is_drained && has_stopped(host.node))
-        .map(|host| host.name.as_str())
-        .collect();
-    if stopped.is_empty() {
-        return Vec::new();
-    }
-    let instances = || {
-        catalog
-            .with_down
-            .values()
-            .map(|listed| &listed.detail.instance)
-    };
-    let mut healthy_tags = BTreeMap::<&String, BTreeSet<&String>>::new();
-    for instance in instances() {
-        if matches!(
-            instance.status,
-            ServiceStatus::Unchecked | ServiceStatus::Passing | ServiceStatus::Warning
-        ) {
-            healthy_tags
-                .entry(&instance.name)
-                .or_default()
-                .extend(&instance.tags);
-        }
-    }
+        .filter(|host| host.is_drained && has_stopped(host.node));
     let describe = |ServiceInstance {
                         name, host, tags, ..
                     }: &ServiceInstance| {
-        let lost = match healthy_tags.get(name) {
+        let is_served =
+            |tag: &&String| healthy_instances(catalog, name).any(|other| other.tags.contains(tag));
+        let lost = match healthy_instances(catalog, name).next() {
             None => String::new(),
-            Some(healthy) => format!(
+            Some(_) => format!(
                 " with the tag `{}`",
-                tags.iter().find(|tag| !healthy.contains(tag))?
+                tags.iter().find(|tag| !is_served(tag))?
             ),
         };
         let message = format!(
@@ -173,61 +149,60 @@ fn stopped_services(catalog: &Catalog) -> Vec<Symptom> {
             .with_severity(ProblemSeverity::Notice);
         Some(symptom.explained_by([ProblemSubject::Host(host.clone())]))
     };
-    instances()
-        .filter(|instance| stopped.contains(instance.host.as_str()))
-        .filter_map(describe)
+    stopped
+        .flat_map(|host| catalog.on_host(host.node))
+        .filter_map(|listed| describe(&listed.detail.instance))
         .collect()
 }
 
-/// The silent hosts of some services. A symptom names only a few, so ships at sea come last.
-fn down_hosts<'a>(
+fn healthy_instances<'a>(
     catalog: &'a Catalog,
-    view: &View,
-    is_wanted: impl Fn(&str) -> bool,
-) -> BTreeMap<&'a str, Vec<ProblemSubject>> {
+    service: &str,
+) -> impl Iterator<Item = &'a ServiceInstance> {
+    let instances = catalog
+        .of_service(service)
+        .map(|listed| &listed.detail.instance);
+    instances.filter(|instance| {
+        matches!(
+            instance.status,
+            ServiceStatus::Unchecked | ServiceStatus::Passing | ServiceStatus::Warning
+        )
+    })
+}
+
+/// The silent hosts of a service. A symptom names only a few, so ships at sea come last.
+fn down_hosts(catalog: &Catalog, view: &View, service: &str) -> Vec<ProblemSubject> {
     let state = &view.cluster_state;
-    let mut by_service = BTreeMap::<&str, BTreeSet<(bool, &String)>>::new();
-    for instance in catalog
-        .with_down
-        .values()
-        .map(|listed| &listed.detail.instance)
-        .filter(|instance| is_wanted(&instance.name))
-    {
-        let host = NodeName::new(&instance.host)
-            .ok()
-            .and_then(|name| state.host_by_name(&name));
+    let mut hosts = BTreeSet::new();
+    for listed in catalog.of_service(service) {
+        let instance = &listed.detail.instance;
         if instance.status == ServiceStatus::Unknown {
+            let host = NodeName::new(&instance.host)
+                .ok()
+                .and_then(|name| state.host_by_name(&name));
             let is_at_sea =
                 host.is_some_and(|host| host.is_aboard() && state.is_cut_off(host.node));
-            by_service
-                .entry(&instance.name)
-                .or_default()
-                .insert((is_at_sea, &instance.host));
+            hosts.insert((is_at_sea, &instance.host));
         }
     }
-    let subjects = |hosts: BTreeSet<(bool, &String)>| {
-        hosts
-            .into_iter()
-            .map(|(_, name)| ProblemSubject::Host(name.clone()))
-            .collect()
-    };
-    by_service
+    hosts
         .into_iter()
-        .map(|(service, hosts)| (service, subjects(hosts)))
+        .map(|(_, name)| ProblemSubject::Host(name.clone()))
         .collect()
 }
 
 /// A proxy or DNS server has no catalog otherwise, and should not build one without need.
 fn has_open_silent_port(view: &View) -> bool {
     let has_one = |host: &HostProbes| {
-        !host.has_just_stopped && host.ports.values().any(|port| *port == PortState::Open)
+        !host.is_suspect
+            && !host.has_just_stopped
+            && host.ports.values().any(|port| *port == PortState::Open)
     };
     PortProbes::of(view).is_some_and(|probes| probes.hosts.values().any(has_one))
 }
 
 fn silence_problems(catalog: &Catalog, view: &View) -> Vec<Symptom> {
     let services = catalog.services_on_silent_hosts();
-    let mut down_hosts = down_hosts(catalog, view, |name| services.contains(name));
     let describe = |name: &str| {
         let message = format!(
             "the service `{name}` gets requests on hosts whose daemons are silent: {}; start these daemons, or repair their network",
@@ -235,7 +210,7 @@ fn silence_problems(catalog: &Catalog, view: &View) -> Vec<Symptom> {
         );
         let symptom = Symptom::new(ProblemKind::Role, "silent-hosts", message)
             .about(ProblemSubject::Service(name.to_owned()));
-        symptom.explained_by(down_hosts.remove(name).unwrap_or_default())
+        symptom.explained_by(down_hosts(catalog, view, name))
     };
     services.into_iter().map(describe).collect()
 }

@@ -5,11 +5,13 @@ use std::time::Duration;
 use hivemind_core::view::View;
 use hivemind_core::wire::access::CredentialId;
 use hivemind_core::wire::command::Command;
+use hivemind_core::wire::host_config::Section;
 use hivemind_node::http::model::{
     ApiErrorKind, Config, Event, EventPage, Gap, HostRemoved, LoggedEvent, Member, ServiceInstance,
-    SyncCompleted,
+    Services, SyncCompleted,
 };
 use hivemind_node::http::{HttpLimits, HttpSettings};
+use hivemind_sections::{Section as _, Service, ServiceSection};
 use hivemind_test_support::cluster::{Cluster, limits, loopback, name};
 use hivemind_test_support::http::{EventStream, HttpResponse, StreamEvent, get, get_until};
 use hivemind_test_support::wait::within;
@@ -226,6 +228,50 @@ async fn a_config_stream_sends_all_configs_and_then_changes() {
         resumed.next().await.unwrap().json::<SyncCompleted>().count,
         0
     );
+}
+
+#[tokio::test]
+async fn a_page_and_a_stream_can_have_only_one_service() {
+    let cluster = Cluster::bootstrap(loopback()).await;
+    let host = cluster.host("web1", 80).await;
+    let publish = |ports: [u16; 3]| {
+        let named = ["my", "my-db", "my-db2"].into_iter().zip(ports);
+        let services = named.map(|(name, port)| Service::new(name, port)).collect();
+        let section = Section {
+            kind: ServiceSection::kind(),
+            body: ServiceSection { services }.encode().into(),
+        };
+        cluster.publish_sections(&host, "web1", vec![section])
+    };
+    publish([1, 2, 3]).await;
+    for (query, ports) in [
+        ("service=My_DB", &[2][..]),
+        ("service=my&on_host=web1", &[1]),
+        ("service=my&on_host=voter1", &[]),
+        ("on_host=web1", &[2, 3, 1]),
+        ("service=m", &[]),
+    ] {
+        let page: Services = get(cluster.at, &format!("/api/v1/services?{query}"))
+            .await
+            .json();
+        let found = Vec::from_iter(page.services.iter().map(|instance| instance.port));
+        assert_eq!(found, ports, "{query}");
+        assert_eq!(page.total, ports.len() as u64, "{query}");
+    }
+
+    let mut stream = EventStream::open(cluster.at, "/api/v1/services?service=my-db", &[])
+        .await
+        .unwrap();
+    let mut next_port = async || loop {
+        let event = stream.next().await.unwrap();
+        if event.name == "service" {
+            return event.json::<ServiceInstance>().port;
+        }
+    };
+    assert_eq!(next_port().await, 2);
+    publish([4, 2, 5]).await;
+    publish([4, 6, 5]).await;
+    assert_eq!(next_port().await, 6);
 }
 
 #[tokio::test]

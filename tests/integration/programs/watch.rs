@@ -201,6 +201,33 @@ fn changes_are_printed_as_json_lines_and_members_can_be_watched() {
 }
 
 #[test]
+fn a_list_can_have_one_service_and_a_template_any_number() {
+    let (host, _daemon) = start_host(&[80]);
+    host.hivemind(&["service", "create", "db", "--port", "5432"])
+        .success();
+    for (list, port) in [("services/DB", 5432), ("services/web", 80)] {
+        assert_eq!(
+            Watcher::start(&host, &[list]).next_change()["service"]["port"],
+            port
+        );
+    }
+    let template = host.path("many.j2").display().to_string();
+    for count in [1, 300] {
+        let others = String::from_iter(
+            (0..count).map(|number| format!("{{{{ service('s{number}') | join }}}}")),
+        );
+        let text = others + "{{ service('web')[0].port }}";
+        std::fs::write(&template, text).unwrap();
+        assert_eq!(
+            host.hivemind(&["watch", "--once", "--template", &template])
+                .success()
+                .trim(),
+            "80"
+        );
+    }
+}
+
+#[test]
 fn the_exit_status_of_a_single_run_tells_whether_it_succeeded() {
     let (host, daemon) = start_host(&[80]);
     let copy = format!("cat > {}", host.path("copy").display());

@@ -5,6 +5,7 @@ use hivemind_api::model::{
     ListedInstance, LocatedMembers, Members, ServicePage, Services, SessionList,
 };
 use hivemind_client::percent_encoded;
+use hivemind_sections::catalog::names;
 use serde::de::DeserializeOwned;
 
 use super::client::{ApiClient, with_parameter};
@@ -94,12 +95,36 @@ pub(crate) async fn fetch_failed(client: &ApiClient) -> Result<Vec<DownHost>, Cl
     }
 }
 
-/// Fetches all instances, with those of the hosts that are down. Older nodes do not know these.
+/// Fetches the instances that these parameters select. It may return others too: an older node
+/// refuses a parameter that it does not know, so the last ones are dropped until it answers.
+pub(crate) async fn fetch_services(
+    client: &ApiClient,
+    mut parameters: Vec<String>,
+) -> Result<ServiceDetails, CliError> {
+    loop {
+        let mut path = "/api/v1/services".to_owned();
+        for parameter in &parameters {
+            path = with_parameter(&path, parameter);
+        }
+        match fetch_all(client, &path).await {
+            Err(CliError::Refused(_)) if parameters.pop().is_some() => {}
+            services => return services,
+        }
+    }
+}
+
+/// The parameter that selects one service.
+pub(crate) fn service_parameter(name: &str) -> String {
+    format!("service={}", names::label(name))
+}
+
+/// Fetches at least the instances of a service, or else all, with those of the hosts that are down.
+/// Older nodes do not know these.
 pub(crate) async fn fetch_services_with_down(
     client: &ApiClient,
+    service: Option<&str>,
 ) -> Result<ServiceDetails, CliError> {
-    match fetch_all(client, "/api/v1/services?down=true").await {
-        Err(CliError::Refused(_)) => fetch_all(client, "/api/v1/services").await,
-        services => services,
-    }
+    let mut parameters = vec!["down=true".to_owned()];
+    parameters.extend(service.map(service_parameter));
+    fetch_services(client, parameters).await
 }

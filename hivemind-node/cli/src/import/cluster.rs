@@ -78,7 +78,7 @@ impl Cluster {
                 .ok()
                 .filter(|settings| settings.name.as_str() == status.name),
         };
-        let services = fetch_services_with_down(&client).await?;
+        let services = fetch_services_with_down(&client, None).await?;
         if !services.complete {
             return Err(CliError::NoAnswer(format!(
                 "{client} does not know all services yet; see `hivemind status`; nothing was changed"

@@ -95,7 +95,7 @@ impl Instances {
         service: &str,
         printer: &Printer,
     ) -> Result<Self, CliError> {
-        let mut instances = match fetch_services_with_down(client).await {
+        let mut instances = match fetch_services_with_down(client, Some(service)).await {
             Ok(page) => page.services,
             // The grant for runs is enough for a rollout.
             Err(CliError::Denied(_)) => {

@@ -11,7 +11,8 @@ use serde::Serialize;
 
 use crate::connection::client::ApiClient;
 use crate::connection::pagination::{
-    ServiceDetails, fetch_all, fetch_failed, fetch_services_with_down,
+    ServiceDetails, fetch_all, fetch_failed, fetch_services, fetch_services_with_down,
+    service_parameter,
 };
 use crate::error::CliError;
 use crate::system_clock::format_time;
@@ -105,10 +106,11 @@ pub(crate) async fn list_services(
     printer: &Printer,
 ) -> Result<(), CliError> {
     let shows_failures = args.failed || !printer.json;
+    let name = args.name.as_deref();
     let mut services = if shows_failures {
-        fetch_services_with_down(client).await?
+        fetch_services_with_down(client, name).await?
     } else {
-        fetch_all(client, "/api/v1/services").await?
+        fetch_services(client, Vec::from_iter(name.map(service_parameter))).await?
     };
     let is_lost =
         |listed: &ListedInstance| listed.down_since_ms.is_some() && !listed.detail.instance.served;
@@ -119,7 +121,14 @@ pub(crate) async fn list_services(
             .filter(|listed| is_lost(listed))
             .count() as u64,
     );
-    if let Some(name) = &args.name {
+    if let Some(name) = name {
+        if printer.json {
+            // This field counts the instances of all services.
+            services.total = client
+                .get::<ServiceDetails>("/api/v1/services?limit=1")
+                .await?
+                .total;
+        }
         services
             .services
             .retain(|listed| names::selects(name, listed.written_name()));

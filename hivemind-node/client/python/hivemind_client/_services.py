@@ -7,7 +7,7 @@ from dataclasses import dataclass, field
 from typing import Any
 
 from ._connection import Connection, Request
-from ._errors import Unavailable
+from ._errors import Error, Unavailable
 
 MAX_LABEL = 62
 
@@ -34,12 +34,23 @@ class Instance:
 
 async def find_instances(connection: Connection, service: str) -> list[Instance]:
     label = _label(service)
+    try:
+        return await _read_pages(connection, label, {"service": label})
+    except Error as error:
+        # Nodes before 0.1.4 do not know the parameter.
+        if error.kind != "bad-request":
+            raise
+    return await _read_pages(connection, label, {})
+
+
+async def _read_pages(connection: Connection, label: str, parameters: Mapping[str, str]) -> list[Instance]:
     # The list is sorted by a text that begins like this.
     start = f"{label}/"
     after = start
     found = []
     while after.startswith(start):
-        page = (await connection.send(Request("GET", "/api/v1/services", {"after": after}, headers={"Prefer": "complete"}))).json()
+        request = Request("GET", "/api/v1/services", {**parameters, "after": after}, headers={"Prefer": "complete"})
+        page = (await connection.send(request)).json()
         if not page["complete"]:
             detail = "the node does not have the services of all hosts now; try again, or ask a node with the role `observer`"
             raise Unavailable(detail, "unavailable")

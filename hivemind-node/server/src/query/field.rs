@@ -106,6 +106,16 @@ pub(crate) const CHECKED: Field<bool> = Field {
     default: || false,
 };
 
+pub(crate) const OF_SERVICE: Field<Option<String>> = Field {
+    parameter: Parameter::in_query(
+        "service",
+        "Only the instances of this service, in any of its spellings.",
+        &[],
+    ),
+    parse: |text| Ok(Some(hivemind_sections::catalog::names::label(text))),
+    default: || None,
+};
+
 pub(crate) const ON_HOST: Field<Option<String>> = Field {
     parameter: Parameter::in_query(
         "on_host",

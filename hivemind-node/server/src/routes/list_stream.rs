@@ -32,8 +32,21 @@ pub(super) struct ItemKind<T> {
     pub(super) name: &'static str,
     /// All items by a key that identifies them.
     pub(super) items: fn(&Catalog) -> &OrdMap<String, Arc<T>>,
+    /// The stream has only the items whose keys begin with this text.
+    pub(super) prefix: String,
     /// Whether the node knows all items.
     pub(super) is_complete: fn(&View) -> bool,
+}
+
+impl<T> ItemKind<T> {
+    fn selected<'a>(
+        &'a self,
+        catalog: &'a Catalog,
+    ) -> impl Iterator<Item = (&'a String, &'a Arc<T>)> {
+        (self.items)(catalog)
+            .range(self.prefix.clone()..)
+            .take_while(|(key, _)| key.starts_with(&self.prefix))
+    }
 }
 
 /// Starts a stream with the items in `view` and their later changes. Fails if this node will never
@@ -118,7 +131,7 @@ async fn write<T: Serialize + PartialEq + Send + Sync>(
             .to_string(),
     )
     .await?;
-    let mut sent = OrdMap::new();
+    let mut sent = None;
     let mut was_complete = None;
     loop {
         // A slow client keeps an old version of the list in memory.
@@ -140,7 +153,14 @@ async fn write<T: Serialize + PartialEq + Send + Sync>(
             writer.wait_for(handle.changed()).await?.ok_or(Closed)?;
             continue;
         }
-        let changes = differences(&sent, items);
+        let mut changes = match &sent {
+            Some(sent) => differences(sent, items),
+            None => kind
+                .selected(&catalog)
+                .map(|(key, item)| (key, None, Some(item)))
+                .collect(),
+        };
+        changes.retain(|(key, ..)| key.starts_with(&kind.prefix));
         let rest = start.elapsed() * REST_FACTOR;
         for change in &changes {
             if let (_, Some(item), None) = change {
@@ -153,18 +173,12 @@ async fn write<T: Serialize + PartialEq + Send + Sync>(
             }
         }
         if was_complete.replace(complete) != Some(complete) {
+            let count = kind.selected(&catalog).count() as u64;
             writer
-                .send(
-                    "synced",
-                    &id,
-                    &SyncCompleted {
-                        count: items.len() as u64,
-                        complete,
-                    },
-                )
+                .send("synced", &id, &SyncCompleted { count, complete })
                 .await?;
         }
-        sent = items.clone();
+        sent = Some(items.clone());
         drop(catalog);
         writer.wait_for(sleep(rest)).await?;
         if writer.wait_for(handle.changed()).await?.is_none() {

@@ -70,6 +70,7 @@ async fn members(request: &RequestContext, query: &ListQuery) -> Result<Response
         let kind = ItemKind {
             name: "member",
             items: |catalog| &catalog.located,
+            prefix: String::new(),
             is_complete: |view| view.cluster_state.is_full(),
         };
         return list_stream::start(request, query, view, kind);

@@ -189,9 +189,9 @@ impl ServiceMetrics {
     pub(crate) fn all(catalog: &Catalog) -> Limited<Self> {
         let services = catalog
             .service_health()
-            .into_iter()
+            .iter()
             .map(|(name, health)| ServiceMetrics {
-                name,
+                name: name.clone(),
                 healthy: health.healthy,
                 failing: health.failing,
                 down: health.down,

@@ -2,7 +2,8 @@
 
 use std::collections::BTreeMap;
 
-use hivemind_api::model::{ListedInstance, ServiceStatus};
+use hivemind_api::model::ServiceStatus;
+use imbl::{OrdMap, OrdSet};
 
 /// The instances of a service. Each one counts in exactly one field.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -24,27 +25,58 @@ impl ServiceHealth {
     pub fn is_lost(&self) -> bool {
         self.healthy == 0 && self.failing + self.down > 0
     }
-}
 
-/// The health of the services with these instances, by their names.
-pub fn service_health<'a>(
-    instances: impl Iterator<Item = &'a ListedInstance>,
-) -> BTreeMap<String, ServiceHealth> {
-    let mut services = BTreeMap::<&str, ServiceHealth>::new();
-    for listed in instances {
-        let instance = &listed.detail.instance;
-        let health = services.entry(&instance.name).or_default();
-        match instance.status {
+    fn count_of(&mut self, status: ServiceStatus) -> &mut u64 {
+        match status {
             ServiceStatus::Unchecked | ServiceStatus::Passing | ServiceStatus::Warning => {
-                health.healthy += 1
+                &mut self.healthy
             }
-            ServiceStatus::Failing => health.failing += 1,
-            ServiceStatus::Unknown => health.down += 1,
-            ServiceStatus::Draining | ServiceStatus::Maintenance => health.drained += 1,
+            ServiceStatus::Failing => &mut self.failing,
+            ServiceStatus::Unknown => &mut self.down,
+            ServiceStatus::Draining | ServiceStatus::Maintenance => &mut self.drained,
         }
     }
-    services
-        .into_iter()
-        .map(|(name, health)| (name.to_owned(), health))
-        .collect()
+}
+
+/// The health of all services, which follows the changes of single instances. Cheap to clone.
+#[derive(Clone, Debug, Default)]
+pub(super) struct HealthIndex {
+    services: OrdMap<String, ServiceHealth>,
+    /// The services without a healthy instance.
+    unhealthy: OrdSet<String>,
+}
+
+impl HealthIndex {
+    /// Counts an instance with its new state instead of its old one.
+    pub(super) fn replace(
+        &mut self,
+        service: &str,
+        old: Option<ServiceStatus>,
+        new: Option<ServiceStatus>,
+    ) {
+        let mut health = self.services.remove(service).unwrap_or_default();
+        self.unhealthy.remove(service);
+        if let Some(status) = old {
+            *health.count_of(status) -= 1;
+        }
+        if let Some(status) = new {
+            *health.count_of(status) += 1;
+        }
+        if health == ServiceHealth::default() {
+            return;
+        }
+        self.services.insert(service.to_owned(), health);
+        if health.healthy == 0 {
+            self.unhealthy.insert(service.to_owned());
+        }
+    }
+
+    pub(super) fn all(&self) -> &OrdMap<String, ServiceHealth> {
+        &self.services
+    }
+
+    pub(super) fn unhealthy(&self) -> BTreeMap<String, ServiceHealth> {
+        let with_health = |name: &String| (name.clone(), self.services[name]);
+        self.unhealthy.iter().map(with_health).collect()
+    }
 }

@@ -6,8 +6,8 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 
 use hivemind_api::model::{
-    self, InstanceDetail, InstanceIdentity, ListedInstance, ReportBody, ServiceInstance,
-    ServiceStatus,
+    self, InstanceDetail, InstanceIdentity, ListedInstance, MemberState, ReportBody,
+    ServiceInstance, ServiceStatus,
 };
 use hivemind_core::ids::NodeId;
 use hivemind_core::view::View;
@@ -15,7 +15,7 @@ use hivemind_sections::HealthStatus;
 use hivemind_sections::catalog::{
     CatalogHost, CatalogInstance, Readiness, Registration, Viewpoint, is_absent,
 };
-use hivemind_sections::internal::{HealthRank, SilentHost};
+use hivemind_sections::internal::{HealthRank, PortProbes, SilentHost};
 
 use super::members::{labels_of, state};
 
@@ -28,7 +28,7 @@ pub(super) struct Candidate {
 }
 
 /// What the choice among the instances of a service needs to know about one.
-#[derive(Clone, Copy, Debug)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct Rank {
     /// `None` if clients never get it.
     pub(super) health: Option<HealthRank>,
@@ -122,6 +122,13 @@ fn candidate(
         || host.placement.is_out_of_reach
         || is_absent(view, node);
     let (status, output) = status(view, node, &found, is_down);
+    let state = match state(view, node) {
+        // The host is a suspect, and the port of this instance is dead.
+        MemberState::Reachable if PortProbes::suspects(view).contains(&node) && is_down => {
+            MemberState::Unreachable
+        }
+        state => state,
+    };
     let instance = ServiceInstance {
         name: entry.label(),
         host: host.shown_name(),
@@ -133,7 +140,7 @@ fn candidate(
             .map(|address| SocketAddr::new(*address, entry.port)),
         tags: entry.label_tags(),
         addresses: found.addresses,
-        state: state(view, node),
+        state,
         status,
         output,
         weight: entry.valid_weight(),

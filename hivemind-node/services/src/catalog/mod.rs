@@ -6,6 +6,7 @@
 mod health;
 mod instances;
 mod members;
+mod tallies;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex, PoisonError, Weak};
@@ -20,8 +21,10 @@ use hivemind_sections::internal::{HealthRank, PortProbes, Tally};
 use imbl::ordmap::DiffItem;
 use imbl::{OrdMap, OrdSet};
 
-pub use self::health::{ServiceHealth, service_health};
+use self::health::HealthIndex;
+pub use self::health::ServiceHealth;
 pub use self::members::{located_member, member_json, state, voting_status};
+use self::tallies::Tallies;
 
 /// The lists of one view. Cheap to clone.
 #[derive(Clone, Debug)]
@@ -43,6 +46,10 @@ pub struct Catalog {
     /// By the same key. A kept instance of a host that is down is here even while it is not served,
     /// and so not listed.
     ranks: OrdMap<String, instances::Rank>,
+    /// The sums of `ranks`, by service.
+    tallies: OrdMap<String, Tallies>,
+    /// The sums of `with_down`.
+    health: HealthIndex,
     /// With these, the removal of a host does not decode its config again.
     keys: OrdMap<NodeId, Arc<HostKeys>>,
     clients: Clients,
@@ -143,8 +150,37 @@ impl SharedCatalog {
 
 impl Catalog {
     /// The health of each service, by its name. Complete if [`has_all_configs`] is true.
-    pub fn service_health(&self) -> BTreeMap<String, ServiceHealth> {
-        service_health(self.with_down.values().map(Arc::as_ref))
+    pub fn service_health(&self) -> &OrdMap<String, ServiceHealth> {
+        self.health.all()
+    }
+
+    /// The health of the services without a healthy instance.
+    pub(crate) fn unhealthy_services(&self) -> BTreeMap<String, ServiceHealth> {
+        self.health.unhealthy()
+    }
+
+    /// The instances in `with_down` of one service.
+    pub fn of_service(
+        &self,
+        service: &str,
+    ) -> impl Iterator<Item = &Arc<ListedInstance>> + use<'_> {
+        self.with_down
+            .range(keys_of(service))
+            .map(|(_, listed)| listed)
+    }
+
+    /// The keys in `with_down` of the instances on one host.
+    pub fn keys_on_host(&self, node: NodeId) -> BTreeSet<&String> {
+        let keys = self.keys.get(&node).into_iter();
+        keys.flat_map(|keys| keys.ranked.iter().chain(&keys.down))
+            .collect()
+    }
+
+    /// The instances in `with_down` on one host.
+    pub fn on_host(&self, node: NodeId) -> impl Iterator<Item = &Arc<ListedInstance>> {
+        self.keys_on_host(node)
+            .into_iter()
+            .filter_map(|key| self.with_down.get(key))
     }
 
     fn new(view: Arc<View>, clients: Clients) -> Self {
@@ -157,14 +193,16 @@ impl Catalog {
             with_down: OrdMap::new(),
             instances: OrdMap::new(),
             ranks: OrdMap::new(),
+            tallies: OrdMap::new(),
+            health: HealthIndex::default(),
             keys: OrdMap::new(),
             clients,
             sites: OrdSet::new(),
         };
-        catalog.with_hosts(&nodes, BTreeSet::new())
+        catalog.clone().with_hosts(&nodes, &catalog)
     }
 
-    fn update(mut self, view: Arc<View>) -> Self {
+    fn update(self, view: Arc<View>) -> Self {
         let has_moved = |site: &Option<String>| {
             self.view.site_rank(site.as_deref()) != view.site_rank(site.as_deref())
         };
@@ -172,26 +210,43 @@ impl Catalog {
             return Catalog::new(view, self.clients);
         }
         let nodes = changed_nodes(&self.view, &view);
-        let services = self.remove_hosts(&nodes);
-        Catalog { view, ..self }.with_hosts(&nodes, services)
+        Catalog {
+            view,
+            ..self.clone()
+        }
+        .with_hosts(&nodes, &self)
     }
 
     /// Only the hosts in the sites of the former and the new clients look different to them.
-    fn for_clients(mut self, clients: Clients) -> Self {
+    fn for_clients(self, clients: Clients) -> Self {
         let sites = [self.clients.site(&self.view), clients.site(&self.view)];
         let differs = |node: &NodeId| {
             node.is_outside() || sites.contains(&self.view.cluster_state.site_of(*node))
         };
         let nodes = all_nodes(&self.view).filter(differs).collect();
-        let services = self.remove_hosts(&nodes);
-        Catalog { clients, ..self }.with_hosts(&nodes, services)
+        Catalog {
+            clients,
+            ..self.clone()
+        }
+        .with_hosts(&nodes, &self)
     }
 
-    /// Removes hosts, and returns the names of their services.
-    fn remove_hosts(&mut self, nodes: &BTreeSet<NodeId>) -> BTreeSet<String> {
-        let mut services = BTreeSet::new();
+    /// Converts these hosts again. So far, the lists are those of `before`.
+    fn with_hosts(mut self, nodes: &BTreeSet<NodeId>, before: &Catalog) -> Self {
+        self.remove_hosts(nodes, &before.view);
+        let added = self.add_hosts(nodes);
+        self.choose_instances(before, added);
+        let status = |listed: &Arc<ListedInstance>| listed.detail.instance.status;
+        for (key, old, new) in differences(&before.with_down, &self.with_down) {
+            self.health
+                .replace(service_of(key), old.map(status), new.map(status));
+        }
+        self
+    }
+
+    fn remove_hosts(&mut self, nodes: &BTreeSet<NodeId>, former_view: &View) {
         for &node in nodes {
-            if let Some(member) = self.view.member(node) {
+            if let Some(member) = former_view.member(node) {
                 self.members.remove(member.name.as_str());
                 self.located.remove(member.name.as_str());
             }
@@ -206,16 +261,12 @@ impl Catalog {
                 self.with_down.remove(key);
                 self.instances.remove(key);
                 self.ranks.remove(key);
-                let (service, _) = key.split_once('/').expect("a key begins with its service");
-                services.insert(service.to_owned());
             }
         }
-        services
     }
 
-    /// Adds hosts. Decides again which instances clients get, for their services and for
-    /// `services`.
-    fn with_hosts(mut self, nodes: &BTreeSet<NodeId>, mut services: BTreeSet<String>) -> Self {
+    /// Returns the instances of the hosts, which are not in the lists yet.
+    fn add_hosts(&mut self, nodes: &BTreeSet<NodeId>) -> BTreeMap<String, ListedInstance> {
         let viewpoint = self.clients.viewpoint(&self.view);
         let mut added = BTreeMap::new();
         for &node in nodes {
@@ -242,7 +293,6 @@ impl Catalog {
             }
             for candidate in instances::of_host(viewpoint, node, host.as_ref()) {
                 keys.ranked.push(candidate.key.clone());
-                services.insert(candidate.listed.detail.instance.name.clone());
                 self.ranks.insert(candidate.key.clone(), candidate.rank);
                 self.sites.insert(candidate.listed.site.clone());
                 added.insert(candidate.key, candidate.listed);
@@ -251,60 +301,76 @@ impl Catalog {
                 self.keys.insert(node, Arc::new(keys));
             }
         }
-        for service in services {
-            self.choose_instances(&service, &mut added);
-        }
-        self
+        added
     }
 
-    fn choose_instances(&mut self, service: &str, added: &mut BTreeMap<String, ListedInstance>) {
-        let all = || self.ranks.range(keys_of(service));
-        // Proxies choose among the instances with an IP address, and DNS among all.
-        let for_proxies: Tally = all()
-            .filter(|(_, rank)| rank.has_ip)
-            .filter_map(|(_, rank)| rank.health)
-            .collect();
-        let for_dns: Tally = all().filter_map(|(_, rank)| rank.health).collect();
-        for (key, rank) in all() {
-            let is_served =
-                rank.has_ip && rank.health.is_some_and(|health| for_proxies.serves(health));
-            let only_in_dns =
-                !rank.has_ip && rank.health.is_some_and(|health| for_dns.serves(health));
-            let is_outdated = |known: &&Arc<ListedInstance>| {
-                known.detail.instance.served != is_served || known.only_in_dns != only_in_dns
-            };
-            let outdated = || {
-                self.listed
-                    .get(key)
-                    .or_else(|| self.with_down.get(key))
-                    .filter(is_outdated)
-                    .map(|known| (**known).clone())
-            };
-            let Some(mut listed) = added.remove(key).or_else(outdated) else {
+    /// Decides which of the `added` instances clients get. The other instances of their services
+    /// are read only if the decision for a health rank has changed since `before`.
+    fn choose_instances(&mut self, before: &Catalog, mut added: BTreeMap<String, ListedInstance>) {
+        for (key, old, new) in differences(&before.ranks, &self.ranks) {
+            let service = service_of(key);
+            let mut tallies = self.tallies.remove(service).unwrap_or_default();
+            if let Some(&rank) = old {
+                tallies.remove(rank);
+            }
+            if let Some(&rank) = new {
+                tallies.add(rank);
+            }
+            if tallies != Tallies::default() {
+                self.tallies.insert(service.to_owned(), tallies);
+            }
+        }
+        for (service, old, new) in differences(&before.tallies, &self.tallies) {
+            let old = old.copied().unwrap_or_default();
+            let new = new.copied().unwrap_or_default();
+            if old.serves_like(&new) {
                 continue;
-            };
-            listed.only_in_dns = only_in_dns;
-            listed.kept = is_served && rank.is_kept && rank.health.is_some_and(HealthRank::passes);
-            Arc::make_mut(&mut listed.detail).instance.served = is_served;
-            Arc::make_mut(&mut listed.detail).reason = listed.reason();
-            let listed = Arc::new(listed);
-            // A voter that is down stays a member, so both lists have its entries of the registry.
-            if rank.is_kept
-                || self
-                    .with_down
-                    .get(key)
-                    .is_none_or(|known| known.down_since_ms.is_none())
-            {
-                self.with_down.insert(key.clone(), Arc::clone(&listed));
             }
-            if is_served || listed.down_since_ms.is_none() {
-                self.instances
-                    .insert(key.clone(), Arc::clone(&listed.detail));
-                self.listed.insert(key.clone(), listed);
-            } else {
-                self.instances.remove(key);
-                self.listed.remove(key);
+            for (key, &rank) in self.ranks.range(keys_of(service)) {
+                let is_outdated = old.is_served(rank) != new.is_served(rank)
+                    || old.is_only_in_dns(rank) != new.is_only_in_dns(rank);
+                if is_outdated && let Some(known) = self.listed.get(key).or(self.with_down.get(key))
+                {
+                    added
+                        .entry(key.clone())
+                        .or_insert_with(|| (**known).clone());
+                }
             }
+        }
+        for (key, listed) in added {
+            self.insert(key, listed);
+        }
+    }
+
+    fn insert(&mut self, key: String, mut listed: ListedInstance) {
+        let rank = self.ranks[&key];
+        let tallies = self
+            .tallies
+            .get(service_of(&key))
+            .copied()
+            .unwrap_or_default();
+        let is_served = tallies.is_served(rank);
+        listed.only_in_dns = tallies.is_only_in_dns(rank);
+        listed.kept = is_served && rank.is_kept && rank.health.is_some_and(HealthRank::passes);
+        Arc::make_mut(&mut listed.detail).instance.served = is_served;
+        Arc::make_mut(&mut listed.detail).reason = listed.reason();
+        let listed = Arc::new(listed);
+        // A voter that is down stays a member, so both lists have its entries of the registry.
+        if rank.is_kept
+            || self
+                .with_down
+                .get(&key)
+                .is_none_or(|known| known.down_since_ms.is_none())
+        {
+            self.with_down.insert(key.clone(), Arc::clone(&listed));
+        }
+        if is_served || listed.down_since_ms.is_none() {
+            self.instances
+                .insert(key.clone(), Arc::clone(&listed.detail));
+            self.listed.insert(key, listed);
+        } else {
+            self.instances.remove(&key);
+            self.listed.remove(&key);
         }
     }
 
@@ -321,13 +387,16 @@ impl Catalog {
     /// The services of which clients get an instance on a silent host, if only at the DNS name of a
     /// tag.
     pub(crate) fn services_on_silent_hosts(&self) -> BTreeSet<&str> {
-        let silent = self
-            .ranks
-            .iter()
-            .filter(|(_, rank)| rank.health == Some(HealthRank::Silent));
+        let silent = PortProbes::unheard_hosts(&self.view)
+            .flat_map(|node| self.keys_on_host(node))
+            .filter(|key| {
+                self.ranks
+                    .get(*key)
+                    .is_some_and(|rank| rank.health == Some(HealthRank::Silent))
+            });
         let mut tags_by_service = BTreeMap::<&str, BTreeSet<&String>>::new();
         let mut services = BTreeSet::new();
-        for listed in silent.filter_map(|(key, _)| self.with_down.get(key)) {
+        for listed in silent.filter_map(|key| self.with_down.get(key)) {
             let instance = &listed.detail.instance;
             if instance.served {
                 services.insert(instance.name.as_str());
@@ -374,8 +443,13 @@ fn all_nodes(view: &View) -> impl Iterator<Item = NodeId> {
         .chain(CatalogHost::ids(view))
 }
 
+fn service_of(key: &str) -> &str {
+    let (service, _) = key.split_once('/').expect("a key begins with its service");
+    service
+}
+
 /// The keys of all instances of a service. The zero follows the slash.
-fn keys_of(service: &str) -> std::ops::Range<String> {
+pub fn keys_of(service: &str) -> std::ops::Range<String> {
     format!("{service}/")..format!("{service}0")
 }
 

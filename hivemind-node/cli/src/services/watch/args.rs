@@ -11,7 +11,8 @@ use super::source::Source;
 /// Arguments of `hivemind watch`.
 #[derive(Clone, Debug, Args)]
 pub struct WatchArgs {
-    /// What to watch: services, members, kv/PREFIX, app/NAME or srv/NAME. A template needs none
+    /// What to watch: services, services/NAME, members, kv/PREFIX, app/NAME or srv/NAME. A template
+    /// needs none
     #[arg(value_name = "LIST", required_unless_present = "template")]
     pub list: Option<Source>,
     /// Jinja template for the output. It can use key(NAME), keys(PREFIX), service(NAME), app(NAME),

@@ -214,6 +214,13 @@ impl Follower {
         let client = &self.shared.client;
         let mut stream = match self.source {
             Source::Keys(_) | Source::Key(_) => stream_keys(client, path, None).await?,
+            Source::Service(_) => match client.stream(path, None).await {
+                // Older nodes send only all services.
+                Err(CliError::Refused(_)) => {
+                    client.stream(&Source::Services.path(false), None).await?
+                }
+                stream => stream?,
+            },
             _ => client.stream(path, None).await?,
         };
         reconnection.connected();

@@ -23,6 +23,8 @@ use super::source::Source;
 
 /// The maximum number of sources of one template. Each is a connection to the node.
 const MAX_SOURCES: usize = 200;
+/// A template with more services follows all of them, on one connection.
+const MAX_SINGLE_SERVICES: usize = 4;
 
 type Function = fn(&Reader, &str, Option<&Value>) -> Result<Value, String>;
 
@@ -60,6 +62,8 @@ struct Reader {
 #[derive(Default)]
 struct Reads {
     used: BTreeSet<Source>,
+    /// These do not count for [`MAX_SOURCES`].
+    single_services: BTreeSet<Source>,
     missing: Option<Source>,
 }
 
@@ -80,6 +84,23 @@ impl Reader {
                 "a template can use {MAX_SOURCES} keys, prefixes and entries; read many keys at once with keys(PREFIX)"
             ));
         }
+        self.read(source, prefix)
+    }
+
+    /// The instances of the service with this label.
+    fn instances(&self, label: String) -> Result<Vec<Value>, String> {
+        let prefix = format!("{label}/");
+        if !self.lists.contains_key(&Source::Services) {
+            let source = Source::Service(label);
+            self.state().single_services.insert(source.clone());
+            if self.state().single_services.len() <= MAX_SINGLE_SERVICES {
+                return self.read(source, &prefix);
+            }
+        }
+        self.items(Source::Services, &prefix)
+    }
+
+    fn read(&self, source: Source, prefix: &str) -> Result<Vec<Value>, String> {
         let Some(items) = self.lists.get(&source) else {
             return self.wait_for(source);
         };
@@ -148,7 +169,7 @@ fn near(reader: &Reader, name: &str, tag: Option<&Value>) -> Result<Value, Strin
 }
 
 fn instances(reader: &Reader, name: &str, tag: Option<&Value>) -> Result<Vec<Value>, String> {
-    let mut instances = reader.items(Source::Services, &format!("{}/", names::label(name)))?;
+    let mut instances = reader.instances(names::label(name))?;
     instances.retain(|one| {
         one.get("written_name")
             .unwrap_or(&one["name"])
@@ -263,6 +284,7 @@ pub(super) fn render(
         .flat_map(|items| items.keys().cloned())
         .collect();
     used.extend(reads.used.into_iter().take(MAX_SOURCES));
+    used.extend(reads.single_services);
     let text = rendered.map_err(|error| {
         reads
             .missing

@@ -7,6 +7,7 @@ use hivemind_api::key_escape::{refusal_if_missing, stored_key, stored_prefix};
 use hivemind_api::model::{ListedInstance, Located, Member, Record, RegisteredHost};
 use hivemind_api::registry::{EntryName, JsonObject};
 use hivemind_client::{ServerSentEvent, percent_encoded};
+use hivemind_sections::catalog::names;
 use serde::Serialize;
 use serde::de::Error as _;
 use serde_json::value::{RawValue, to_raw_value};
@@ -21,6 +22,8 @@ use crate::terminal::printer::Printer;
 pub enum Source {
     /// The instances of services.
     Services,
+    /// The instances of the service with this label.
+    Service(String),
     /// The members of the cluster.
     Members,
     /// The configuration of an application in the registry.
@@ -80,10 +83,16 @@ impl FromStr for Source {
         match text.split_once('/') {
             None if text == "services" => Ok(Source::Services),
             None if text == "members" => Ok(Source::Members),
+            Some(("services", service)) if !service.is_empty() => {
+                Ok(Source::Service(names::label(service)))
+            }
             Some(("app", application)) => name(application).map(Source::Application),
             Some(("srv", service)) => name(service).map(Source::Hosts),
             Some(("kv", prefix)) => Ok(Source::Keys(prefix.to_owned())),
-            _ => Err("it must be services, members, kv/PREFIX, app/NAME or srv/NAME".to_owned()),
+            _ => Err(
+                "it must be services, services/NAME, members, kv/PREFIX, app/NAME or srv/NAME"
+                    .to_owned(),
+            ),
         }
     }
 }
@@ -92,6 +101,7 @@ impl Source {
     pub(super) fn path(&self, shows_passwords: bool) -> String {
         match self {
             Source::Services => "/api/v1/services".to_owned(),
+            Source::Service(label) => format!("/api/v1/services?service={label}"),
             Source::Members => "/api/v1/members".to_owned(),
             Source::OwnHost => "/api/v1/status".to_owned(),
             Source::Application(name) => format!("/app/{name}"),
@@ -117,7 +127,7 @@ impl Source {
     /// The name of one item, and of the event that contains it.
     pub(super) fn item_name(&self) -> &'static str {
         match self {
-            Source::Services => "service",
+            Source::Services | Source::Service(_) => "service",
             Source::Members => "member",
             Source::Application(_) => "application",
             Source::Hosts(_) | Source::OwnHost => "host",
@@ -132,8 +142,11 @@ impl Source {
         event: &ServerSentEvent,
     ) -> Result<Option<Change>, CliError> {
         Ok(match self {
-            Source::Services => {
+            Source::Services | Source::Service(_) => {
                 let mut listed: ListedInstance = client.parse_event(event)?;
+                if matches!(self, Source::Service(label) if *label != listed.detail.instance.name) {
+                    return Ok(None);
+                }
                 std::sync::Arc::make_mut(&mut listed.detail).reason = None;
                 let labels = std::mem::take(&mut listed.labels);
                 let instance = &listed.detail.instance;
@@ -207,7 +220,7 @@ impl Source {
     pub(super) fn data(&self, items: &Items) -> Box<RawValue> {
         let name = match self {
             Source::Application(_) => return Item::of(&items.values().next()).0,
-            Source::Services => "services",
+            Source::Services | Source::Service(_) => "services",
             Source::Members => "members",
             Source::Hosts(_) | Source::OwnHost => "hosts",
             Source::Keys(_) | Source::Key(_) => "records",

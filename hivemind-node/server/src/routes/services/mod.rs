@@ -15,7 +15,9 @@ use std::sync::Arc;
 use axum::response::Response;
 use hivemind_api::model::{FormerHost, ListedInstance, ServicePage};
 use hivemind_core::ids::NodeName;
-use hivemind_services::catalog::{Catalog, can_route};
+use hivemind_sections::catalog::names::is_same_service;
+use hivemind_services::catalog::{Catalog, can_route, keys_of};
+use imbl::OrdMap;
 
 use super::list_stream::{self, ItemKind};
 use super::lists::{ListQuery, has_all_configs, page_of};
@@ -43,6 +45,7 @@ route_query! {
         after: Option<String> = AFTER_NAME,
         limit: usize = LIMIT,
         down: bool = DOWN,
+        service: Option<String> = OF_SERVICE,
         on_host: Option<String> = ON_HOST,
     }
 }
@@ -52,6 +55,11 @@ async fn services(request: &RequestContext, query: &ServicesQuery) -> Result<Res
     let mut kind = ItemKind {
         name: "service",
         items: |catalog| &catalog.listed,
+        prefix: query
+            .service
+            .as_ref()
+            .map(|service| keys_of(service).start)
+            .unwrap_or_default(),
         is_complete: can_route,
     };
     if query.down {
@@ -73,17 +81,7 @@ async fn services(request: &RequestContext, query: &ServicesQuery) -> Result<Res
         return Ok(stream);
     }
     let catalog = request.catalog()?;
-    let items = (kind.items)(&catalog);
-    let is_selected = |listed: &ListedInstance| {
-        query
-            .on_host
-            .as_ref()
-            .is_none_or(|host| *host == listed.detail.instance.host)
-    };
-    let total = match query.on_host {
-        Some(_) => items.values().filter(|listed| is_selected(listed)).count(),
-        None => items.len(),
-    };
+    let items = select(&catalog, (kind.items)(&catalog), query);
     let start = query
         .after
         .clone()
@@ -91,29 +89,68 @@ async fn services(request: &RequestContext, query: &ServicesQuery) -> Result<Res
     // One more than the limit shows whether there is another page.
     let listed = items
         .range((start, Bound::Unbounded))
-        .filter(|(_, listed)| is_selected(listed))
         .take(query.limit + 1)
         .map(|(key, listed)| (key.clone(), Arc::clone(listed)));
     let (services, next) = page_of(listed.collect(), None, query.limit);
     let former = if query.after.is_none() {
-        former_hosts(request, &catalog)
+        former_hosts(request, &catalog, query.service.as_deref())
     } else {
         Vec::new()
     };
     let body = ServicePage {
         services,
         former,
-        total: total as u64,
+        total: items.len() as u64,
         complete: has_all_configs(&catalog.view),
         next,
     };
     request.respond(&catalog.view, &body)
 }
 
+type Instances = OrdMap<String, Arc<ListedInstance>>;
+
+/// The part of a list that a query asks for.
+fn select(catalog: &Catalog, all: &Instances, query: &ServicesQuery) -> Instances {
+    let member = query.on_host.as_deref().and_then(|name| {
+        catalog
+            .view
+            .cluster_state
+            .host_by_name(&NodeName::new(name).ok()?)
+    });
+    let mut found: Vec<_> = match (&query.service, member) {
+        (Some(service), _) => all.range(keys_of(service)).collect(),
+        (None, Some(member)) => {
+            let keys = catalog.keys_on_host(member.node).into_iter();
+            keys.filter_map(|key| all.get_key_value(key)).collect()
+        }
+        (None, None) if query.on_host.is_none() => return all.clone(),
+        // The names of hosts outside the cluster have no index.
+        (None, None) => all.iter().collect(),
+    };
+    if let Some(host) = &query.on_host {
+        found.retain(|(_, listed)| listed.detail.instance.host == *host);
+    }
+    found
+        .into_iter()
+        .map(|(key, listed)| (key.clone(), Arc::clone(listed)))
+        .collect()
+}
+
 /// The hosts that are down, or that this node has seen leave. None of them is a member.
-fn former_hosts(request: &RequestContext, catalog: &Catalog) -> Vec<FormerHost> {
+fn former_hosts(
+    request: &RequestContext,
+    catalog: &Catalog,
+    service: Option<&str>,
+) -> Vec<FormerHost> {
+    let instances: Vec<_> = match service {
+        Some(service) => catalog.of_service(service).collect(),
+        None => {
+            let down = catalog.view.cluster_state.absent_by_id().keys();
+            down.flat_map(|node| catalog.on_host(*node)).collect()
+        }
+    };
     let mut hosts = BTreeMap::new();
-    for listed in catalog.with_down.values() {
+    for listed in &instances {
         let Some(left_ms) = listed.down_since_ms else {
             continue;
         };
@@ -142,10 +179,14 @@ fn former_hosts(request: &RequestContext, catalog: &Catalog) -> Vec<FormerHost> 
     let is_member = |name: &str| {
         NodeName::new(name).is_ok_and(|name| catalog.view.member_by_name(&name).is_some())
     };
-    for listed in catalog
-        .listed
-        .values()
-        .filter(|listed| listed.down_since_ms.is_some())
+    if let Some(service) = service {
+        for host in hosts.values_mut() {
+            host.services.retain(|name| is_same_service(name, service));
+        }
+    }
+    for listed in instances
+        .iter()
+        .filter(|listed| listed.down_since_ms.is_some() && listed.detail.instance.served)
     {
         // Clients still get this service there.
         let instance = &listed.detail.instance;
