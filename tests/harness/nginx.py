@@ -1,5 +1,7 @@
 """A real nginx, which a node configures. It needs `run --isolated`, and ends with that."""
 
+import os
+import signal
 from pathlib import Path
 
 from .node import Node
@@ -48,6 +50,9 @@ class Nginx:
         files = {"program": "nginx", "main_file": "nginx.conf", "certificates": "certificates"}
         node.settings |= {f"nginx.{setting}": str(self.folder / file) for setting, file in files.items()}
         node.settings |= {"nginx.direct": "true", "nginx.config": str(self.config)}
+
+    def stop(self) -> None:
+        os.kill(self.pid, signal.SIGTERM)
 
     def workers(self) -> set[str]:
         """The process ids of the workers that accept connections."""

@@ -8,6 +8,7 @@ mod outside_names;
 mod problems;
 mod query_context;
 mod reflection_limit;
+mod send_batch;
 mod tcp;
 mod udp;
 

@@ -1,20 +1,19 @@
 //! Answers queries over UDP. It receives and sends datagrams in batches (recvmmsg, sendmmsg).
 
-use std::io::{self, IoSlice, IoSliceMut};
+use std::io::{self, IoSliceMut};
 use std::net::{IpAddr, SocketAddr};
 use std::ops::Range;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
-use quinn_udp::{BATCH_SIZE, RecvMeta, Transmit, UdpSocketState};
-use rustix::net::addr::SocketAddrArg;
-use rustix::net::{MMsgHdr, SendAncillaryBuffer, SendFlags, SocketAddrAny, sendmmsg};
+use quinn_udp::{BATCH_SIZE, RecvMeta, UdpSocketState};
 use tokio::io::Interest;
 use tokio::net::UdpSocket;
 use tokio::time::{Instant, timeout, timeout_at};
 
 use super::query_context::{QueryContext, RecentClients, UdpClient};
 use super::reflection_limit::ReflectionLimiter;
+use super::send_batch::send_batch;
 use super::{Shared, closed_port};
 use crate::answer::{Transport, answer, answer_in_context};
 use crate::zone::Zone;
@@ -51,20 +50,15 @@ async fn answer_rest(socket: &UdpSocket, state: &UdpSocketState, shared: &Shared
     let zone = shared.zone();
     while let Ok(count) = batch.receive(socket, state) {
         batch.answer(count, &zone, shared);
-        batch.responder.send_one_by_one(socket, state, shared).await;
+        batch.responder.send(socket, shared).await;
     }
 }
 
 async fn answer_all(socket: &UdpSocket, state: &UdpSocketState, shared: &Shared) {
     let mut batch = Batch::default();
-    // A socket that is bound to all addresses must send each response from the address that
-    // received the query.
-    let is_unspecified = socket
-        .local_addr()
-        .is_ok_and(|address| address.ip().is_unspecified());
     let mut zone = shared.zone();
     let mut finished_lookups = shared.outside_names.finished_lookups();
-    loop {
+    'wait: loop {
         let deadline = batch
             .responder
             .waiting
@@ -82,20 +76,18 @@ async fn answer_all(socket: &UdpSocket, state: &UdpSocketState, shared: &Shared)
             _ = socket.readable() => {}
             _ = lookup_ended => {
                 batch.responder.answer_waiting(&shared.zone(), shared);
-                batch.responder.send(socket, state, is_unspecified, shared).await;
+                batch.responder.send(socket, shared).await;
             }
         }
         zone = shared.newer_zone(zone);
         for _ in 0..BATCHES_PER_TURN {
             match socket.try_io(Interest::READABLE, || batch.receive(socket, state)) {
                 Ok(count) => batch.answer(count, &zone, shared),
-                Err(error) if error.kind() == io::ErrorKind::WouldBlock => break,
+                // A yield would poll the kernel once more before the wait.
+                Err(error) if error.kind() == io::ErrorKind::WouldBlock => continue 'wait,
                 Err(_) => continue,
             }
-            batch
-                .responder
-                .send(socket, state, is_unspecified, shared)
-                .await;
+            batch.responder.send(socket, shared).await;
         }
         tokio::task::yield_now().await;
     }
@@ -279,74 +271,25 @@ impl Responder {
         }
     }
 
-    async fn send(
-        &self,
-        socket: &UdpSocket,
-        state: &UdpSocketState,
-        is_unspecified: bool,
-        shared: &Shared,
-    ) {
-        match is_unspecified {
-            true => self.send_one_by_one(socket, state, shared).await,
-            false => self.send_batch(socket, shared).await,
-        }
-    }
-
-    /// Sends each response from the address that received the query.
-    async fn send_one_by_one(&self, socket: &UdpSocket, state: &UdpSocketState, shared: &Shared) {
-        for response in &self.responses {
-            let contents = &self.bytes[response.slot.clone()];
-            let transmit = Transmit {
-                destination: response.to,
-                ecn: None,
-                contents,
-                segment_size: None,
-                src_ip: response.from,
-            };
-            if when_writable(socket, || state.try_send(socket.into(), &transmit))
-                .await
-                .is_err()
-            {
-                shared.counters.count_unsent();
-            }
-        }
-    }
-
-    /// Sends all responses with as few system calls as possible.
-    async fn send_batch(&self, socket: &UdpSocket, shared: &Shared) {
-        let mut sent = 0;
-        while sent < self.responses.len() {
-            match when_writable(socket, || self.send_from(sent, socket)).await {
-                Ok(more) => sent += more,
-                Err(_) => {
+    /// Sends each response from the address that received its query.
+    async fn send(&self, socket: &UdpSocket, shared: &Shared) {
+        for mut unsent in self.responses.chunk_by(|one, next| one.from == next.from) {
+            while let Some(first) = unsent.first() {
+                let send = || {
+                    let datagrams = unsent
+                        .iter()
+                        .map(|response| (response.to, &self.bytes[response.slot.clone()]));
+                    send_batch(socket, first.from, datagrams)
+                };
+                let done = when_writable(socket, send).await.unwrap_or_else(|_| {
                     // The first response cannot be sent, for example to port 0. Skip it and send
                     // the others.
                     shared.counters.count_unsent();
-                    sent += 1;
-                }
+                    1
+                });
+                unsent = &unsent[done..];
             }
         }
-    }
-
-    fn send_from(&self, first: usize, socket: &UdpSocket) -> io::Result<usize> {
-        let responses = &self.responses[first..];
-        let addresses: Vec<SocketAddrAny> = responses
-            .iter()
-            .map(|response| response.to.as_any())
-            .collect();
-        let slices: Vec<[IoSlice<'_>; 1]> = responses
-            .iter()
-            .map(|response| [IoSlice::new(&self.bytes[response.slot.clone()])])
-            .collect();
-        let mut controls: Vec<SendAncillaryBuffer<'_, '_, '_>> = responses
-            .iter()
-            .map(|_| SendAncillaryBuffer::default())
-            .collect();
-        let parts = addresses.iter().zip(&slices).zip(&mut controls);
-        let mut messages: Vec<MMsgHdr<'_>> = parts
-            .map(|((address, slice), control)| MMsgHdr::new_with_addr(address, slice, control))
-            .collect();
-        Ok(sendmmsg(socket, &mut messages, SendFlags::empty())?)
     }
 }
 
