@@ -31,14 +31,14 @@ fn log_clock_error(net: &mut Network, request: u64) -> u64 {
     let is_drained = !net
         .machine("v2")
         .view()
-        .and_then(|view| view.cluster_state.member(net.node("h1")))
+        .and_then(|view| view.cluster_state.member(net.node("h2")))
         .expect("a member")
         .is_drained;
     net.propose(
         "v2",
         request,
         Command::SetDrained {
-            key: keys_of("h1").0,
+            key: keys_of("h2").0,
             is_drained,
             reason: None,
         },
