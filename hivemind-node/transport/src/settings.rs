@@ -47,7 +47,8 @@ pub struct TransportSettings {
     /// addresses. Default: 64. If half of the slots are in use, clients must validate their address
     /// (QUIC Retry, RFC 9000 section 8.1.2).
     pub max_handshakes: usize,
-    /// Maximum number of concurrent dials. Default: 32. Others wait.
+    /// Maximum number of concurrent dials. Default: 128. Others wait. A voter dials up to 96 dead
+    /// members at a time, so a lower value delays its dials of the running ones.
     pub max_dials: usize,
     /// Limit for the concurrent handshakes of all nodes in this process, for programs that run many
     /// nodes. Default: none.
@@ -86,7 +87,7 @@ impl Default for TransportSettings {
             queue_bytes: 8 << 20,
             max_connections: 512,
             max_handshakes: 64,
-            max_dials: 32,
+            max_dials: 128,
             shared_handshake_limit: None,
             backoff_initial: Duration::from_millis(100),
             backoff_max: Duration::from_secs(2),

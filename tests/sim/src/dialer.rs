@@ -42,7 +42,7 @@ impl Default for TransportLimits {
         TransportLimits {
             max_connections: 512,
             max_handshakes: 64,
-            max_dials: 32,
+            max_dials: 128,
             max_pending_peers: 256,
             backlog_frames: 64,
             backoff_initial: Duration::from_millis(100),

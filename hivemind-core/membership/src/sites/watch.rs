@@ -21,8 +21,8 @@ use super::poll::{Poll, PollKind};
 use crate::context::Context;
 use crate::protocol::message::FailureReport;
 
-/// No contact is added while this many in polls of one kind have not answered. The transport has
-/// 32 dials at a time.
+/// No contact is added while this many in polls of one kind have not answered. Each takes one
+/// of the limited dials of the transport.
 const MAX_WAITING: usize = 14;
 
 /// What this node knows about its contact with the voters.

@@ -7,6 +7,7 @@ use std::time::Duration;
 use hivemind_types::cluster_state::ClusterState;
 use hivemind_types::ids::NodeId;
 use hivemind_types::time::Time;
+use hivemind_types::wire::member_info::MemberInfo;
 
 use super::{are_neighbors, can_be_suspect};
 use crate::context::Context;
@@ -51,8 +52,11 @@ impl Sender {
             return;
         }
 
-        self.sent_at
-            .retain(|node, _| state.is_member(*node) && !state.has_failed(*node));
+        self.sent_at.retain(|node, _| {
+            state
+                .member(*node)
+                .is_some_and(|member| is_reader(member, state))
+        });
         let mut recipients = self.recipients(state);
         let ticks = recipients.len().div_ceil(MAX_REFRESHES) as u32;
         let round = REFRESH_INTERVAL.max(ctx.settings.control.leader_heartbeat_interval * ticks);
@@ -78,9 +82,9 @@ impl Sender {
         state
             .members()
             .values()
-            .filter(|member| member.is_subscriber() && !member.is_aboard())
+            .filter(|member| is_reader(member, state))
             .map(|member| member.node)
-            .filter(|node| !self.suspects.contains(node) && !state.has_failed(*node))
+            .filter(|node| !self.suspects.contains(node))
             .filter(needs_list)
             .collect()
     }
@@ -97,4 +101,9 @@ impl Sender {
         };
         ctx.transmit(to, Channel::Ordered, NodeMessage::Suspects(list));
     }
+}
+
+/// A ship gets no list, because each byte on its link may cost.
+fn is_reader(member: &MemberInfo, state: &ClusterState) -> bool {
+    member.is_subscriber() && !member.is_aboard() && !state.has_failed(member.node)
 }

@@ -5,9 +5,10 @@
 //! once per interval. So a voter gets at most four small frames a second from each member, even if
 //! no member reaches another. A node that is late sends nothing, and its last report expires.
 //!
-//! After a mass failure, the repetitions would occupy all connections of the voters for as long as
-//! the removals take. So in a large cluster, the neighborhoods take turns with reports that name no
-//! new member.
+//! After a mass failure, the reports would occupy all connections of the voters, and those of most
+//! neighborhoods would never arrive. So in a large cluster, the neighborhoods take turns. Out of turn,
+//! all neighbors report a single failure for a few seconds. Of several failures, only a few
+//! *delegates* report, at growing intervals.
 
 use hivemind_types::cluster_state::ClusterState;
 use hivemind_types::ids::NodeId;
@@ -18,10 +19,15 @@ use crate::context::Context;
 use crate::context::timers::Timer;
 use crate::protocol::message::{FailureReport, MAX_REPORTED_MEMBERS, REPORT_TURN};
 
+/// A delegate repeats its report when the age of the news has grown by one part in this many.
+const BACKOFF_DIVISOR: u32 = 4;
+
 /// Decides when the next failure report is due.
 #[derive(Debug, Default)]
 pub(super) struct FailureReporter {
-    last_sent: Time,
+    /// When the last report was made. It may not have been due.
+    made_at: Time,
+    sent_at: Time,
     /// The members in the last report.
     named: Vec<NodeId>,
     /// When a report last named a new member.
@@ -35,7 +41,7 @@ impl FailureReporter {
     pub(super) fn schedule(&mut self, round: u64, ctx: &mut Context<'_>) {
         self.set_timer(
             round,
-            self.last_sent + ctx.settings.membership.failure_report_interval / 2,
+            self.made_at + ctx.settings.membership.failure_report_interval / 2,
             ctx,
         );
     }
@@ -62,7 +68,8 @@ impl FailureReporter {
             self.set_timer(round, again, ctx);
             return None;
         }
-        let report = current_report(probes, ctx);
+        let probes: Vec<_> = probes.collect();
+        let report = current_report(probes.iter().copied(), ctx);
         let former = std::mem::replace(
             &mut self.named,
             [&report.failed[..], &report.suspected].concat(),
@@ -73,16 +80,50 @@ impl FailureReporter {
         if !self.named.is_empty() {
             self.set_timer(round, again, ctx);
         }
-        self.last_sent = ctx.now.time;
-        let turn = ctx.now.wall.0 / REPORT_TURN.as_millis() as u64
-            + state
-                .neighborhood_of(ctx.node)
-                .map_or(0, |(id, _)| u64::from(id.0));
-        let is_due = ctx.now.time.since(self.news_at) < REPORT_TURN
-            || turn.is_multiple_of(state.turns_at_voters())
-            || state.is_voter(ctx.node);
-        (is_due && !(former.is_empty() && self.named.is_empty())).then_some(report)
+        self.made_at = ctx.now.time;
+        let age = ctx.now.time.since(self.news_at);
+        let is_due = if state.is_voter(ctx.node) || has_turn(state, ctx) {
+            true
+        } else if probes.len() <= 1 {
+            age < REPORT_TURN
+        } else {
+            let is_probed = |node| probes.iter().any(|(probed, _)| **probed == node);
+            is_delegate(is_probed, state, ctx)
+                && ctx.now.time.since(self.sent_at) >= age / BACKOFF_DIVISOR
+        };
+        if !is_due || (former.is_empty() && self.named.is_empty()) {
+            return None;
+        }
+        self.sent_at = ctx.now.time;
+        Some(report)
     }
+}
+
+/// In a small cluster, it is always the turn of each neighborhood.
+fn has_turn(state: &ClusterState, ctx: &Context<'_>) -> bool {
+    let offset = state
+        .neighborhood_of(ctx.node)
+        .map_or(0, |(id, _)| u64::from(id.0));
+    let turn = ctx.now.wall.0 / REPORT_TURN.as_millis() as u64 + offset;
+    turn.is_multiple_of(state.turns_at_voters())
+}
+
+/// The delegates are the first neighbors that seem to work, as many as the leader needs.
+fn is_delegate(
+    is_probed: impl Fn(NodeId) -> bool,
+    state: &ClusterState,
+    ctx: &Context<'_>,
+) -> bool {
+    let Some((_, home)) = state.neighborhood_of(ctx.node) else {
+        return false;
+    };
+    home.members
+        .iter()
+        .filter(|node| {
+            !is_probed(**node) && !state.is_behind_nat(**node) && !state.is_dormant(**node)
+        })
+        .take(ctx.settings.control.failure_reporters)
+        .any(|node| *node == ctx.node)
 }
 
 /// All members to report. If they do not fit in one frame, failed members come first.

@@ -46,7 +46,11 @@ impl ScenarioRun<'_> {
         while let Some(server) = self.probe_and_query(&mut outage)? {
             if self.world.now().since(begin) > TIME_LIMIT {
                 let at = self.world.context(server);
-                return Err(at.violation(Invariant::L2, "it still answers with dead machines"));
+                let count = self.served_by(server).intersection(&outage.dead).count();
+                return Err(at.violation(
+                    Invariant::L2,
+                    format!("it still answers with {count} dead machines"),
+                ));
             }
         }
         let took = self.world.now().since(begin);
