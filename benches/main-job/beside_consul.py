@@ -113,7 +113,7 @@ def crashes(both: BothSystems, interval: int) -> list[dict[str, float]]:
     listeners = {}
     for number in range(SAMPLES + 1):
         host = both.hosts[number % len(both.hosts)]
-        port = 8000 + 100 * interval + number
+        port = 9000 + 100 * interval + number
         address = f"10.99.0.{number + 1}"
         listeners[address] = both.start_application(host, port)
         target = f"127.0.0.1:{port}"

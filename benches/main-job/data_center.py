@@ -121,7 +121,7 @@ class DataCenter(Cluster):
         addresses = "{" + ",".join(machine.address for machine in machines) + "}"
         rules = f"type filter hook forward priority 0; ip daddr {addresses} drop; ip saddr {addresses} drop;"
         for router in self._routers:
-            router.sh(f"nft 'table ip dead {{ chain all {{ {rules} }}; }}'")
+            router.sh(f"nft 'table ip dead {{ chain unplug {{ {rules} }}; }}'")
         start = time.monotonic()
         programs = [*others, *(machine.program for machine in machines)]
         for program in programs:

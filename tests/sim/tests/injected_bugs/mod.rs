@@ -28,15 +28,16 @@ const SEEDS: u64 = 200;
 /// The first seed that finds each of the rare bugs. The search starts there to save time. If the
 /// protocol changes, it only takes longer.
 const KNOWN_SEEDS: &[(InjectedBug, u64)] = &[
-    (InjectedBug::AcceptedOlderConfig, 88),
-    (InjectedBug::ApplyReadsClock, 3),
+    (InjectedBug::AcceptedOlderConfig, 106),
+    (InjectedBug::ApplyReadsClock, 6),
     (InjectedBug::AssumedWitness, 16),
-    (InjectedBug::ConfigsNotRepaired, 4),
+    (InjectedBug::ConfigsNotRepaired, 8),
     (InjectedBug::EarlyAcknowledgment, 12),
-    (InjectedBug::EndedGroupDeletesCopy, 12),
+    (InjectedBug::EndedGroupDeletesCopy, 28),
     (InjectedBug::FilesOfSnapshotRemoved, 3),
-    (InjectedBug::ForgetfulVoterStays, 16),
+    (InjectedBug::ForgetfulVoterStays, 43),
     (InjectedBug::LostEntriesIgnored, 2),
+    (InjectedBug::RebootRepeated, 18),
     (InjectedBug::RenumberedBatch, 24),
     (InjectedBug::RepeatedReadContext, 16),
     (InjectedBug::ReplacedVoterDeletesCopy, 1),
