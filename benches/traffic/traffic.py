@@ -21,6 +21,7 @@ from drill.layout import BERGEN, OSLO, Host, Layout, Service, Site, Source
 from drill.machine import Machine
 from drill.plan import parse_duration
 from drill.record import Record
+from drill.results import failures_by_cause
 from drill.trial import Trial
 from drill.users import summary
 from harness import run, until
@@ -59,6 +60,8 @@ def errors(what: str, record: Record) -> Figures:
 def none_fails(what: str, record: Record) -> Figures:
     holds = not any(request.outcome.error or is_astray(request) for request in record.requests)
     yield f"{what}: {summary(record.requests)}; {sum(map(is_astray, record.requests))} went astray", holds
+    for line in failures_by_cause(record):
+        yield line, False
     yield from errors(what, record)
 
 
@@ -73,9 +76,9 @@ def udp(seconds: int, has_sites: bool = False) -> Figures:
 
 
 def udp_in_neighborhoods(seconds: int) -> Figures:
-    # A neighborhood has at most 48 members.
-    web = Service("web", 8080, tuple(f"app{number}" for number in range(1, 49)), "www.example.org")
-    record = observe(UdpDropped(small(web, voters=3), "all", seconds))
+    # A neighborhood has at most 48 members. The users do not retry DNS over TCP, so each service must fit into 512 bytes.
+    services = [Service(name, 8080, tuple(f"{name}{number}" for number in range(24)), f"{name}.example.org") for name in ("web", "shop")]
+    record = observe(UdpDropped(small(*services, voters=3), "all", seconds))
     yield from none_fails(f"UDP is dropped everywhere for {seconds} s, in two neighborhoods", record)
 
 

@@ -43,7 +43,7 @@ rm -rf /etc/hosts /etc/hivemind
 printf '127.0.0.1 localhost\n192.0.2.1 eu1 eu1.example.org\n' > /etc/hosts
 sed -i '/^\(hivemind\|postgres\):/d' /etc/passwd
 ln -s "$PWD/$NAME/programs/hivemind" "$PWD/$NAME/programs/hivemind-node" /usr/local/bin
-for program in systemctl apt-get uptime backup check-db editor; do ln -s /bin/true /usr/local/bin/$program; done
+for program in systemctl apt-get uptime backup check-db deploy editor; do ln -s /bin/true /usr/local/bin/$program; done
 ip addr add "$ADDRESS/24" dev eth0
 ip addr del "10.0.0.${ADDRESS##*.}/24" dev eth0
 ip -6 addr flush dev eth0
