@@ -332,7 +332,7 @@ async fn received<T>(
 /// Runs a handshake, and reports the first answer and the result to its dial.
 ///
 /// A dial fails soon, because failure detection waits for it. But an overloaded peer has paid for
-/// the handshake by then, and a new one would be just as late. So one that the peer has answered
+/// the handshake by then, and a new one would be just as late. So an answered handshake
 /// continues without its dial.
 async fn run_handshake(
     shared: Arc<Shared>,

@@ -716,7 +716,7 @@ async fn a_handshake_that_is_answered_after_its_dial_has_failed_is_completed() {
     let ca = ca();
     let mut client = start(&ca);
     let server = start(&ca);
-    // The packets wait in this socket, as they do in that of an overloaded peer.
+    // The packets wait in this socket, as they do at an overloaded peer.
     let queue = UdpSocket::bind(loopback_address()).await.unwrap();
     let to = Destination {
         addresses: vec![queue.local_addr().unwrap()],

@@ -3,7 +3,7 @@
 //! The leader removes failed members slowly, because a removal is lasting. A subscriber probes only
 //! its own neighbors, so it would route to a dead rack for minutes. Each voter therefore sends it
 //! the *suspects*: the members that others report as failed. The subscriber probes the ports of
-//! their instances, and skips those that are closed.
+//! their instances, and skips each instance whose port is closed.
 //!
 //! A list alone takes no instance out of rotation. So it needs no quorum, and a false alarm costs
 //! only probes. The voters work independently, and a subscriber uses the union of their lists, which
@@ -94,6 +94,7 @@ impl Suspects {
             return;
         }
         self.reports.expire(state, ctx);
+        // Older versions cannot decode the list. The reports still count for problems.
         if state.has_feature(V0_1_4) {
             let mut suspects = BTreeSet::from_iter(unreported);
             suspects.retain(|node| can_be_suspect(*node, state));

@@ -61,11 +61,13 @@ impl Reports {
     ) {
         self.withdraw_all(reporter, state);
         for &node in &report.failed {
+            // Only voters and neighbors probe a member, so no other sender can know its state.
             let can_know = state.is_voter(reporter) || are_neighbors(reporter, node, state);
             if !can_know || node == ctx.node || !can_be_suspect(node, state) {
                 continue;
             }
             let member = self.0.entry(node).or_default();
+            // A recent frame proves that its machine runs, and the report may be older.
             if member.is_heard(ctx) {
                 continue;
             }

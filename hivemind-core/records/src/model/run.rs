@@ -285,7 +285,7 @@ impl Run {
     }
 
     /// Moves a target forward, and stops the run after too many failures. `skipped` of the targets
-    /// that have not succeeded are no failures. Adds the targets that end to `ended`.
+    /// that have not succeeded are not failures. Adds the targets that end to `ended`.
     pub(crate) fn advance(
         &mut self,
         host: &NodeName,

@@ -49,7 +49,7 @@ pub(super) struct HostDrain<'a> {
 }
 
 impl<'a> HostDrain<'a> {
-    /// If the file is damaged, the drain counts as that of an operator.
+    /// If the file is damaged, the drain counts as an operator's drain.
     pub(super) fn load(node: &'a NodeHandle, directory: Option<&Path>) -> Self {
         let file = directory.map(|directory| directory.join(FILE));
         let record = file

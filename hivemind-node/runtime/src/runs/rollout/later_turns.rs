@@ -1,7 +1,7 @@
 //! What later rollouts of a service mean for this host: they can replace its turn, or keep it
 //! drained while it catches up.
 //!
-//! Only the region knows them. If it does not respond, a turn goes on as if there were none,
+//! Only the region knows them. If it does not respond, a turn continues as if there were none,
 //! because a turn that has begun needs no quorum.
 
 use std::time::Duration;

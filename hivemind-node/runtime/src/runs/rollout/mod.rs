@@ -12,7 +12,7 @@
 //! | `link` | the executor | repeats each request until the daemon replies |
 //! | `own_service` | the daemon | drains, checks and resumes the instances of this host |
 //! | `own_host` | the daemon | the same for a reboot, and checks that the host can stop |
-//! | `host_drain` | the daemon | keeps the drain of a reboot apart from that of an operator |
+//! | `host_drain` | the daemon | keeps the drain of a reboot apart from an operator's drain |
 //! | `later_turns` | the daemon | asks the region whether a turn was replaced, or another follows |
 //! | `connections` | the daemon | counts the connections of the instances |
 //! | `readers` | the daemon | asks DNS servers, proxies and observers what they serve |
