@@ -18,7 +18,7 @@ export const has = (right) => includes(right, session.access?.right ?? "");
 /** Why the user cannot change the cluster, if that is so. @param {string} purpose */
 export function lackOfRights(purpose) {
   if (!session.access || session.access.manages_hosts) return undefined;
-  return `To ${purpose}, log in with a credential that has the right \`admin\`, or run \`hivemind ui\` on a voter.`;
+  return `To ${purpose}, log in with a credential that has the \`admin\` permission, or run \`hivemind ui\` on a voter.`;
 }
 
 /** @param {string} region @param {string} stream */

@@ -3,7 +3,7 @@
 groups:
   - name: hivemind
     rules:
-      # A voter that is cut off sees all other hosts as down. It counts only if no voter has a quorum.
+      # A partitioned voter sees all other hosts as down. It counts only if no voter has a quorum.
       - record: hivemind:informed_voter
         expr: |
           hivemind_is_voter == 1
@@ -50,7 +50,7 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: 'The group "{{ $labels.group }}" has no quorum, and accepts no writes.'
-          description: 'Start its voters. `hivemind voters` shows which ones are missing, and `hivemind problems` why a copy has stopped.'
+          description: 'Start its voters. `hivemind voters` shows which are missing, and `hivemind problems` why a replica has stopped.'
           content: '{{ with printf "hivemind_group_info{job=%q,group=%q}" $labels.job $labels.group | query }}{{ . | first | label "content" }}{{ end }}'
 
       - alert: HivemindServiceLost
@@ -93,7 +93,7 @@ groups:
         for: 1m
         labels: { severity: critical }
         annotations:
-          summary: 'The disk with the data folder of {{ $labels.host }} is almost full.'
+          summary: 'The disk with the data directory of {{ $labels.host }} is almost full.'
           description: 'Free some space. Regions that it leads accept only deletions, and the daemon stops when the disk is full.'
 
       - alert: HivemindUrgentProblem
@@ -238,7 +238,7 @@ groups:
         for: 5m
         labels: { severity: warning }
         annotations:
-          summary: 'The voters elect leaders again and again.'
+          summary: 'Leader elections are too frequent.'
           description: 'Check the network between them, their disks and their load.'
 
       - alert: HivemindSlowSyncs
@@ -247,7 +247,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: 'The disk of {{ $labels.instance }} is slow.'
-          description: 'Each write waits for it. Give the data folder a faster disk, or one of its own.'
+          description: 'Each write waits for it. Give the data directory a faster disk, or one of its own.'
 
       - alert: HivemindSlowCommits
         expr: histogram_quantile(0.99, sum by (job, instance, log, le) (rate(hivemind_commit_duration_seconds_bucket[5m]))) > 1

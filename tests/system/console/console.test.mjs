@@ -236,7 +236,7 @@ story("an imported key is found and shown as it was written", "#/keys", async (p
   await tool("kv", "import", file);
   await visit(page, `keys?name=${encodeURIComponent(key)}`);
   await see(page, "+ imported");
-  await see(page, "(this folder)");
+  await see(page, "(this directory)");
   assert.doesNotMatch(await page.locator("body").innerText(), /[∅␠]/);
 });
 
@@ -358,7 +358,7 @@ story("a read-only credential changes nothing, is never stored, and ends with it
   }
   for (const view of ["access", "hosts", "hosts?name=web1"]) {
     await visit(page, view);
-    await see(page, "log in with a credential that has the right admin");
+    await see(page, "log in with a credential that has the admin permission");
   }
   const changes = {
     "api/v1/streams/kv/records": { records: [{ subject: "a" }] },

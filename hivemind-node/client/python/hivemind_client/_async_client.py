@@ -102,7 +102,7 @@ class AsyncClient(BaseClient):
         return AsyncRegistration(await self._calls.register(service, instance, endpoint))
 
     async def instances(self, service: str) -> Sequence[Instance]:
-        """The instances of a service that DNS would return, sorted by address. A credential needs the right `read`."""
+        """The instances of a service that DNS would return, sorted by address. A credential needs the `read` permission."""
         return await self._calls.instances(service)
 
     async def append(self, stream: str, subject: str, value: str | bytes) -> int:

@@ -20,7 +20,7 @@ from ._worker import NOT_PLAIN
 class Lock(BaseLock):
     """A lock that this program has.
 
-    It counts as lost when three quarters of its lifetime have passed since the last confirmed renewal was sent. A program can be paused
+    It counts as lost when three quarters of its TTL have passed since the last confirmed renewal was sent. A program can be paused
     right after it has checked that. Only fencing protects then: use `check_lock` in each transaction. Other storage must refuse all tokens
     below the highest one that it has seen.
     """
@@ -59,7 +59,7 @@ class Client(BaseClient):
     """A client of one region. Threads and forked processes can share it. All times are in seconds.
 
     `endpoints` are URLs of nodes, or the path of the daemon's socket. If one does not answer within `timeout`, the client uses the next.
-    It repeats a change whose answer is lost, and that has its effect at most once. `ca_file` has what `hivemind ca` prints.
+    It retries a write whose response is lost; the write takes effect at most once. `ca_file` has what `hivemind ca` prints.
     """
 
     _runtime = BlockingRuntime()
@@ -135,7 +135,7 @@ class Client(BaseClient):
         return Registration(run(self._calls.register(service, instance, endpoint)))
 
     def instances(self, service: str) -> Sequence[Instance]:
-        """The instances of a service that DNS would return, sorted by address. A credential needs the right `read`."""
+        """The instances of a service that DNS would return, sorted by address. A credential needs the `read` permission."""
         return run(self._calls.instances(service))
 
     def append(self, stream: str, subject: str, value: str | bytes) -> int:

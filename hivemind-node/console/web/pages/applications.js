@@ -52,7 +52,7 @@ function oneApplication(signal) {
     heading(name),
     card("Configuration", entry.data ? h("pre", { tabindex: 0 }, JSON.stringify(entry.data.config, null, 2)) : pending(entry)),
     card(
-      "Web-hooks",
+      "Webhooks",
       hooks.data
         ? table(
             Object.entries(hooks.data),

@@ -162,7 +162,7 @@ function oneHost(signal) {
       host.state === "down" &&
         h("p.banner.bad", {}, h("strong", {}, "This host is down."), "Its addresses, roles and services are the last known ones."),
       host.state === "cut off" &&
-        h("p.banner", {}, h("strong", {}, "This host is cut off from the voters."), "It may still work in its site."),
+        h("p.banner", {}, h("strong", {}, "This host is partitioned from the voters."), "It may still work in its site."),
       problemCard(problems.data?.causes.filter((one) => concernsHost(one, name, member?.site)) ?? [], problems.isCurrent()),
       h(
         "div.columns.narrow",

@@ -27,7 +27,7 @@ const isEditable = (text = "") => !text.includes("\r") || !/[\r\n]/.test(text.re
 
 /** @param {Stored} record */
 const origin = ({ revision, author, time_ms }) =>
-  h("span.note", {}, `revision ${revision} · ${person(author) || "end of its lifetime"} · `, time(time_ms));
+  h("span.note", {}, `revision ${revision} · ${person(author) || "TTL expired"} · `, time(time_ms));
 
 /** @param {AbortSignal} signal @param {string} table @param {string} key */
 export function keyEditor(signal, table, key) {
@@ -97,7 +97,7 @@ export function keyEditor(signal, table, key) {
             oninput,
           }),
       !isWritable && h("p.note", {}, `To change it, you need the grant write ${region}/${table}.`),
-      !isEditable(current?.text) && h("p.note", {}, "It has mixed line ends, which a browser would change. Edit it with the tool."),
+      !isEditable(current?.text) && h("p.note", {}, "It has mixed line ends, which a browser would change. Edit it with the CLI."),
       isWritable &&
         h(
           "footer",

@@ -52,7 +52,7 @@ export function keys(signal) {
     const names = open ? [...new Set([...data.names, open])].toSorted() : data.names;
     if (!names.length) return empty(prefix ? "No key starts like this." : "No keys yet. Run `hivemind kv set settings/colour blue`.");
     const item = (/** @type {string} */ name) => {
-      const label = writtenKey(name.slice(folder.length)) || "(this folder)";
+      const label = writtenKey(name.slice(folder.length)) || "(this directory)";
       const isOpen = name === open;
       const target = writtenKey(isOpen ? folder : name);
       if (name.endsWith("/"))
@@ -106,6 +106,6 @@ function openKey(event) {
 /** @param {string} folder */
 function newKey(folder) {
   const rule = { required: true, pattern: String.raw`[^\s\/]+(\/[^\s\/]+)*`, title: "Parts without spaces, with slashes between them" };
-  const name = h("input", { name: "key", "aria-label": "Name of a new key", placeholder: "folder/name", value: folder, ...rule });
+  const name = h("input", { name: "key", "aria-label": "Name of a new key", placeholder: "path/name", value: folder, ...rule });
   return h("form.actions", { onsubmit: openKey }, name, h("button", {}, "New key"));
 }

@@ -21,7 +21,7 @@ const survives = (group) => (group.has_quorum ? count(group.tolerated_failures, 
 function foundEqual({ region, copies }, comparisons) {
   const comparison = comparisons.find((one) => one.region === region);
   if (comparison?.rewritten?.length) return badge("down", `rewritten on ${comparison.rewritten.join(", ")}`);
-  if (copies.length < 2) return "one copy";
+  if (copies.length < 2) return "one replica";
   if (comparison?.last?.differing.length) return badge("down", `differs on ${comparison.last.differing.join(", ")}`);
   return comparison?.equal_at_ms ? time(comparison.equal_at_ms) : "not yet";
 }

@@ -45,7 +45,7 @@ function allRuns(signal) {
   const page = resource(signal, v1(["runs"], { limit: 100, after: param("after") }), 10_000);
   liveTimeline(signal, { kind: "run", since: "1min", limit: 1 }, page.refresh);
   return () => [
-    heading("Runs", h("span.note", {}, "Only the tool starts a run, because your signing key stays on your machine.")),
+    heading("Runs", h("span.note", {}, "Only the CLI starts a run, because your signing key stays on your machine.")),
     h(
       "section.card",
       {},

@@ -74,7 +74,7 @@ export function removeButton({ name, state, member, isMember }) {
     state !== "down" && isMember && "This host is not down. ",
     member?.voting_status === "voter" && "It is a voter, so the cluster may survive fewer failures afterwards. ",
     member?.roles.includes("nginx") && "Its nginx keeps serving a frozen list of instances, so send its clients to another proxy. ",
-    "The cluster forgets the host and its services, and frees its name. To return, it must join again with an empty data folder. ",
+    "The cluster forgets the host and its services, and frees its name. To return, it must join again with an empty data directory. ",
     "Its join token stays valid.",
   ];
   // With the id, the node refuses if another machine has taken the name meanwhile.
