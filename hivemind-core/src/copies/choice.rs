@@ -257,8 +257,9 @@ pub enum RegionRecoveryError {
     NoQuorum,
     /// The region `global` has the voters of the cluster.
     #[error(
-        "the region global is recovered with the whole cluster: `hivemind recover`. To go back to a copy that is set aside, save it with \
-         `hivemind backup --copy ID FILE`, and restore that file"
+        "the region global is recovered with the whole cluster: `hivemind recover`. To roll back \
+         to a copy that is set aside, save it with `hivemind backup --copy ID FILE`, and restore \
+         that file"
     )]
     Global,
     /// The region has a quorum.

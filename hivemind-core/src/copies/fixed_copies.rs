@@ -189,8 +189,9 @@ impl RegionCopies {
             |name| format!("the state machine {name}"),
         );
         Some(format!(
-            "this host has a copy of {what}, and cannot run it; start its program with this data folder. After a restore, the program can \
-             also join on another host: that needs the feature {V0_1_3}. `hivemind region copies` lists the copy"
+            "this host has a copy of {what}, and cannot run it; start its program with this data \
+             directory. After a restore, the program can also join on another host: that needs \
+             the feature {V0_1_3}. `hivemind region copies` lists the copy"
         ))
     }
 }

@@ -143,7 +143,8 @@ impl RegionCopies {
             self.lacks_space_to_move(GroupId::of_state_machine(name.as_str()), host)
         })?;
         Some(format!(
-            "the state machine {name} waits on this host, because the disk has no room to write its log again; free some space"
+            "the state machine {name} waits on this host, because the disk has no space to write \
+             its log again; free some space"
         ))
     }
 

@@ -297,8 +297,9 @@ impl RegionCopies {
         for (group, RegionInfo { name, voters, .. }) in state.regions() {
             if voters.is_empty() && self.held_copy(*group, host).is_some() {
                 problems.push(format!(
-                    "this host holds the data of the state machine {name}, and cannot run it; start its program on a host that takes part in \
-                     {name}. That host fetches the data by itself"
+                    "this host holds the data of the state machine {name}, and cannot run it; \
+                     start its program on a host that takes part in {name}. That host fetches \
+                     the data automatically"
                 ));
             }
             let stalled = self

@@ -230,19 +230,21 @@ impl RegionCopies {
             .filter(|vote| !vote.is_dispensable)
             .min_by_key(|vote| !vote.is_lost)
         {
-            None => "It gets new ones by itself, as soon as the other voters have taken over".to_owned(),
+            None => "It gets new ones automatically, as soon as the other voters have taken over".to_owned(),
             Some(Vote {
                 region: None,
                 is_lost: true,
                 ..
-            }) => "The other voters have no majority: start them. If that is impossible, see `hivemind recover --help` on a voter with a copy. If \
-                 none has one, see `hivemind restore --help`".to_owned(),
+            }) => "The other voters have no majority: start them. If that is impossible, see \
+                 `hivemind recover --help` on a voter with a replica. If none has one, see \
+                 `hivemind restore --help`".to_owned(),
             Some(Vote {
                 region: Some(name),
                 is_lost: true,
                 ..
-            }) => format!("The other voters of the region {name} have no majority: start them. If that is impossible, run `hivemind region recover {name}` on \
-                 a host with a copy"),
+            }) => format!("The other voters of the region {name} have no majority: start them. \
+                 If that is impossible, run `hivemind region recover {name}` on a host with a \
+                 replica"),
             Some(Vote {
                 region: None,
                 is_lost: false,
@@ -256,7 +258,7 @@ impl RegionCopies {
                  to `regions` in the settings of another host"),
         };
         Some(format!(
-            "this host has no copy of {lost}, because files are damaged or missing. {next}"
+            "this host has no replica of {lost}, because files are damaged or missing. {next}"
         ))
     }
 }

@@ -399,8 +399,13 @@ impl RegionCopies {
             .unreadable
             .iter()
             .filter_map(|slot| slot.slot_number())
-            .map(|number| format!("the copy of a region in the file set-aside/{number} of the data folder is damaged, or of a newer version; upgrade this host, or \
-                 move the file elsewhere and restart the daemon"));
+            .map(|number| {
+                format!(
+                    "the copy of a region in the file set-aside/{number} of the \
+                 data directory is damaged, or of a newer version; upgrade this host, or move \
+                 the file elsewhere and restart the daemon"
+                )
+            });
         set_aside
             .chain(unreadable)
             .chain(self.handover_problems(host))

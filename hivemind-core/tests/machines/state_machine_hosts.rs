@@ -353,7 +353,7 @@ fn a_voter_with_a_full_disk_moves_its_log_when_it_has_space() {
     );
     commit(&mut net, "p1", enable());
     net.run(seconds(15));
-    assert!(has_problem(&net, full, "no room"));
+    assert!(has_problem(&net, full, "no space"));
 
     net.handle(
         full,

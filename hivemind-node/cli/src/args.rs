@@ -87,17 +87,17 @@ pub enum CliSubcommand {
     Init(InitArgs),
     /// Join a cluster with this host
     ///
-    /// Creates the settings file. If there is one, it stays as it is, and the data folder keeps the
-    /// options that add to it.
+    /// Creates the settings file. An existing file is not changed; additional options are saved in
+    /// the data directory.
     #[command(after_help = "Example:\n  hivemind join --token-file token --name web1")]
     Join(JoinArgs),
-    /// Move keys, services and tokens from Consul
+    /// Import keys, services and tokens from Consul
     Import {
         /// The selected subcommand.
         #[command(subcommand)]
         subcommand: ImportSubcommand,
     },
-    /// Switch from Consul's agents to hivemind, or go back
+    /// Switch from Consul's agents to hivemind, or switch back
     Consul {
         /// The selected subcommand.
         #[command(subcommand)]
@@ -109,28 +109,28 @@ pub enum CliSubcommand {
         /// Only this setting, or those of this table
         setting: Option<String>,
     },
-    /// Let the daemon read its settings again, and print what has changed
+    /// Reload the daemon's settings, and print what has changed
     #[command(after_help = "Example:\n  hivemind reload")]
     Reload {
         /// Only print what would change
         #[arg(long)]
         dry_run: bool,
     },
-    /// Manage the tokens with which hosts join
+    /// Manage join tokens
     #[command(alias = "tokens")]
     Token {
         /// The selected subcommand.
         #[command(subcommand)]
         subcommand: TokenSubcommand,
     },
-    /// Manage credentials for the HTTP API
+    /// Manage credentials (API tokens) for the HTTP API
     #[command(alias = "credentials")]
     Credential {
         /// The selected subcommand.
         #[command(subcommand)]
         subcommand: CredentialSubcommand,
     },
-    /// Switch the grants on records off or on for the whole cluster
+    /// Enable or disable access control for keys and streams
     Grants {
         /// The selected subcommand.
         #[command(subcommand)]
@@ -139,7 +139,7 @@ pub enum CliSubcommand {
     /// List the members, and the hosts that have failed
     #[command(after_help = "Example:\n  hivemind members --all")]
     Members(ListArgs),
-    /// Show or change what a host may do
+    /// Show or remove a member, or change its permissions
     Member {
         /// The selected subcommand.
         #[command(subcommand)]
@@ -148,8 +148,8 @@ pub enum CliSubcommand {
     /// List the problems of the whole cluster, and what to do about them
     #[command(after_help = "Example:\n  hivemind problems\n  hivemind problems --check")]
     Problems {
-        /// Tell the result by the exit status: 0 without problems, 1 with problems, 3 if that
-        /// cannot be found out. Notices do not count
+        /// Report the result in the exit status: 0 without problems, 1 with problems, 3 if unknown.
+        /// Notices do not count
         #[arg(long)]
         check: bool,
         /// Show all effects of each problem, not only the first five
@@ -167,7 +167,7 @@ pub enum CliSubcommand {
         /// Return when clients no longer send new requests to the host, after 10 seconds
         #[arg(long)]
         wait: bool,
-        /// Why, for other operators. `hivemind services` and `hivemind members` show it
+        /// Reason, for other operators. `hivemind services` and `hivemind members` show it
         #[arg(long, value_name = "TEXT", value_parser = Label::new)]
         reason: Option<Label>,
     },
@@ -184,7 +184,7 @@ pub enum CliSubcommand {
     /// List what has changed: hosts, health, keys, runs and problems
     #[command(after_help = "Example:\n  hivemind timeline --since 10min --service web")]
     Timeline(TimelineArgs),
-    /// Open the web console in a browser, with the rights of this tool
+    /// Open the web console in a browser, with the CLI's permissions
     #[command(
         after_help = "Example:\n  hivemind ui --endpoint https://eu1.example.org:6553 --ca-file hivemind-ca.pem --credential-file secret"
     )]
@@ -206,9 +206,9 @@ pub enum CliSubcommand {
     /// List the services that hosts publish
     #[command(after_help = "Example:\n  hivemind services web")]
     Services(ServicesArgs),
-    /// Show what hosts publish at a name, and try it as a client would
+    /// Troubleshoot a DNS name: show and test what is published there
     ///
-    /// It asks the resolver of this machine, the DNS servers, the proxies and the ports of the
+    /// Queries the resolver of this machine, the DNS servers, the proxies and the ports of the
     /// instances, and names the first step that fails. HIVEMIND_RESOLVER names another resolver, or
     /// is `off`.
     #[command(after_help = "Example:\n  hivemind explain web.service.hive")]
@@ -231,7 +231,7 @@ Examples:
 Example:
   hivemind watch members")]
     Watch(WatchArgs),
-    /// Show services, and change those of this host without a host file
+    /// Show services, or register and drain those of this host
     Service {
         /// The selected subcommand.
         #[command(subcommand)]
@@ -250,7 +250,7 @@ Example:
         #[command(subcommand)]
         subcommand: SrvSubcommand,
     },
-    /// Run a command on only one machine at a time
+    /// Run a command while holding a distributed lock
     ///
     /// If the lock is lost, for example because the voters cannot be reached, the command gets
     /// SIGTERM, and then SIGKILL before another machine can get the lock. SIGINT, SIGTERM, SIGHUP
@@ -261,8 +261,8 @@ Example:
     Lock(LockArgs),
     /// Run a command on other hosts
     ///
-    /// Prints the output of each host as it arrives, and then a summary. The run goes on if this
-    /// tool or its node stops. Each host runs the command at most once, and only if it allows your
+    /// Prints the output of each host as it arrives, and then a summary. The run continues if the
+    /// CLI or its node stops. Each host runs the command at most once, and only if it allows your
     /// signing key.
     #[command(after_help = "\
 Exit status:
@@ -278,7 +278,7 @@ Example:
     /// List the last runs, or show, follow or cancel one
     #[command(after_help = "Example:\n  hivemind runs --filter 'web1.command.>'")]
     Runs(RunsArgs),
-    /// Print the public half of your key for `hivemind run`, or create the key
+    /// Print your public key for `hivemind run`, creating the key pair if needed
     #[command(after_help = "Example:\n  hivemind signing-key")]
     SigningKey(SigningKeyArgs),
     /// Run the command of `hivemind lock`
@@ -294,7 +294,7 @@ Example:
         #[arg(last = true, required = true)]
         command: Vec<OsString>,
     },
-    /// Manage sessions, which hold keys until they end
+    /// Manage sessions: leases that lock keys
     Session {
         /// The selected subcommand.
         #[command(subcommand)]
@@ -308,7 +308,7 @@ Example:
         /// The selected subcommand.
         #[command(subcommand)]
         subcommand: KvSubcommand,
-        /// Another table than `kv`. `hivemind stream create NAME --table` creates one
+        /// Table to use instead of `kv`. `hivemind stream create NAME --table` creates one
         #[arg(long, global = true, value_name = "NAME", value_parser = StreamName::new)]
         table: Option<StreamName>,
         /// Region that has the records. Default: global
@@ -335,7 +335,7 @@ Example:
         #[arg(long, global = true, value_name = "NAME", value_parser = RegionName::new)]
         region: Option<RegionName>,
     },
-    /// Show the events that wait on hosts, and retry or drop refused ones
+    /// Show the events queued on hosts, and retry or drop rejected ones
     #[command(alias = "queues")]
     Queue {
         /// The selected subcommand.
@@ -347,35 +347,35 @@ Example:
         after_help = "Example:\n  hivemind logs --host 'web*' --program nginx --level warning --since 10min --follow"
     )]
     Logs(LogsArgs),
-    /// Manage web-hooks: HTTP requests about problems, or changes of an `app` or `srv`
+    /// Manage webhooks: HTTP requests about problems, or changes of an `app` or `srv`
     #[command(alias = "hooks")]
     Hook {
         /// The selected subcommand.
         #[command(subcommand)]
         subcommand: HookSubcommand,
     },
-    /// Manage regions: groups of hosts that keep keys and streams of their own
+    /// Manage regions: Raft groups with their own keys and streams
     #[command(alias = "regions")]
     Region {
         /// The selected subcommand.
         #[command(subcommand)]
         subcommand: RegionSubcommand,
     },
-    /// List or change the voters, and show how many failures they survive
+    /// List or change the voters, and show how many failures they tolerate
     #[command(
         alias = "voter",
         after_help = "Example:\n  hivemind voters --can-stop eu2"
     )]
     Voters {
-        /// Exit with status 0 only if the cluster and all regions certainly continue when this host
-        /// stops now
+        /// Exit with status 0 only if the cluster and all regions are sure to keep their quorum
+        /// without this host
         #[arg(long, value_name = "NAME", value_parser = NodeName::new)]
         can_stop: Option<NodeName>,
         /// The subcommand. Default: `list`.
         #[command(subcommand)]
         subcommand: Option<VotersSubcommand>,
     },
-    /// Move the leader of the cluster or of a region
+    /// Transfer leadership of the cluster or of a region
     Leader {
         /// The selected subcommand.
         #[command(subcommand)]
@@ -390,7 +390,7 @@ Example:
         /// Name or id of the member
         name: String,
     },
-    /// Remove a member. It can join again with a new token and an empty data folder
+    /// Remove a member. To rejoin, it needs a new token and an empty data directory
     #[command(after_help = "Example:\n  hivemind leave")]
     Leave {
         /// Member to remove. Default: the node that receives the request
@@ -415,13 +415,13 @@ Example:
         #[arg(long)]
         yes: bool,
     },
-    /// Show or set how long ships may be away
+    /// Show or set how long ships may be offline
     Site {
         /// The selected subcommand.
         #[command(subcommand)]
         subcommand: SiteSubcommand,
     },
-    /// Show or set when a silent host is down, loses its sessions, and loses its votes
+    /// Show or set failure-detection timeouts
     #[command(
         after_help = "Example:\n  hivemind timing\n  hivemind timing --release-after 1min --replace-after 5min"
     )]
@@ -443,7 +443,7 @@ Example:
         #[command(subcommand)]
         subcommand: Option<CaSubcommand>,
     },
-    /// Continue with this voter alone, after the majority was lost for good
+    /// Recover from permanent quorum loss, with this host as the only voter
     ///
     /// Do not use it if the other voters still run and only the connection to them is broken: their
     /// later changes would be undone.
@@ -459,9 +459,10 @@ Example:
         override_usage = "hivemind backup [OPTIONS] <FILE>\n       hivemind backup verify [OPTIONS] <FILE>"
     )]
     Backup(BackupArgs),
-    /// Continue a cluster that lost all its voters, with this host and a backup
+    /// Restore the cluster from a backup
     ///
-    /// Creates the settings file, unless there is one. The host becomes the only voter.
+    /// Use it if all voters are lost. Creates the settings file if it is missing. This host becomes
+    /// the only voter.
     #[command(
         after_help = "Example:\n  hivemind restore cluster.backup --name eu4 --key-file recovery-key"
     )]
@@ -473,7 +474,7 @@ Example:
         #[arg(long)]
         yes: bool,
     },
-    /// Check this host: settings, data folder, certificate, clock, ports, daemon, resolver
+    /// Check this host's settings, data directory, certificate, clock, ports, daemon, DNS
     #[command(after_help = "Example:\n  hivemind doctor")]
     Doctor,
     /// Check host files
@@ -513,7 +514,7 @@ Example:
         after_help = "Example:\n  hivemind man --dir /usr/local/share/man"
     )]
     Man {
-        /// Folder for man1 and man8
+        /// Directory for man1 and man8
         #[arg(long, value_name = "DIR")]
         dir: PathBuf,
     },

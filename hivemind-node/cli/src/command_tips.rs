@@ -44,7 +44,8 @@ const GUESSES: &[(&str, &str)] = &[
     ("catalog nodes|datacenters", HOSTS),
     (
         "member create|add",
-        "a host becomes a member by itself: run `hivemind token create` here, and `hivemind join TOKEN` on the host",
+        "a host becomes a member by joining: run `hivemind token create` here, and `hivemind \
+         join TOKEN` on the host",
     ),
     (
         "force-leave",
@@ -159,7 +160,7 @@ const GUESSES: &[(&str, &str)] = &[
     ),
     (
         "hook set",
-        "to change a web-hook, create it again under its name, with --ensure",
+        "to change a webhook, create it again under its name, with --ensure",
     ),
     (
         "region set",

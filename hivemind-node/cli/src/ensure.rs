@@ -23,13 +23,13 @@ const MAX_CONFLICTS: usize = 3;
 /// The options of all commands that define something.
 #[derive(Clone, Copy, Debug, Args)]
 pub struct EnsureArgs {
-    /// Create it, or adjust the given options, and print `changed` or `unchanged`. Safe to repeat
+    /// Create it, or adjust the given options, and print `changed` or `unchanged`. Idempotent
     #[arg(id = "ensure", long = "ensure", help_heading = "Scripts")]
     pub(crate) is_on: bool,
     /// With --ensure: only print what would change
     #[arg(long, requires = "ensure", help_heading = "Scripts")]
     pub(crate) dry_run: bool,
-    /// With --ensure: also make a change that deletes or skips records, or deletes copies of a
+    /// With --ensure: also make a change that deletes or skips records, or deletes replicas of a
     /// region
     #[arg(long, requires = "ensure", help_heading = "Scripts")]
     force: bool,
@@ -294,7 +294,7 @@ impl EnsureArgs {
 pub(crate) fn unconfirmed_note(voters: &[String]) -> Option<String> {
     (!voters.is_empty()).then(|| {
         format!(
-            "{} did not answer, and may use the former rights for records until it does",
+            "{} did not answer, and may use the former permissions for records until it does",
             voters.join(", ")
         )
     })

@@ -103,7 +103,8 @@ impl From<ApiErrorBody> for CliError {
             ) => CliError::Denied(message),
             // The user has typed no path, so the words of the node are not enough.
             Some(ApiErrorKind::NoRoute) => CliError::Refused(format!(
-                "the node does not know this request. If it is older than this tool, upgrade it, or ask another node. It says: {message}"
+                "the node does not know this request. If it is older than the CLI, upgrade it, \
+                 or ask another node. It says: {message}"
             )),
             _ => CliError::of_verdict(problem.verdict(), message),
         }

@@ -17,14 +17,15 @@ use crate::value_parsers::is_standard_output;
 pub(crate) fn write_man_pages(folder: &Path, printer: &Printer) -> Result<(), CliError> {
     if is_standard_output(folder) {
         return Err(CliError::Usage(
-            "there are many pages, so they cannot be printed; pass a folder with --dir".to_owned(),
+            "there are many pages, so they cannot be printed; pass a directory with --dir"
+                .to_owned(),
         ));
     }
     let written = write_tool_pages(&folder.join("man1"))
         .and_then(|()| write_daemon_page(&folder.join("man8")));
     written.map_err(|error| {
         CliError::Refused(format!(
-            "cannot write to {}: {error}; choose another folder with --dir",
+            "cannot write to {}: {error}; choose another directory with --dir",
             folder.display()
         ))
     })?;

@@ -73,7 +73,8 @@ pub enum ClientError {
     },
     /// The region has no leader. Nothing was changed.
     #[error(
-        "the region does not answer, because a majority of its voters is not reachable, or a copy has failed; `hivemind status` shows more"
+        "the region does not answer, because a majority of its voters is not reachable, or a \
+         replica has failed; `hivemind status` shows more"
     )]
     Unavailable,
     /// There was no answer in time. The change may have happened, or may still happen.

@@ -26,8 +26,8 @@ Exit status:
   1  cannot start or continue now; a restart may help
   2  invalid arguments or settings
   5  not a member: the host has not joined, left, was evicted or is refused
-  6  another process runs with a copy of the data folder
-  7  the data folder is damaged, or belongs to another node, user or program
+  6  another process runs with a copy of the data directory
+  7  the data directory is damaged, or belongs to another node, user or program
 
 Example:
   hivemind-node --config /etc/hivemind/node.toml")]

@@ -96,8 +96,9 @@ pub(super) async fn run(folder: PathBuf, node: &NodeHandle) {
             let missing: Vec<&str> = seen.difference(&present).copied().collect();
             let problem = (!missing.is_empty()).then(|| {
                 format!(
-                    "the data folder {} has lost {}; if you have moved that, move it back. Otherwise, save the cluster \
-                     with `hivemind backup --with-ca-key FILE` on a voter before this daemon stops",
+                    "the data directory {} has lost {}; if you have moved that, move it back. \
+                     Otherwise, save the cluster with `hivemind backup --with-ca-key FILE` on a \
+                     voter before this daemon stops",
                     folder.display(),
                     missing.join(", ")
                 )

@@ -25,8 +25,8 @@ pub enum DaemonError {
     NotJoined,
     /// The membership has ended.
     #[error(
-        "this host left the cluster or was evicted; to add it again, move the content of the data folder aside unless it has queued events, \
-         then run `hivemind join TOKEN`"
+        "this host left the cluster or was evicted; to add it again, move the content of the \
+         data directory aside unless it has queued events, then run `hivemind join TOKEN`"
     )]
     Left,
     /// The node could not start.

@@ -305,7 +305,8 @@ fn warn_of_queued_events(node: &NodeHandle) {
     if count > 0 {
         tracing::warn!(
             count,
-            "this host was removed with queued events; to deliver them, keep its data folder when it joins again"
+            "this host was removed with queued events; to deliver them, keep its data directory \
+             when it joins again"
         );
     }
 }

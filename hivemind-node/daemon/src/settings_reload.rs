@@ -29,8 +29,9 @@ enum ReloadError {
     SettingsFile(#[from] SettingsFileError),
     /// The settings have a different node name.
     #[error(
-        "{origin}: name: cannot rename {name} to {new_name}; restore `name = \"{name}\"`. To rename the host, run `hivemind leave`, move the content of the data \
-         folder aside, then run `hivemind join TOKEN`"
+        "{origin}: name: cannot rename {name} to {new_name}; restore `name = \"{name}\"`. To \
+         rename the host, run `hivemind leave`, move the content of the data directory aside, \
+         then run `hivemind join TOKEN`"
     )]
     Renamed {
         /// Where the new name is set.

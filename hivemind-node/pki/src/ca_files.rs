@@ -23,7 +23,8 @@ const KEY_FILE: &str = "ca.key";
 pub enum CertificateFileError {
     /// The operating system reported an error. An interrupted write leaves the old file.
     #[error(
-        "{path}: {source}; check that the folder exists, has free space, and belongs to this user"
+        "{path}: {source}; check that the directory exists, has free space, and belongs to this \
+         user"
     )]
     Io {
         /// The file or folder.
@@ -33,7 +34,7 @@ pub enum CertificateFileError {
     },
     /// The content is damaged, or it does not belong to this cluster or node.
     #[error(
-        "{path}: {why}; restore the file from a copy, or choose another folder for a new cluster"
+        "{path}: {why}; restore the file from a copy, or choose another directory for a new cluster"
     )]
     Damaged {
         /// The damaged file.

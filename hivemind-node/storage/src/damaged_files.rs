@@ -127,13 +127,14 @@ pub fn damaged_files_problem(data_folder: &Path) -> Option<String> {
         String::new()
     } else {
         format!(
-            ", and earlier ones to {} more folders next to it",
+            ", and earlier ones to {} more directories next to it",
             names.len()
         )
     };
     Some(format!(
-        "{loss}damaged files were moved to {}{others}; check the disk. When `hivemind voters` shows this host with all its copies again, move them out \
-         of the data folder to end this problem. If the new copies need their room, move them to another disk now",
+        "{loss}damaged files were moved to {}{others}; check the disk. When `hivemind voters` \
+         shows this host with all its replicas again, move them out of the data directory to end \
+         this problem. If the new replicas need the disk space, move them to another disk now",
         newest.display()
     ))
 }

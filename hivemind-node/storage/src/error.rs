@@ -12,19 +12,21 @@ use thiserror::Error;
 pub enum OpenError {
     /// This user has no write permission for the folder or a file in it, or the file system is
     /// read-only.
-    #[error("cannot write to the data folder: {} is read-only or belongs to another user; make it writable or choose another folder", path.display())]
+    #[error("cannot write to the data directory: {} is read-only or belongs to another user; \
+             make it writable or choose another directory", path.display())]
     NotWritable {
         /// The file or folder.
         path: PathBuf,
     },
     /// The path is not a folder.
-    #[error("{} is not a folder; choose another path for the data", path.display())]
+    #[error("{} is not a directory; choose another path for the data", path.display())]
     NotADirectory {
         /// The path of the file or device.
         path: PathBuf,
     },
     /// The folder has files that do not belong to a node.
-    #[error("{} is not a data folder: it contains {found:?}; choose an empty or a new folder", path.display())]
+    #[error("{} is not a data directory: it contains {found:?}; choose an empty or a new \
+             directory", path.display())]
     NotADataFolder {
         /// Path of the data folder.
         path: PathBuf,
@@ -33,7 +35,8 @@ pub enum OpenError {
     },
     /// This process runs as root, but the folder belongs to another user.
     #[error(
-        "the data folder {} belongs to user {owner}, and you are root; run this as that user: setpriv --reuid {owner} --regid {group} --clear-groups COMMAND",
+        "the data directory {} belongs to user {owner}, and you are root; run this as that user: \
+         setpriv --reuid {owner} --regid {group} --clear-groups COMMAND",
         path.display()
     )]
     OtherOwner {
@@ -45,7 +48,8 @@ pub enum OpenError {
         group: u32,
     },
     /// Another process, or another node in this process, uses the folder.
-    #[error("the data folder {} is in use{}; stop that node first, or choose another folder", path.display(), process_suffix(*by))]
+    #[error("the data directory {} is in use{}; stop that node first, or choose another \
+             directory", path.display(), process_suffix(*by))]
     InUse {
         /// Path of the data folder.
         path: PathBuf,
@@ -54,7 +58,8 @@ pub enum OpenError {
     },
     /// A newer version of this program created the folder.
     #[error(
-        "the data folder has format {found}, but this program supports only format {supported}; start the newer version that created the folder"
+        "the data directory has format {found}, but this program supports only format \
+         {supported}; start the newer version that created the directory"
     )]
     NewerFormat {
         /// Format version of the folder.
@@ -129,8 +134,9 @@ impl OpenError {
     pub(crate) fn damaged(file: &Path, folder: &Path, why: impl Into<String>) -> Self {
         // The folder itself may be a mount point, which cannot be renamed.
         let repair = format!(
-            "find '{0}/' -mindepth 1 -maxdepth 1 ! -name '.*' ! -name lost+found -exec mv -t \"$(mktemp -d '{0}/.aside-XXXX')\" {{}} + \
-             (sets the content of the data folder aside; then join with a new token. Do this only while a majority of voters is \
+            "find '{0}/' -mindepth 1 -maxdepth 1 ! -name '.*' ! -name lost+found -exec mv -t \
+             \"$(mktemp -d '{0}/.aside-XXXX')\" {{}} + (sets the content of the data directory \
+             aside; then join with a new token. Do this only while a majority of voters is \
              healthy. First run `hivemind member delete NAME` if the node is to keep its name)",
             folder.display()
         );

@@ -27,7 +27,7 @@ pub enum StoppedFolderError {
     #[error("a running node uses {}; stop it, or omit --data-dir to let it create the backup", .0.display())]
     InUse(PathBuf),
     /// The folder is missing, or this user may not read a part of it.
-    #[error("cannot read {}: {}; name a data folder, and run this as root or as its owner", .0.display(), .1)]
+    #[error("cannot read {}: {}; name a data directory, and run this as root or as its owner", .0.display(), .1)]
     Inaccessible(PathBuf, io::Error),
     /// It is of a newer version, or cannot be converted.
     #[error(transparent)]

@@ -154,7 +154,7 @@ async fn complete_handshake(
     if established.peer == shared.own_key {
         if established.instance != shared.hello.instance {
             let copy = canonical(established.connection.remote_address());
-            tracing::error!(%copy, "a copy of this node's data folder was started on another machine; it is refused");
+            tracing::error!(%copy, "a copy of this node's data directory was started on another machine; it is refused");
             shared.copy.send_replace(Some(copy));
         }
         established.close_after_hellos().await;

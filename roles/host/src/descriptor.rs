@@ -34,7 +34,8 @@ fn settings() -> Vec<Setting> {
         Setting::new(
             "folder",
             "/etc/hivemind/hosts.d",
-            "Folder of host files. Together they describe this host. They are read in the order of their names.",
+            "Directory of host files. Together they describe this host. They are read in the \
+             order of their names.",
         ),
         Setting::new(
             "zones",
@@ -44,7 +45,9 @@ fn settings() -> Vec<Setting> {
         Setting::new(
             "allow_exec",
             false,
-            "Whether clients of the HTTP API with the right admin may register services whose health check runs a program. They can then do everything that the daemon's user can.",
+            "Whether clients of the HTTP API with the admin permission may register services \
+             whose health check runs a program. They can then do everything that the daemon's \
+             user can.",
         ),
     ]
 }
@@ -213,7 +216,8 @@ impl Apply<Option<ClusterFacts>> for HostFolder {
             Err(error) => Check {
                 status: CheckStatus::Fail,
                 message: format!(
-                    "cannot read {folder}: {error}; create the folder, or change roles.host.folder"
+                    "cannot read {folder}: {error}; create the directory, or change \
+                     roles.host.folder"
                 ),
             },
         }]

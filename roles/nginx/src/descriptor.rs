@@ -111,17 +111,21 @@ fn settings() -> Vec<Setting> {
         Setting::new(
             "direct",
             false,
-            "Whether the daemon itself writes the configuration and reloads nginx, which needs the rights of nginx's user. false: the service hivemind-nginx of the Debian package does it, and the settings below have no effect.",
+            "Whether the daemon itself writes the configuration and reloads nginx, which needs \
+             the privileges of nginx's user. false: the service hivemind-nginx of the Debian \
+             package does it, and the settings below have no effect.",
         ),
         Setting::new(
             "certificates",
             DEFAULT_CERTIFICATES,
-            "Folder of the TLS certificates that routes name: NAME.pem and NAME.key, or NAME/fullchain.pem and NAME/privkey.pem as Certbot writes them.",
+            "Directory of the TLS certificates that routes name: NAME.pem and NAME.key, or \
+             NAME/fullchain.pem and NAME/privkey.pem as Certbot writes them.",
         ),
         Setting::new(
             "webroot",
             DEFAULT_WEBROOT,
-            "Folder from which nginx serves /.well-known/acme-challenge/ over HTTP, so that Certbot can obtain certificates.",
+            "Directory from which nginx serves /.well-known/acme-challenge/ over HTTP, so that \
+             Certbot can obtain certificates.",
         ),
         Setting::new(
             "template",

@@ -250,7 +250,7 @@ async fn every_operation_matches_the_openapi_document() {
             }
             let needs_admin = operation["description"]
                 .as_str()
-                .is_some_and(|text| text.contains("the right `admin`"));
+                .is_some_and(|text| text.contains("the `admin` permission"));
             // Any credential may handle its own queued events. Without a loss to give up, the
             // region is not asked.
             if needs_admin

@@ -59,7 +59,7 @@ impl Voter {
                 let is_public = operation["security"].as_array().unwrap().is_empty();
                 let needs_admin = operation["description"]
                     .as_str()
-                    .is_some_and(|text| text.contains("the right `admin`"));
+                    .is_some_and(|text| text.contains("the `admin` permission"));
                 routes.push(Route {
                     at: self.own,
                     method: method.to_uppercase(),

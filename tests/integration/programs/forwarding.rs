@@ -75,7 +75,7 @@ fn a_plain_host_does_what_only_voters_can_if_it_has_a_credential() {
             as_root.status == 1
                 && as_root
                     .stderr
-                    .contains("a credential with the right `admin`"),
+                    .contains("a credential with the `admin` permission"),
             "{as_root:?}"
         );
         for file in [&read, host.path("guessed").to_str().unwrap()] {

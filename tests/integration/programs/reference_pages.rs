@@ -29,8 +29,8 @@ fn the_reference_of_routes_is_up_to_date() {
             let short_path = path.trim_start_matches("/api/v1");
             let summary = operation["summary"].as_str().unwrap();
             let fields = body_fields(operation, &document["components"]["schemas"]);
-            // The description begins with "Requires the right `read`", or with "Requires a grant on
-            // the stream with the right `read`".
+            // The description begins with "Requires the `read` permission", or with "Requires a
+            // grant on the stream with the `read` permission".
             let requirement = operation["description"].as_str().unwrap_or_default();
             let right = requirement.split('`').nth(1).unwrap_or("none");
             let title = match (path.starts_with("/api/v1"), requirement.contains("a grant")) {

@@ -268,7 +268,7 @@ fn wrong_targets_commands_and_keys_are_explained() {
     assert_fails(
         &cluster.run("--on web1 --folder /missing", "true"),
         1,
-        "no folder /missing",
+        "no directory /missing",
     );
     assert_fails(
         &cluster.run("--on web1 --user missing", "true"),

@@ -488,7 +488,7 @@ fn a_grant_reaches_only_instances_with_an_id_and_never_runs_a_program() {
             ),
         );
         assert!(
-            refused.status == 1 && refused.stderr.contains("the right admin"),
+            refused.status == 1 && refused.stderr.contains("the admin permission"),
             "{refused:?}"
         );
     }

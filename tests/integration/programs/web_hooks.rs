@@ -229,7 +229,7 @@ fn credentials_in_endpoints_are_not_in_the_log() {
         problems.to_string().contains("hivemind hook resume")
     });
     let log = daemon.stop();
-    assert!(log.contains("a web-hook failed"), "{log}");
+    assert!(log.contains("a webhook failed"), "{log}");
     // The second one is the value of the header `Authorization`.
     for secret in ["hunter2", "dXNlcjpodW50ZXIy"] {
         assert!(

@@ -26,7 +26,7 @@ fn a_clone_is_refused_while_the_original_runs_and_replaces_it_afterwards_until_i
     );
     let original = cluster.hosts[3].log();
     assert!(
-        original.contains("a copy of this node's data folder")
+        original.contains("a copy of this node's data directory")
             && original.contains("10.0.0.5:6550"),
         "{original}"
     );

@@ -12,7 +12,7 @@ use serde_json::Value;
 use crate::cluster::{Cluster, VOTERS};
 use crate::disk_failures::{fill_disk, free_disk, mount_disk};
 
-const STOPPED: &str = "The host then continues by itself";
+const STOPPED: &str = "The host then continues automatically";
 
 fn put(host: &Host, key: &str) {
     until(

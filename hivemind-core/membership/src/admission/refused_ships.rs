@@ -292,7 +292,8 @@ impl RefusedShips {
 fn describe(ship: Option<&str>, cause: Cause, mut names: Vec<&str>) -> Symptom {
     let Some(ship) = ship else {
         let message = format!(
-            "hosts with an older version, perhaps of a ship, cannot return: {}. If `join` refuses the folder, delete its certificate.pem",
+            "hosts with an older version, perhaps of a ship, cannot return: {}. If `join` \
+             refuses the directory, delete its certificate.pem",
             cause.advice()
         );
         return Symptom::new(cause.kind(), "refused-ships", message).about(ProblemSubject::Cluster);
@@ -308,7 +309,7 @@ fn describe(ship: Option<&str>, cause: Cause, mut names: Vec<&str>) -> Symptom {
         format!(" ({})", names.join(", "))
     };
     let message = format!(
-        "hosts of the ship {ship}{hosts} cannot return, and work by themselves: {}",
+        "hosts of the ship {ship}{hosts} cannot return, and work autonomously: {}",
         cause.advice()
     );
     Symptom::new(cause.kind(), "refused", message).about(ProblemSubject::Site(ship.to_owned()))
@@ -325,7 +326,7 @@ pub(super) fn own_finding(refusal: &ControlRefusal) -> Symptom {
         cause.kind(),
         "refused",
         format!(
-            "the cluster refuses hosts of this ship, which work by themselves: {}",
+            "the cluster refuses hosts of this ship, which work autonomously: {}",
             cause.advice()
         ),
     )
@@ -343,20 +344,23 @@ impl Cause {
     fn advice(self) -> &'static str {
         match self {
             Cause::Version => {
-                "their version lacks an enabled feature. Install the version of the voters on each, and restart it with its data folder, which \
-                 has its queued events"
+                "their version lacks an enabled feature. Install the version of the voters on \
+                 each, and restart it with its data directory, which has its queued events"
             }
             Cause::Forgotten => {
-                "the cluster was restored to a time before they joined. Create their streams again, and a token with their roles and grants. On \
-                 each, stop the daemon, and run `hivemind join TOKEN`. Keep its data folder, which has its queued events"
+                "the cluster was restored to a time before they joined. Create their streams \
+                 again, and a token with their roles and grants. On each, stop the daemon, and \
+                 run `hivemind join TOKEN`. Keep its data directory, which has its queued events"
             }
             Cause::FormerGeneration => {
                 "the recovery key that they know has not signed the recovery of the cluster. On each, run `hivemind recover --follow STATEMENT`, \
                  as the recovery has printed it. Their queued events stay"
             }
             Cause::Certificate => {
-                "they do not trust the current CA, because they have missed two rotations or a restore. Create a token with their roles and \
-                 grants. On each, stop the daemon, and run `hivemind join TOKEN`. Keep its data folder, which has its queued events"
+                "they do not trust the current CA, because they have missed two rotations or a \
+                 restore. Create a token with their roles and grants. On each, stop the daemon, \
+                 and run `hivemind join TOKEN`. Keep its data directory, which has its queued \
+                 events"
             }
         }
     }

@@ -75,7 +75,8 @@ impl<'a> Failures<'a> {
             false => format!("{} stopped on this host", stopped.join(" and ")),
         };
         Some(format!(
-            "{effect}: {error}; free some space, or repair the disk. The host then continues by itself"
+            "{effect}: {error}; free some space, or repair the disk. The host then continues \
+             automatically"
         ))
     }
 

@@ -367,15 +367,17 @@ impl<D: ReplicatedData> ReplicaSlot<D> {
         };
         let of_transfer = |error| {
             format!(
-                "this host cannot get its copy of the region {name}, because {error}; it continues when the disk works and has room"
+                "this host cannot get its replica of the region {name}, because {error}; it \
+                 continues when the disk works and has free space"
             )
         };
         let of_difference = group.backlog().agreeing_voters().map(|_| {
             if D::RUNS_PROGRAM {
-                return format!("an operator has chosen another copy of the state machine {name}; this host fetches it as soon as its voter leads");
+                return format!("an operator has chosen another replica of the state machine {name}; this host fetches it as soon as its voter leads");
             }
-            format!("the copy of the region {name} on this host differs from those of the other voters; the host fetches what differs by itself, \
-                 as soon as one of them leads. Check its disk and its memory")
+            format!("the replica of the region {name} on this host differs from those of the \
+                 other voters; the host fetches what differs automatically, as soon as one of \
+                 them leads. Check its disk and its memory")
         });
         self.copy_problem = group
             .transfer()

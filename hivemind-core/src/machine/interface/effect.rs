@@ -152,8 +152,9 @@ pub enum Reply {
 pub enum RecoveryError {
     /// The node has no replicated state.
     #[error(
-        "this node has no complete copy of the cluster's state, because it is not a voter, or joins again. Run `hivemind recover` on another \
-         voter; `hivemind members` lists them. If none is left, continue from a backup on a new machine with `hivemind restore`"
+        "this node has no complete replica of the cluster's state, because it is not a voter, or \
+         joins again. Run `hivemind recover` on another voter; `hivemind members` lists them. If \
+         none is left, continue from a backup on a new machine with `hivemind restore`"
     )]
     NotAVoter,
     /// The control plane works.
@@ -185,8 +186,9 @@ pub enum RecoveryError {
     StateMachineHasStopped,
     /// The cluster would continue with a copy that has differed from those of the other voters.
     #[error(
-        "the copy of this host has differed from those of the other voters, and may have wrong data. Prefer another voter: stop the daemon \
-         here, and run the command there. Or restore a backup. To continue with this copy anyway, pass --outvoted-copy"
+        "the replica on this host has differed from those of the other voters, and may have \
+         wrong data. Prefer another voter: stop the daemon here, and run the command there. Or \
+         restore a backup. To continue with this replica anyway, pass --outvoted-copy"
     )]
     Outvoted,
 }
@@ -226,7 +228,8 @@ pub enum HaltReason {
     Storage(String),
     /// The Raft log on disk is inconsistent.
     #[error(
-        "{0}; while a majority of voters is healthy, move this node's data folder aside, and let it join again"
+        "{0}; while a majority of voters is healthy, move this node's data directory aside, and \
+         let it join again"
     )]
     RaftLog(String),
     /// The node must be upgraded. It continues from its disk afterwards.
@@ -237,8 +240,9 @@ pub enum HaltReason {
     /// This process runs on a copy of the data folder of another running process, which keeps the
     /// id.
     #[error(
-        "another machine runs with a copy of this data folder, as the same member {node}. If that one is the copy, stop it, and start this daemon \
-         again. Otherwise move this data folder and node.toml aside, and join this host under another name with a new token"
+        "another machine runs with a copy of this data directory, as the same member {node}. If \
+         that one is the copy, stop it, and start this daemon again. Otherwise move this data \
+         directory and node.toml aside, and join this host under another name with a new token"
     )]
     DuplicateIdentity {
         /// The id of both.

@@ -118,7 +118,8 @@ pub struct ClusterBootstrap {
 pub enum StartError {
     /// The data folder belongs to a node with another name.
     #[error(
-        "the data folder belongs to the node {found}, not {expected}; choose another folder or the old name"
+        "the data directory belongs to the node {found}, not {expected}; choose another \
+         directory or the old name"
     )]
     OtherName {
         /// The name in the data folder.

@@ -61,7 +61,7 @@ pub struct Backup {
 pub enum BackupError {
     /// The node is not a voter.
     #[error(
-        "this node has no copy of the cluster's replicated state; create the backup on a voter"
+        "this node has no replica of the cluster's replicated state; create the backup on a voter"
     )]
     NotAVoter,
     /// A Raft group has stopped on this voter, or has not received its data yet.

@@ -43,7 +43,8 @@ pub struct OfflineChoice {
 #[allow(missing_docs, reason = "the messages explain the variants")]
 pub enum OfflineError {
     #[error(
-        "no readable state of the cluster was found; add the data folder of a voter with --data-dir"
+        "no readable state of the cluster was found; add the data directory of a voter with \
+         --data-dir"
     )]
     NoControlPlane,
     #[error(
@@ -65,7 +66,8 @@ pub enum OfflineError {
     )]
     UnknownCopy(String),
     #[error(
-        "no readable copy of the region {0} was found; pass the data folder of one of its voters with --data-dir"
+        "no readable copy of the region {0} was found; pass the data directory of one of its \
+         voters with --data-dir"
     )]
     NoRegion(RegionName),
 }
@@ -378,7 +380,8 @@ impl OfflineBackup {
                 && other.replay.end().index >= *copy.replay.range().start()
         }) {
             self.missing.push(format!(
-                "the copy of {name} may differ from those of the majority; prefer the folder of another voter"
+                "the copy of {name} may differ from those of the majority; prefer the directory \
+                 of another voter"
             ));
         }
         if copy.group < group {
@@ -416,7 +419,8 @@ impl OfflineBackup {
             ));
         } else if wanted > end {
             self.missing.push(format!(
-                "the backup lacks the entries {} to {wanted} of {name}; add the folder of another voter",
+                "the backup lacks the entries {} to {wanted} of {name}; add the directory of \
+                 another voter",
                 end + 1
             ));
         }

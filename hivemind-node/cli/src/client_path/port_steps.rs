@@ -214,7 +214,7 @@ async fn try_port(address: SocketAddr, needs_tcp: bool, if_open: Observation) ->
             if !needs_tcp && try_udp(address).await.is_ok() {
                 return (
                     Outcome::Warn,
-                    "refuses TCP connections, but not UDP; that is right if it serves only UDP"
+                    "refuses TCP connections, but not UDP; that is expected if it serves only UDP"
                         .to_owned(),
                 );
             }

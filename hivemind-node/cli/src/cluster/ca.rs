@@ -35,14 +35,14 @@ pub enum CaSubcommand {
     /// List the trusted CAs
     #[command(after_help = "Example:\n  hivemind ca show")]
     Show,
-    /// Create a new CA. The former one stays trusted until you retire it
+    /// Create a new CA. The old one stays trusted until you retire it
     #[command(after_help = "Example:\n  hivemind ca rotate")]
     Rotate {
         /// Do not ask if absent hosts may be locked out
         #[arg(long)]
         yes: bool,
     },
-    /// Stop trusting the former CA after a rotation
+    /// Stop trusting the old CA after a rotation
     #[command(after_help = "Example:\n  hivemind ca retire")]
     Retire {
         /// Retire it within a day of the rotation. Use this if its key was stolen

@@ -66,8 +66,8 @@ async fn confirm(
             if !listeners.silent_dns_servers.is_empty() {
                 let hosts = listeners.silent_dns_servers.join(", ");
                 printer.note(&format!(
-                    "warning: no confirmation of the drain from {hosts}; a DNS server that is cut off still answers with drained \
-                     instances; see `hivemind problems`"
+                    "warning: no confirmation of the drain from {hosts}; a partitioned DNS \
+                     server still answers with drained instances; see `hivemind problems`"
                 ));
             }
             return if listeners.hosts.is_empty() {

@@ -26,8 +26,8 @@ pub enum FeaturesSubcommand {
     List,
     /// Enable a feature now, and permanently. All members must support it
     ///
-    /// The cluster does this by itself when all hosts have supported the feature for a day.
-    /// Afterwards, no host can go back to an older version.
+    /// The cluster does this automatically when all hosts have supported the feature for a day.
+    /// Afterwards, no host can be downgraded.
     #[command(
         after_help = "Example:\n  hivemind features enable --all\n  hivemind features enable NAME"
     )]
@@ -38,7 +38,7 @@ pub enum FeaturesSubcommand {
         #[arg(long)]
         yes: bool,
     },
-    /// Keep the cluster from enabling features, so that hosts can still go back to an older version
+    /// Keep the cluster from enabling features, so that you can still downgrade
     ///
     /// Run it when the first host has the new version. A hold does not cover the features of later
     /// versions.
@@ -269,7 +269,7 @@ async fn change_one(
             .iter()
             .any(|state| !state.feature.enabled && !state.held && state.feature.name != name)
     {
-        printer.note("warning: other pending features are not held; to keep the way back open, run `hivemind features hold --all`");
+        printer.note("warning: other pending features are not held; to be able to downgrade, run `hivemind features hold --all`");
     }
     printer.result(&result, |result| action.describe(result))
 }
@@ -295,7 +295,7 @@ async fn change_all(client: &ApiClient, action: Action, printer: &Printer) -> Re
             Err(error) if results.is_empty() => return Err(error),
             Err(error) => {
                 return Err(error.after(
-                    "some features were changed before this error; the command can be repeated",
+                    "some features were changed before this error; the command can be retried",
                 ));
             }
         }

@@ -56,8 +56,8 @@ pub enum MemberSubcommand {
         #[arg(long)]
         yes: bool,
     },
-    /// Change what a host may do: its roles, its site, whether it may vote, and its access to
-    /// records. Its settings decide what it does of that
+    /// Change a host's permissions: its roles, its site, whether it may vote, and its access to
+    /// records. Its settings decide which of these it uses
     #[command(
         after_help = "Example:\n  hivemind member set web1 --roles host,dns_processor\n  hivemind member set web1 --grant 'write global/orders'"
     )]
@@ -761,7 +761,8 @@ pub(crate) async fn leave(
     confirm_at_terminal(
         yes,
         &format!(
-            "{name} leaves the cluster. To return, it needs a new join token and an empty data folder"
+            "{name} leaves the cluster. To return, it needs a new join token and an empty data \
+             directory"
         ),
         printer,
     )?;

@@ -17,10 +17,10 @@ const PATH: &str = "/api/v1/sites/away";
 /// The subcommands of `hivemind site`.
 #[derive(Clone, Debug, Subcommand)]
 pub enum SiteSubcommand {
-    /// List the ships that have an allowed time away
+    /// List the ships that may be offline, and for how long
     #[command(after_help = "Example:\n  hivemind site list")]
     List,
-    /// Set how long a ship may be away without an alarm
+    /// Set how long a ship may be offline without raising an alert
     ///
     /// Within that time, the lost link and all that follows from it are only a notice. You can also
     /// set it while the ship is away.

@@ -15,13 +15,14 @@ const PATH: &str = "/api/v1/timing";
 /// The options of `hivemind timing`. Without any, it shows the times.
 #[derive(Clone, Copy, Debug, Args)]
 pub struct TimingArgs {
-    /// A silent host leaves all answers after about this time: 1.5s to 5min; at first 2.5s
+    /// Take an unresponsive host out of rotation after about this time: 1.5s to 5min; initially
+    /// 2.5s
     #[arg(long, value_name = "TIME", value_parser = parse_duration)]
     down_after: Option<Duration>,
-    /// Its sessions and bound entries end after this time; at first 15s
+    /// Expire its sessions and bound entries after this time; initially 15s
     #[arg(long, value_name = "TIME", value_parser = parse_duration)]
     release_after: Option<Duration>,
-    /// Its votes move to other hosts after this time: at most 24h; at first 30s
+    /// Replace it as a voter after this time: at most 24h; initially 30s
     #[arg(long, value_name = "TIME", value_parser = parse_duration)]
     replace_after: Option<Duration>,
 }

@@ -28,7 +28,7 @@ pub struct ServerArgs {
     /// URL of a node's HTTP API, instead of the Unix socket [env: HIVEMIND_ADDR]
     #[arg(long, global = true, help_heading = "Connection", value_name = "URL")]
     pub endpoint: Option<String>,
-    /// CA certificate of the cluster, for https. Default: the one in the data folder [env:
+    /// CA certificate of the cluster, for https. Default: the one in the data directory [env:
     /// HIVEMIND_CA_FILE]
     #[arg(long, global = true, help_heading = "Connection", value_name = "FILE")]
     pub ca_file: Option<PathBuf>,
@@ -136,7 +136,7 @@ impl From<AddressError> for CliError {
 pub(crate) fn explain(address: &ServerAddress, error: &ConnectError) -> CliError {
     let advice = match (error, address) {
         (ConnectError::Refused(_), _) if lite::in_use().is_some() => {
-            "voter1 answers the tool in hivemind-lite; type `start voter1` there"
+            "voter1 answers the CLI in hivemind-lite; type `start voter1` there"
         }
         (ConnectError::Refused(error), ServerAddress::Socket(_))
             if error.kind() == std::io::ErrorKind::PermissionDenied =>

@@ -47,7 +47,7 @@ pub enum ConsumerSubcommand {
         #[arg(value_parser = StreamName::new)]
         consumer: StreamName,
     },
-    /// Give failed records new attempts. No other record is delivered again
+    /// Retry failed records. No other record is delivered again
     #[command(after_help = "Example:\n  hivemind consumer retry orders billing")]
     Retry {
         /// Stream
@@ -96,7 +96,7 @@ pub struct ConsumerArgs {
     /// List a record as failed after this number of attempts. 0: no limit. Default: 10
     #[arg(long, value_name = "N")]
     pub max_attempts: Option<u32>,
-    /// The number of records that readers may have at once. Default: 1000
+    /// Maximum number of unacknowledged records. Default: 1000
     #[arg(long, value_name = "N")]
     pub max_pending: Option<u32>,
     #[command(flatten)]

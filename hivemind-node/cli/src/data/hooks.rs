@@ -66,7 +66,7 @@ impl fmt::Display for Resource {
 /// The subcommands of `hivemind hook`.
 #[derive(Clone, Debug, Subcommand)]
 pub enum HookSubcommand {
-    /// List web-hooks
+    /// List webhooks
     #[command(after_help = "Example:\n  hivemind hook list app/dm")]
     List {
         /// Only those for problems, app/NAME or srv/NAME
@@ -75,8 +75,8 @@ pub enum HookSubcommand {
     /// Send an HTTP request to a URL when problems begin and end, or after each change of an entry
     /// in the registry
     ///
-    /// A hook for problems needs the right `admin`, and suits the incoming web-hooks of chats. A
-    /// hook of srv/NAME reports registrations, not health.
+    /// A hook for problems needs the `admin` permission, and suits the incoming webhooks of chats.
+    /// A hook of srv/NAME reports registrations, not health.
     ///
     /// The node that receives this command delivers, so localhost is its machine.
     #[command(
@@ -86,7 +86,7 @@ pub enum HookSubcommand {
         after_help = "Example:\n  hivemind hook create problems https://chat.example.org/hooks/SECRET\n  hivemind hook create app/dm dm-host1 http://localhost:4322/web-hooks"
     )]
     Add(HookAddArgs),
-    /// Send a test to the web-hooks for problems, and wait for their answers
+    /// Send a test to the webhooks for problems, and wait for their responses
     #[command(after_help = "Example:\n  hivemind hook test problems")]
     Test {
         /// What they report
@@ -95,7 +95,7 @@ pub enum HookSubcommand {
         /// Only the one with this id or name in `hivemind hook list`
         id: Option<String>,
     },
-    /// Show a web-hook
+    /// Show a webhook
     #[command(after_help = "Example:\n  hivemind hook show app/dm 2d711642b726b044")]
     Show {
         /// What it reports: problems, app/NAME or srv/NAME
@@ -103,7 +103,7 @@ pub enum HookSubcommand {
         /// Its id or name in `hivemind hook list`
         id: String,
     },
-    /// Delete a web-hook
+    /// Delete a webhook
     #[command(after_help = "Example:\n  hivemind hook delete app/dm 2d711642b726b044")]
     Delete {
         /// What it reports: problems, app/NAME or srv/NAME
@@ -111,7 +111,7 @@ pub enum HookSubcommand {
         /// Its id or name in `hivemind hook list`
         id: String,
     },
-    /// Continue a parked web-hook. It gets all changes that it has missed
+    /// Resume a parked webhook. It gets all changes that it has missed
     #[command(after_help = "Example:\n  hivemind hook resume app/dm 2d711642b726b044")]
     Resume {
         /// What it reports: problems, app/NAME or srv/NAME
@@ -126,7 +126,7 @@ pub enum HookSubcommand {
 pub struct HookAddArgs {
     /// What it reports: problems, app/NAME or srv/NAME
     pub resource: Resource,
-    /// The name of the receiver. Each notification repeats it. For problems, the default is the
+    /// The name of the receiver. Each notification includes it. For problems, the default is the
     /// host in the URL
     #[arg(value_name = "NAME")]
     pub name_or_url: String,
@@ -213,7 +213,7 @@ pub(crate) async fn run(
                 .find(|hook| hook.id == id);
             let unknown = || {
                 CliError::Refused(format!(
-                    "/{resource} has no web-hook {id}; `hivemind hook list` shows the ids"
+                    "/{resource} has no webhook {id}; `hivemind hook list` shows the ids"
                 ))
             };
             printer.data(&hook.ok_or_else(unknown)?, |hook| {
@@ -309,7 +309,7 @@ async fn resolve_id(
         [] => Ok(text.to_owned()),
         [id] => Ok(id.to_owned()),
         _ => Err(CliError::Refused(format!(
-            "several web-hooks of /{resource} have the name {}; pass one of their ids: {}",
+            "several webhooks of /{resource} have the name {}; pass one of their ids: {}",
             Printable(text),
             ids.join(", ")
         ))),
@@ -370,7 +370,7 @@ impl HookAddArgs {
             }
             None => {
                 return Err(CliError::Usage(format!(
-                    "a web-hook of {resource} needs a name, and then its URL"
+                    "a webhook of {resource} needs a name, and then its URL"
                 )));
             }
         };
@@ -386,7 +386,8 @@ impl HookAddArgs {
         );
         if !others.is_empty() && !resource.is_problems() {
             return Err(CliError::Usage(format!(
-                "--severity and --delay are only for problems; a web-hook of {resource} reports each change"
+                "--severity and --delay are only for problems; a webhook of {resource} reports \
+                 each change"
             )));
         }
         let secret = self
@@ -457,7 +458,8 @@ async fn add(client: &ApiClient, args: &HookAddArgs, printer: &Printer) -> Resul
 
 fn duplicate_warning(name: &str) -> String {
     format!(
-        "warning: another web-hook already has the name {}, and also gets requests; `hivemind hook list` shows both",
+        "warning: another webhook already has the name {}, and also gets requests; `hivemind \
+         hook list` shows both",
         Printable(name)
     )
 }
@@ -549,7 +551,8 @@ async fn plan(client: &ApiClient, args: &HookAddArgs, wanted: &WebHook) -> Resul
         plan.send(route.put().json(&changed));
     } else if let Some(reason) = &found.parked {
         plan.warn(format!(
-            "warning: the web-hook is parked: {}. To continue it, run `hivemind hook resume {resource} {id}`",
+            "warning: the webhook is parked: {}. To continue it, run `hivemind hook resume \
+             {resource} {id}`",
             Printable(reason)
         ));
     }
@@ -573,7 +576,7 @@ async fn test(
     };
     if ids.is_empty() {
         return Err(CliError::refused(
-            "no web-hook reports problems; run `hivemind hook create problems URL`",
+            "no webhook reports problems; run `hivemind hook create problems URL`",
         ));
     }
     let mut accepted: Vec<WebHook> = Vec::new();

@@ -60,8 +60,8 @@ pub struct LockArgs {
     /// Name of the holder, as registered with `hivemind srv set`. Default: the name of the node
     #[arg(long = "as", value_name = "HOST", value_parser = EntryName::new)]
     pub holder: Option<EntryName>,
-    /// Command to run, with its arguments. $HIVEMIND_LOCK_TOKEN is a number that grows with each
-    /// holder
+    /// Command to run, with its arguments. $HIVEMIND_LOCK_TOKEN is a fencing token that grows with
+    /// each holder
     #[arg(last = true, required = true, value_name = "COMMAND")]
     pub command: Vec<OsString>,
 }

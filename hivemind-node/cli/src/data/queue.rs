@@ -16,20 +16,21 @@ use crate::terminal::printer::{Printer, shortened};
 /// Subcommands of `hivemind queue`.
 #[derive(Clone, Debug, Subcommand)]
 pub enum QueueSubcommand {
-    /// List the length that each host has last reported
+    /// List the queue length that each host last reported
     #[command(after_help = "Example:\n  hivemind queue list")]
     List,
     /// Show this host's queue, and the events that it has set aside. With --json also their whole
     /// content
     #[command(after_help = "Example:\n  hivemind queue show")]
     Show,
-    /// Queue the events again that this host has set aside
+    /// Requeue the events that this host has set aside
     #[command(after_help = "Example:\n  hivemind queue retry")]
     Retry {
         /// The events to retry.
         #[command(flatten)]
         selection: EventSelection,
-        /// Write them with your name and rights, for example because their credential has ended
+        /// Write them with your name and permissions, for example because their credential has
+        /// ended
         #[arg(long)]
         adopt: bool,
     },

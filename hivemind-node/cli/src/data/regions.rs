@@ -50,7 +50,7 @@ pub enum RegionSubcommand {
         #[arg(long, value_name = "N", value_parser = parse_region_size)]
         voters: Option<u8>,
         /// Keep the state machine with this name instead of records. Only hosts that run its
-        /// program take part
+        /// application take part
         #[arg(long)]
         state_machine: bool,
         #[command(flatten)]
@@ -66,8 +66,8 @@ pub enum RegionSubcommand {
         #[arg(value_parser = RegionName::new)]
         name: RegionName,
     },
-    /// Compare the copies of the voters now. Exit status 1 if they differ, and 3 if one could not
-    /// be compared
+    /// Compare the voters' replicas now. Exit status 1 if they differ, and 3 if one could not be
+    /// compared
     #[command(
         after_help = "Example:\n  hivemind region verify global\n  hivemind region verify --control-plane"
     )]
@@ -82,7 +82,7 @@ pub enum RegionSubcommand {
         #[arg(long)]
         yes: bool,
     },
-    /// List the copies of regions on all hosts, whether in use or set aside
+    /// List the copies of regions on all hosts: active replicas, and those set aside
     #[command(after_help = "Example:\n  hivemind region copies")]
     Copies {
         /// Region. Default: all
@@ -99,18 +99,17 @@ pub enum RegionSubcommand {
         #[arg(long)]
         yes: bool,
     },
-    /// Continue a region with a copy of this host or a backup, after the majority of its voters was
-    /// lost for good
+    /// Recover a region from permanent quorum loss, using a copy on this host or a backup
     #[command(
         after_help = "Example:\n  hivemind region recover eu\n  hivemind region recover eu --from eu.backup"
     )]
     Recover(RecoverArgs),
-    /// List the records that no voter can read. Take them from a backup, or give them up
+    /// List the records that no voter can read. Restore them from a backup, or accept their loss
     #[command(
         after_help = "Example:\n  hivemind region salvage global\n  hivemind region salvage global --from cluster.backup"
     )]
     Salvage(SalvageArgs),
-    /// Confirm the date after a jump of the clock, so that old records are removed again
+    /// Confirm the date after a clock jump, so that old records expire again
     #[command(after_help = "Example:\n  hivemind region confirm-date global")]
     ConfirmDate(ConfirmDateArgs),
 }

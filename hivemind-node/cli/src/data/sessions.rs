@@ -29,28 +29,29 @@ pub enum SessionSubcommand {
     /// Create a session, and print its id. A transaction lets it acquire keys
     #[command(after_help = "Example:\n  hivemind session create backup --ttl 30s")]
     Create {
-        /// Description for people
+        /// Human-readable description
         name: String,
-        /// End it if it is not renewed for this time
+        /// Expire the session if it is not renewed within this time
         #[arg(long, value_name = "TIME", value_parser = parse_duration)]
         ttl: Option<Duration>,
         /// End it when this host fails or leaves
         #[arg(long, value_name = "NAME")]
         host: Option<String>,
-        /// After its end, let no session acquire its keys for this time. At most 60s
+        /// Lock delay: after the session ends, its keys cannot be acquired for this time. At most
+        /// 60s
         #[arg(long, value_name = "TIME", value_parser = parse_duration)]
         lock_delay: Option<Duration>,
         /// Delete its keys at its end, instead of releasing them
         #[arg(long)]
         delete_keys: bool,
     },
-    /// Start the lifetime of a session again. Exit status 1 if it has ended
+    /// Renew a session's TTL. Exit status 1 if it has ended
     #[command(after_help = "Example:\n  hivemind session renew SESSION")]
     Renew {
         /// Id of the session
         id: SessionId,
     },
-    /// End a session, and free its keys
+    /// End a session, and release its keys
     #[command(after_help = "Example:\n  hivemind session delete SESSION")]
     Delete {
         /// Id of the session

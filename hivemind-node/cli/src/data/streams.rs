@@ -86,13 +86,13 @@ pub enum StreamSubcommand {
         #[arg(long)]
         yes: bool,
     },
-    /// Close the records of a log to all hosts, and to credentials whose grants do not name it
+    /// Restrict the records of a log to credentials whose grants name it. Hosts lose access
     #[command(after_help = "Example:\n  hivemind stream protect events")]
     Protect {
         /// Name of the log
         #[arg(value_parser = StreamName::new)]
         name: StreamName,
-        /// End the protection. Needs a credential with the right admin
+        /// Remove the protection. Needs a credential with the admin permission
         #[arg(long)]
         off: bool,
         #[command(flatten)]

@@ -28,7 +28,7 @@ use crate::terminal::printer::Printer;
 pub(super) const CONSUL_ROLE: &str = "consul_api";
 pub(super) const KEY_TABLE: &str = "kv";
 pub(super) const CREDENTIAL_ADVICE: &str =
-    "pass --credential-file with a credential that has the right admin";
+    "pass --credential-file with a credential that has the admin permission";
 
 pub(super) struct Cluster {
     pub(super) client: ApiClient,

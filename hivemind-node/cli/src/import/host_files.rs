@@ -166,7 +166,7 @@ impl HostFiles {
         texts: &mut BTreeMap<String, String>,
     ) -> Result<BTreeMap<String, String>, CliError> {
         let scratch_dir = tempfile::tempdir()
-            .map_err(|error| failure("create a folder in", &std::env::temp_dir(), &error))?;
+            .map_err(|error| failure("create a directory in", &std::env::temp_dir(), &error))?;
         let mut drafts = Vec::new();
         for (id, text) in texts.iter() {
             let path = scratch_dir.path().join(self.name_of(id));

@@ -61,11 +61,11 @@ const INCOMPLETE: &str = "the import is incomplete, and nothing is lost; when th
 /// Subcommands of `hivemind import`.
 #[derive(Clone, Debug, Subcommand)]
 pub enum ImportSubcommand {
-    /// Print the plan for the move from a running Consul, apply it, or compare both systems
+    /// Plan, apply or verify a migration from a running Consul
     ///
     /// Run it once in each datacenter, and then with --host-only on each other host that has an
-    /// agent. It changes nothing in Consul. A repetition copies what has changed there, and keeps
-    /// what was changed here.
+    /// agent. It changes nothing in Consul. Running it again copies what has changed there, and
+    /// keeps what was changed here.
     #[command(after_help = "\
 Exit status of --verify:
   0  no line needs a decision
@@ -80,7 +80,8 @@ Example:
 /// Arguments of `hivemind import consul`.
 #[derive(Clone, Debug, Args)]
 pub struct ConsulArgs {
-    /// Folders and files of this host's agent, in JSON or HCL. Default: /etc/consul.d, if it exists
+    /// Directories and files of this host's agent, in JSON or HCL. Default: /etc/consul.d, if it
+    /// exists
     #[arg(value_name = "PATH")]
     paths: Vec<PathBuf>,
     /// Copy the keys and outside services, adopt the tokens, and write host files
@@ -95,7 +96,7 @@ pub struct ConsulArgs {
     #[arg(long, conflicts_with_all = ["prefer_consul", "consul_dns", "dns"])]
     host_only: bool,
     /// After a trial: undo the changes of keys and outside services that were made here, and delete
-    /// new keys in Consul's folders
+    /// new keys in Consul's directories
     #[arg(long, conflicts_with = "verify")]
     prefer_consul: bool,
     /// Accept the lines with these ids, so that they need no decision

@@ -21,8 +21,9 @@ use crate::terminal::input::{confirm, confirm_at_terminal, read_recovery_key};
 use crate::terminal::printer::Printer;
 
 const PATH: &str = "/api/v1/recovery";
-const NO_COPY_OF_GLOBAL: &str = "this host has no copy of the region global, so its keys, streams and registry would be empty. Start a former voter, \
-    or continue with a backup: see `hivemind restore --help`. To continue without these records, pass --empty-global";
+const NO_COPY_OF_GLOBAL: &str = "this host has no replica of the region global, so its keys, \
+    streams and registry would be empty. Start a former voter, or continue with a backup: see \
+    `hivemind restore --help`. To continue without these records, pass --empty-global";
 pub(super) const SHIPS_WITHOUT_KEY: &str =
     "without the recovery key, these hosts of ships are locked out until a command runs on each";
 
@@ -35,12 +36,12 @@ pub struct RecoverArgs {
     /// Recover without the key. Then run `hivemind recover --follow` on each other host
     #[arg(long, conflicts_with = "key_file")]
     pub without_key: bool,
-    /// Continue although this host has no copy of the region global. Its keys, streams and registry
-    /// start empty
+    /// Continue although this host has no replica of the region global. Its keys, streams and
+    /// registry start empty
     #[arg(long, conflicts_with_all = ["follow", "acknowledge"])]
     pub empty_global: bool,
-    /// Continue although the copy of this host has differed from those of the other voters, and may
-    /// have wrong data
+    /// Continue although the replica on this host has differed from those of the other voters, and
+    /// may have wrong data
     #[arg(long, conflicts_with_all = ["follow", "acknowledge"])]
     pub outvoted_copy: bool,
     /// Do not ask for confirmation
@@ -54,8 +55,8 @@ pub struct RecoverArgs {
     /// its newer changes are discarded
     #[arg(long, requires = "follow", conflicts_with_all = ["key_file", "without_key", "empty_global", "acknowledge"])]
     pub force: bool,
-    /// End the problems about changes that the last recovery discarded, on all hosts. Run this on a
-    /// voter when you have repeated those changes
+    /// Clear the problems about changes that the last recovery discarded, on all hosts. Run this on
+    /// a voter when you have reapplied those changes
     #[arg(long, conflicts_with_all = ["key_file", "without_key", "follow", "yes"])]
     pub acknowledge: bool,
 }
@@ -133,7 +134,8 @@ async fn become_only_voter(
              If a member does not follow, run on it:"
         }
         None => {
-            "the other members do not follow by themselves; run this on each of them while its daemon runs. If lost voters return, start one at a time, and run it there at once:"
+            "the other members do not follow automatically; run this on each of them while its \
+             daemon runs. If lost voters return, start one at a time, and run it there at once:"
         }
     };
     printer.note(&format!(
@@ -182,7 +184,8 @@ fn print_plan(plan: &WholeRecoveryPlan, statement: &RecoveryStatement, printer: 
         .any(|group| group.is_state_machine())
     {
         printer.note(
-            "Each state machine that this plan does not name continues with the copy of this host.",
+            "Each state machine that this plan does not name continues with the replica on this \
+             host.",
         );
     }
 }

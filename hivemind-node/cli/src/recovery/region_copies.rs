@@ -203,7 +203,9 @@ pub(crate) fn describe_plans(
             }
             Some(RegionCopy { host, time, .. }) => {
                 format!(
-                    "\n{title} cannot continue by itself. {host} has its newest copy, of {time}: afterwards, run `hivemind region recover {name}` there."
+                    "\n\
+                     {title} cannot recover automatically. {host} has its newest copy, of \
+                     {time}: afterwards, run `hivemind region recover {name}` there."
                 )
             }
             None => format!(

@@ -39,7 +39,8 @@ impl<'a> RegionUpload<'a> {
     ) -> Result<Self, CliError> {
         if name.is_global() {
             return Err(CliError::refused(
-                "the region global goes back only with the whole cluster; see `hivemind restore --help`",
+                "the region global can be rolled back only with the whole cluster; see `hivemind \
+                 restore --help`",
             ));
         }
         let CheckedBackup { head, records, .. } = read_backup(path, keys, printer)?;

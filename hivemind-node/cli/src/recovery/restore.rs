@@ -85,11 +85,11 @@ pub struct RestoreArgs {
     /// current recovery key and generation; repeatable
     #[arg(long = "running-host", value_name = "ADDR", value_parser = parse_peer_address)]
     pub running_hosts: Vec<SocketAddr>,
-    /// Continue this region or state machine with its data in the backup, even if its voters run.
-    /// They set their copies aside; repeatable
+    /// Restore this region or state machine from the backup, even if its voters run. They set their
+    /// copies aside; repeatable
     #[arg(long = "reset-region", value_name = "NAME", value_parser = RegionName::new)]
     pub reset_regions: Vec<RegionName>,
-    /// All other hosts are lost too, with their data folders. Frees their names, and prints the
+    /// All other hosts are lost too, with their data directories. Frees their names, and prints the
     /// command that joins each with its former roles
     #[arg(long, conflicts_with = "running_hosts")]
     pub all_hosts_lost: bool,
@@ -245,8 +245,11 @@ pub(crate) async fn restore(
     };
     printer.result(&restored, RestoredCluster::to_text)?;
     if has_state_machine {
-        printer.note("a state machine that goes back to the backup continues when its program runs: with this data folder in place of the daemon, or \
-             on a host that joins. A program needs only the token of a join command");
+        printer.note(
+            "a state machine that is rolled back to the backup continues when its \
+             program runs: with this data directory in place of the daemon, or on a host that \
+             joins. A program needs only the token of a join command",
+        );
     }
     print_next_steps(&statement, recovery_key.as_ref(), args, printer);
     new_node.start(args.node.foreground, printer).await
@@ -313,7 +316,7 @@ fn print_plan(
         rfc3339(created),
         member_names(state),
         if args.all_hosts_lost {
-            " All other hosts are evicted, and can join again with empty data folders."
+            " All other hosts are evicted, and can join again with empty data directories."
         } else if args.without_key {
             ""
         } else {
@@ -381,8 +384,9 @@ fn print_next_steps(
             "the other members follow within a minute after the daemon has started; see `hivemind members`. If one does not, run on it:"
         }
         None => {
-            "the other members do not follow by themselves. If this is only a test, leave them as they are. If the voters are lost, start the \
-             daemon here, then run this on each other member:"
+            "the other members do not follow automatically. If this is only a test, leave them \
+             as they are. If the voters are lost, start the daemon here, then run this on each \
+             other member:"
         }
     };
     printer.note(&format!(
@@ -604,10 +608,14 @@ async fn region_plan(
     });
     let goes_back = |name: &RegionName| match state.is_state_machine(name) {
         true => format!(
-            "\nThe state machine {name} goes back to its state in the backup. Its hosts set their copies aside."
+            "\n\
+             The state machine {name} is rolled back to its state in the backup. Its hosts set \
+             their copies aside."
         ),
         false => format!(
-            "\nThe region {name} goes back to its records in the backup. Its hosts set their copies aside."
+            "\n\
+             The region {name} is rolled back to its records in the backup. Its hosts set their \
+             copies aside."
         ),
     };
     let without_copy = |name: &str| match RegionName::new(name)
@@ -648,7 +656,8 @@ fn create_data_folder(
     let data_dir = &settings.data_dir;
     let Some(setup) = DataFolderSetup::begin(data_dir).map_err(CliError::refused)? else {
         let message = format!(
-            "{} contains the data of a node or other files; pass an empty folder with --data-dir",
+            "{} contains the data of a node or other files; pass an empty directory with \
+             --data-dir",
             data_dir.display()
         );
         return Err(CliError::Refused(message));

@@ -31,7 +31,7 @@ const POLL_INTERVAL: Duration = Duration::from_millis(100);
 
 const CONSEQUENCES: &str = "Giving them up cannot be undone:
   - A key whose value is lost is deleted, with its older versions.
-  - Locks, keys with a lifetime and protection marks stay, with an empty value.
+  - Locks, keys with a TTL and protection marks stay, with an empty value.
   - Readers of logs and consumers get a gap.";
 
 /// Arguments of `hivemind region salvage`.

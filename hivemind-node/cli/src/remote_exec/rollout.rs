@@ -20,8 +20,8 @@ use crate::time_options::milliseconds;
 /// The options of a rollout.
 #[derive(Clone, Debug, Args)]
 pub struct RolloutArgs {
-    /// On one host of this service after the other: drain it, run the command, wait for a passing
-    /// check, and resume. Stop at the first failure
+    /// Rolling deployment, one host of this service at a time: drain it, run the command, wait for
+    /// a passing check, and resume. Stop at the first failure
     #[arg(long, value_name = "SERVICE", value_parser = parse_service, conflicts_with = "service", group = "turns", help_heading = "Rollout")]
     pub rollout: Option<String>,
     /// Cancel the earlier rollouts of the service on these hosts, and begin with the hosts that they
@@ -33,8 +33,8 @@ pub struct RolloutArgs {
         help_heading = "Rollout"
     )]
     pub replace: bool,
-    /// On one host after the other: drain it, run the command if there is one, reboot, wait for
-    /// passing checks, and resume. Stop at the first failure
+    /// Rolling reboot, one host at a time: drain it, run the command if there is one, reboot, wait
+    /// for passing checks, and resume. Stop at the first failure
     #[arg(long, group = "turns", help_heading = "Rollout")]
     pub reboot: bool,
     /// Time between the drain and the command, for DNS caches and proxies. Default: 10s

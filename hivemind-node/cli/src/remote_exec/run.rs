@@ -92,7 +92,7 @@ pub struct RunArgs {
     /// --reboot instead
     #[arg(long, value_name = "N|N%", value_parser = Share::parse, help_heading = "Run")]
     pub at_once: Option<Share>,
-    /// Start on no further host after this many have failed
+    /// Do not start on more hosts after this many have failed
     #[arg(long, value_name = "N|N%", value_parser = Share::parse, help_heading = "Run")]
     pub stop_after: Option<Share>,
     /// A host that has not started after this time never does. Default: 10m, or 1d with --at-once,
@@ -137,7 +137,7 @@ pub struct RunArgs {
     /// User that runs the program
     #[arg(long, value_name = "NAME", help_heading = "Command")]
     pub user: Option<String>,
-    /// Folder in which it runs. Default: /
+    /// Directory in which it runs. Default: /
     #[arg(long, value_name = "PATH", help_heading = "Command")]
     pub folder: Option<String>,
     /// An environment variable. Other members can read it
@@ -168,7 +168,7 @@ pub struct RunArgs {
     pub command: Vec<String>,
 }
 
-/// How long the tool follows a run that it has sent.
+/// How long the CLI follows a run that it has sent.
 #[derive(Clone, Debug, Args)]
 pub struct FollowArgs {
     /// Print the id of the run, and do not wait for it

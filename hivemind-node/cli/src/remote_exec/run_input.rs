@@ -15,8 +15,9 @@ use crate::terminal::printer::Printer;
 /// The maximum size of the input. In base64, it leaves a third of the size of a run for the
 /// command.
 const MAX_INPUT_BYTES: usize = 32 << 10;
-const WARNING: &str = "warning: the command does not get the standard input of this tool; pass --stdin to send it, or add `< /dev/null` \
-                       if it is not meant for the command";
+const WARNING: &str = "warning: the command does not get the standard input of the CLI; pass \
+                       --stdin to send it, or add `< /dev/null` if it is not meant for the \
+                       command";
 
 /// Reads the whole input.
 pub(crate) fn read(printer: &Printer) -> Result<Vec<u8>, CliError> {

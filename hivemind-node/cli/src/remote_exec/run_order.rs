@@ -60,7 +60,8 @@ fn reason(own: &DescribedRun, blocker: &DescribedRun) -> String {
             "until its current turn ends".to_owned()
         }
         Some(service) if is_same_service => format!(
-            "an earlier rollout of {service}; to cancel its remaining turns, repeat this command with --replace"
+            "an earlier rollout of {service}; to cancel its remaining turns, retry this command \
+             with --replace"
         ),
         Some(service) if own.reboot => format!("a rollout of {service}"),
         None if blocker.reboot => "a reboot".to_owned(),

@@ -69,7 +69,7 @@ pub enum RunsSubcommand {
         /// Name of the host
         host: Option<String>,
     },
-    /// Start on no further host, and stop the commands that run
+    /// Cancel a run: stop its running commands, and start no new ones
     #[command(after_help = "Example:\n  hivemind runs cancel 1.4711")]
     Cancel {
         /// Id of the run

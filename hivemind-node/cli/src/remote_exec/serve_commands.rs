@@ -25,7 +25,7 @@ pub struct ServeCommandsArgs {
         default_value = "/etc/hivemind-commands.toml"
     )]
     pub settings: PathBuf,
-    /// Folder for the journal and the output
+    /// Directory for the journal and the output
     #[arg(long, value_name = "DIR", default_value = "/var/lib/hivemind-commands")]
     pub data_dir: PathBuf,
     /// Listen on this Unix socket. Default: standard input is the listening socket, as systemd

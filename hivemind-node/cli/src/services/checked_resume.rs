@@ -40,8 +40,9 @@ pub(super) async fn wait_until_healthy(
         }
         if start.elapsed() >= Duration::from_secs(seconds.into()) {
             return Err(CliError::Refused(format!(
-                "nothing was resumed, because a health check did not pass within {seconds} s: {}. Repair the service, and repeat this \
-                 command. If it only starts slowly, raise --timeout",
+                "nothing was resumed, because a health check did not pass within {seconds} s: \
+                 {}. Repair the service, and retry this command. If it only starts slowly, raise \
+                 --timeout",
                 failures.join("; ")
             )));
         }

@@ -69,7 +69,7 @@ Example:
         /// Return when clients no longer send new requests to the service, after 10 seconds
         #[arg(long)]
         wait: bool,
-        /// Why, for other operators. `hivemind services` shows it
+        /// Reason, for other operators. `hivemind services` shows it
         #[arg(long, value_name = "TEXT", value_parser = Label::new)]
         reason: Option<Label>,
     },
@@ -177,13 +177,13 @@ pub struct ServiceArgs {
     /// grpcs:// or tcp://; repeatable
     #[arg(long, value_name = "URL")]
     pub check: Vec<String>,
-    /// The service reports itself, at least once in this time
+    /// TTL check: the service must report its health at least once in this time
     #[arg(long, value_name = "TIME", value_parser = parse_seconds)]
     pub check_ttl: Option<u32>,
     /// Time between two checks. Default: 5s
     #[arg(long, value_name = "TIME", value_parser = parse_seconds)]
     pub check_interval: Option<u32>,
-    /// A check without an answer fails after this time. Default: 2s
+    /// Timeout of each check. Default: 2s
     #[arg(long, value_name = "TIME", value_parser = parse_seconds)]
     pub check_timeout: Option<u32>,
     /// Number of failures in a row after which the service is failing. Default: 2
@@ -192,7 +192,7 @@ pub struct ServiceArgs {
     /// Number of successes in a row after which it is no longer failing. Default: 1
     #[arg(long, value_name = "N")]
     pub check_successes: Option<u32>,
-    /// Text that the answer must contain
+    /// Text that the response must contain
     #[arg(long, value_name = "TEXT")]
     pub check_body: Option<String>,
     /// Method of the request. Default: GET
@@ -359,7 +359,8 @@ async fn drain(
     // A script stops the service next.
     if wait && result.incomplete {
         return Err(CliError::ResultUnknown(format!(
-            "drained {}, but the registry may have further instances; repeat the command, or select each instance with --id",
+            "drained {}, but the registry may have further instances; retry the command, or \
+             select each instance with --id",
             names(&result)
         )));
     }

@@ -25,7 +25,7 @@ use crate::terminal::printer::{Printer, counted};
 /// Arguments of `hivemind check`.
 #[derive(Clone, Debug, Args)]
 pub struct CheckArgs {
-    /// Host files, or folders of host files. Default: the folder in the settings file
+    /// Host files, or directories of host files. Default: the directory in the settings file
     #[arg(value_name = "FILE")]
     pub files: Vec<PathBuf>,
     /// Treat all files as parts of this host, and ignore the settings file

@@ -99,8 +99,9 @@ async fn create_cluster(
     let data_dir = &new_node.settings().data_dir;
     let Some(setup) = DataFolderSetup::begin(data_dir).map_err(CliError::refused)? else {
         let message = format!(
-            "{} contains the data of a node or other files; for a new cluster, pass an empty folder with --data-dir. If you have \
-             created this cluster already, `hivemind doctor` says whether its daemon runs",
+            "{} contains the data of a node or other files; for a new cluster, pass an empty \
+             directory with --data-dir. If you have created this cluster already, `hivemind \
+             doctor` says whether its daemon runs",
             data_dir.display()
         );
         return Err(CliError::Refused(message));

@@ -13,10 +13,10 @@ const TEMPLATE: &str = "/etc/nginx/hivemind.conf.j2";
 /// Arguments of `hivemind install-nginx`.
 #[derive(Clone, Debug, Args)]
 pub struct InstallNginxArgs {
-    /// Data folder of the daemon
+    /// Data directory of the daemon
     #[arg(long, value_name = "DIR", default_value = hivemind_daemon::settings_file::DEFAULT_DATA_DIR)]
     pub data_dir: PathBuf,
-    /// Folder of the TLS certificates that routes name
+    /// Directory of the TLS certificates that routes name
     #[arg(long, value_name = "DIR", default_value = hivemind_daemon::roles::NGINX_CERTIFICATES)]
     pub certificates: PathBuf,
     /// Template of the configuration, which only root can write. Default:

@@ -242,10 +242,12 @@ fn check_data_folder(data_dir: &Path, name: &NodeName, is_aboard: bool) -> Resul
         }
         Some((Some(identity), _)) => Err(CliError::Refused(format!(
             "{} contains the data of {}, which joined cluster {}\n\
-             - If it is still a member, start the daemon. For other roles or a vote, edit node.toml, and restart the daemon\n\
-             - If it is in the wrong cluster, has left, was evicted, or joined after the backup from which the cluster was restored: stop \
-             the daemon, move the content of the folder aside, and run this command again\n\
-             - For a second node on this machine, pass another folder with --data-dir",
+             - If it is still a member, start the daemon. For other roles or a vote, edit \
+             node.toml, and restart the daemon\n\
+             - If it is in the wrong cluster, has left, was evicted, or joined after the backup \
+             from which the cluster was restored: stop the daemon, move the content of the \
+             directory aside, and run this command again\n\
+             - For a second node on this machine, pass another directory with --data-dir",
             data_dir.display(),
             identity.name,
             identity.cluster

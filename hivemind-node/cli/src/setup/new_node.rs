@@ -195,8 +195,8 @@ impl NewNode {
         let client = ApiClient::for_socket(&http.socket);
         match timeout(START_TIMEOUT, client.get::<Status>("/api/v1/status")).await {
             Ok(Ok(status)) if status.phase == Phase::Member => Err(CliError::Refused(format!(
-                "the daemon still runs with the data that was in {}. To give that node up, run `systemctl stop hivemind`, empty the \
-                 folder, and repeat this command",
+                "the daemon still runs with the data that was in {}. To give that node up, run \
+                 `systemctl stop hivemind`, empty the directory, and retry this command",
                 data_dir.display()
             ))),
             _ => Ok(()),
@@ -236,7 +236,8 @@ impl NewNode {
         let path = &self.config;
         let failed = |error: std::io::Error| {
             CliError::Refused(format!(
-                "cannot write {}: {error}; check the free space and the permissions of its folder, or pass --config",
+                "cannot write {}: {error}; check the free space and the permissions of its \
+                 directory, or pass --config",
                 path.display()
             ))
         };
@@ -384,7 +385,7 @@ fn create_folder(
         let needs_root =
             error.kind() == ErrorKind::PermissionDenied && !rustix::process::getuid().is_root();
         let advice = if needs_root {
-            "; try again with sudo, or choose folders of your own with --config and --data-dir"
+            "; try again with sudo, or choose directories of your own with --config and --data-dir"
         } else {
             ""
         };

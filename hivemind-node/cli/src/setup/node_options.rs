@@ -25,14 +25,14 @@ use crate::value_parsers::parse_peer_address;
 /// Settings of a new node. They must not contradict the settings files.
 #[derive(Clone, Debug, Args)]
 pub struct NewNodeArgs {
-    /// Folder for the node's data. Default: /var/lib/hivemind
+    /// Directory for the node's data. Default: /var/lib/hivemind
     #[arg(long, value_name = "DIR")]
     pub data_dir: Option<PathBuf>,
     /// UDP address for connections from other nodes. Default: [::]:6550
     #[arg(long, value_name = "ADDR", value_parser = parse_peer_address)]
     pub listen: Option<SocketAddr>,
     /// Address where other nodes reach this host, or its network or interface: 10.0.0.0/8, eth1;
-    /// repeatable, best first. Default: that of --listen, or the one on the way to the cluster
+    /// repeatable, best first. Default: that of --listen, or the one on the route to the cluster
     #[arg(long = "address", value_name = "ADDR")]
     pub addresses: Vec<AddressChoice>,
     /// TCP address of the HTTP API. If it is not a loopback address, other machines need HTTPS, and

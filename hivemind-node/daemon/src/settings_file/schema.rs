@@ -67,7 +67,7 @@ fn node_settings() -> Vec<Setting> {
         Setting::new(
             "data_dir",
             DEFAULT_DATA_DIR,
-            "Data folder. It contains the node's private key: protect every copy.",
+            "Data directory. It contains the node's private key: protect every copy.",
         ),
         Setting::new(
             "listen",
@@ -77,7 +77,9 @@ fn node_settings() -> Vec<Setting> {
         Setting::new(
             "addresses",
             [],
-            "Addresses where other nodes reach this node, best first. A network or an interface stands for this machine's address in it: [\"10.0.0.0/8\"], [\"eth1\"]. Empty: that of `listen`, or the one on the way to the cluster.",
+            "Addresses where other nodes reach this node, best first. A network or an interface \
+             stands for this machine's address in it: [\"10.0.0.0/8\"], [\"eth1\"]. Empty: that \
+             of `listen`, or the one on the route to the cluster.",
         ),
         Setting::new(
             "site",
@@ -111,7 +113,8 @@ fn node_settings() -> Vec<Setting> {
         ),
         Setting::without_default(
             "token_file",
-            "File with a join token. If the data folder is empty, the daemon joins with it. Default: join-token beside node.toml.",
+            "File with a join token. If the data directory is empty, the daemon joins with it. \
+             Default: join-token beside node.toml.",
         ),
         Setting::new(
             "restart_grace",
@@ -121,22 +124,28 @@ fn node_settings() -> Vec<Setting> {
         Setting::new(
             "keep_silent_instances",
             true,
-            "Whether the answers of this node keep an instance whose daemon restarts or is silent, while its port accepts connections. With false, it probes no ports, not even after a mass failure.",
+            "Whether this node keeps an instance in rotation if its daemon restarts or is \
+             unresponsive, as long as its port accepts connections. With false, it probes no \
+             ports, not even after a mass failure.",
         ),
         Setting::new(
             "min_free_space",
             1024,
-            "Free disk space that regions leave to the rest of the node, but at most 5 % of the disk: a size such as \"2G\", or a number of MiB. Below it, a voter with more room leads the regions of this node. Without one, they accept only deletions.",
+            "Free disk space that regions leave to the rest of the node, but at most 5 % of the \
+             disk: a size such as \"2G\", or a number of MiB. Below it, a voter with more disk \
+             space leads the regions of this node. Without one, they accept only deletions.",
         ),
         Setting::new(
             "max_queue_size",
             256,
-            "Disk space for the events that programs queue on this host, for each region: a size such as \"1G\", or a number of MiB. A full queue refuses events.",
+            "Disk space for the events that applications queue on this host, for each region: a \
+             size such as \"1G\", or a number of MiB. A full queue refuses events.",
         ),
         Setting::new(
             "copy_prefixes",
             [],
-            "Folders of keys to which this host limits its copies of tables: [\"settings/\", \"ships/aurora/\"]. A read of other keys needs a voter. Empty: all keys.",
+            "Key prefixes to which this host limits its table caches: [\"settings/\", \
+             \"ships/aurora/\"]. A read of other keys needs a voter. Empty: all keys.",
         ),
         Setting::new(
             "remote_services",
@@ -186,7 +195,8 @@ fn http_settings() -> Vec<Setting> {
         Setting::new(
             "park_web_hooks_after",
             "1 d",
-            "A web-hook is parked if its receiver has not accepted a change for this long. It waits then for `hivemind hook resume`. 1 min to 30 d.",
+            "A webhook is parked if its receiver has not accepted a change for this long. It \
+             waits then for `hivemind hook resume`. 1 min to 30 d.",
         ),
         Setting::new(
             "web_hook_proxy",
@@ -203,7 +213,8 @@ fn http_settings() -> Vec<Setting> {
         ),
         Setting::without_default(
             "socket",
-            "Unix socket for the `hivemind` tool, with full access for the daemon's user and group. Default: hivemind.sock in data_dir, which only the user can open.",
+            "Unix socket for the `hivemind` CLI, with full access for the daemon's user and \
+             group. Default: hivemind.sock in data_dir, which only the user can open.",
         ),
     ]
 }
@@ -238,7 +249,7 @@ fn command_settings() -> Vec<Setting> {
         Setting::new(
             "methods",
             "/usr/local/lib/hivemind/methods",
-            "Folder whose executables are methods with their names.",
+            "Directory whose executables are methods with their names.",
         ),
         Setting::new(
             "service",

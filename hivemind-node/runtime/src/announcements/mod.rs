@@ -204,7 +204,7 @@ impl<'a> Announcements<'a> {
     ) -> OwnEntry {
         let lifetime_ms = record
             .lifetime_ms
-            .expect("only an entry with a lifetime has a public form");
+            .expect("only an entry with a TTL has a public form");
         OwnEntry {
             body: record.body.clone(),
             notice: Notice {
@@ -266,7 +266,7 @@ impl<'a> Announcements<'a> {
                 ..self.new_entry(client, record, public, None)
             };
             shared.change(|own| own.put(key, entry)).map_err(|CapacityExceeded| {
-                let detail = "the site is cut off, and this host has no room for the announcement; make it smaller, or delete other instances";
+                let detail = "the site is partitioned, and this host has no capacity for the announcement; make it smaller, or delete other instances";
                 rejection(ApiErrorKind::Conflict, detail.to_owned())
             })?;
         } else {

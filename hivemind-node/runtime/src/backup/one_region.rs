@@ -33,7 +33,8 @@ const MAX_SAVED_FILES: usize = 256;
 #[allow(missing_docs, reason = "the messages explain the variants")]
 pub enum RegionBackupError {
     #[error(
-        "this host has no readable copy of the region; run this on a voter of the region or of the cluster"
+        "this host has no readable replica of the region; run this on a voter of the region or \
+         of the cluster"
     )]
     NoOwnCopy,
     #[error(
@@ -44,7 +45,7 @@ pub enum RegionBackupError {
         "no voter of the region answers: {0}; try again when `hivemind members` shows one as reachable, or run this on one of them"
     )]
     NoAnswer(String),
-    #[error("no voter of the region has a readable copy; see `hivemind problems`")]
+    #[error("no voter of the region has a readable replica; see `hivemind problems`")]
     NoCopy,
     #[error(
         "the backup has not arrived completely, or another one was sent meanwhile; nothing was changed. Send it again"

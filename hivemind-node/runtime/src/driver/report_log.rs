@@ -109,7 +109,7 @@ fn write(node: &NodeName, report: &Report, left_out: u64) {
             original,
             copy,
         } => {
-            tracing::error!(%node, %duplicate, %original, %copy, left_out, "two processes run with the same identity because a data folder was copied; the copy is refused");
+            tracing::error!(%node, %duplicate, %original, %copy, left_out, "two processes run with the same identity because a data directory was copied; the copy is refused");
         }
         Report::UntrustedClusterState { peer } => {
             tracing::warn!(%node, %peer, left_out, "ignored a cluster state that no voter signed which admitted this node");

@@ -56,8 +56,9 @@ const REFUSED_DELAY: Duration = Duration::from_mins(15);
 /// It waits this long after an attempt without an answer. A leader or a refused handshake ends the
 /// wait.
 const OFFLINE_DELAY: Duration = Duration::from_hours(2);
-const DISTRUST_PROBLEM: &str = "this host does not trust the CA of the voters, because it has missed two rotations or a restore; stop its daemon, \
-    and run `hivemind join TOKEN` with a new token. Keep its data folder, which has its queued events";
+const DISTRUST_PROBLEM: &str = "this host does not trust the CA of the voters, because it has \
+    missed two rotations or a restore; stop its daemon, and run `hivemind join TOKEN` with a new \
+    token. Keep its data directory, which has its queued events";
 
 /// Interval of the checks for a changed wall clock, and for a missed CA rotation.
 const CHECK_INTERVAL: Duration = Duration::from_secs(5);

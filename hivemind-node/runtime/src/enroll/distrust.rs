@@ -96,9 +96,10 @@ impl FailedHandshakes {
         }
         let ships = Vec::from_iter(ships.into_iter().take(MAX_NAMED)).join(", ");
         Some(format!(
-            "a host cannot connect because of the CA. A ship that is away ({ships}) has probably missed two rotations. Create a token with its \
-             roles and grants. On each of its hosts, stop the daemon, delete only certificate.pem from the data folder, and run \
-             `hivemind join TOKEN`. Its queued events stay"
+            "a host cannot connect because of the CA. A ship that is away ({ships}) has probably \
+             missed two rotations. Create a token with its roles and grants. On each of its \
+             hosts, stop the daemon, delete only certificate.pem from the data directory, and \
+             run `hivemind join TOKEN`. Its queued events stay"
         ))
     }
 }

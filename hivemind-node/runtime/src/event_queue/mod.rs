@@ -200,7 +200,7 @@ impl<'a> EventQueue<'a> {
             .queues
             .storage
             .get()
-            .ok_or_else(|| unusable("the node has no data folder"))?;
+            .ok_or_else(|| unusable("the node has no data directory"))?;
         if !self.node.is_running() {
             return Err(unusable("the node has stopped"));
         }
@@ -280,8 +280,7 @@ impl<'a> EventQueue<'a> {
         for record in records {
             if record.expected.is_some() || record.lifetime_ms.is_some() || record.is_deletion {
                 let reason =
-                    "a queued event cannot have a condition or a lifetime, or be a deletion"
-                        .to_owned();
+                    "a queued event cannot have a condition or a TTL, or be a deletion".to_owned();
                 return Err(Refusal::InvalidSubject {
                     text: record.subject.to_string(),
                     reason,

@@ -132,10 +132,14 @@ impl AddressMonitor {
         if let Some(member) = view.member(view.node) {
             let lost = self.lost_address(own, &member.addresses).await;
             let problem = lost.map(|ip| {
-                    format!("this machine does not have the address {ip}, at which the other hosts try to reach it; correct `addresses` in its \
-                         settings, and restart the daemon. If the settings are right already, no other \
-                         host has heard of the change: add the new address of a voter to `seeds`, and restart the daemon")
-                });
+                format!(
+                    "this machine does not have the address {ip}, at which the other \
+                         hosts try to reach it; correct `addresses` in its settings, and restart \
+                         the daemon. If the settings are already correct, no other host has \
+                         heard of the change: add the new address of a voter to `seeds`, and \
+                         restart the daemon"
+                )
+            });
             self.handle.problems.set(
                 ProblemKind::Unreachable,
                 "unreachable",

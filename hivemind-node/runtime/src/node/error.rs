@@ -92,12 +92,14 @@ pub enum NodeStartError {
     NoAddress(NodeName),
     /// The data folder has another key than the given identity.
     #[error(
-        "the data folder of the node {0} has another key than the identity; choose another folder, or issue a certificate for the folder's key"
+        "the data directory of the node {0} has another key than the identity; choose another \
+         directory, or issue a certificate for the directory's key"
     )]
     OtherKey(NodeName),
     /// The data folder belongs to another cluster than the CA.
     #[error(
-        "the data folder belongs to cluster {found}, but the certificate authority to cluster {expected}; choose the right folder or CA"
+        "the data directory belongs to cluster {found}, but the certificate authority to cluster \
+         {expected}; choose the correct directory or CA"
     )]
     OtherCluster {
         /// The cluster that the folder belongs to.
@@ -118,8 +120,9 @@ pub enum NodeStartError {
     Authority(#[from] CaError),
     /// The data folder is a copy of that of a running node, which keeps the identity.
     #[error(
-        "the node {name} already runs at {address}, and this is a copy of its data folder; move the content of the copy aside, and join this host under another \
-         name with a new token"
+        "the node {name} already runs at {address}, and this is a copy of its data directory; \
+         move the content of the copy aside, and join this host under another name with a new \
+         token"
     )]
     RunsElsewhere {
         /// The name of both.
@@ -130,7 +133,8 @@ pub enum NodeStartError {
     /// [`Node::create`](super::Node::create) has an empty data folder, but one of its seeds is a
     /// member of a cluster.
     #[error(
-        "the seed {address} is a member of a cluster, so this node creates no second one; if its data folder is lost, use `Node::join` with a new token"
+        "the seed {address} is a member of a cluster, so this node creates no second one; if its \
+         data directory is lost, use `Node::join` with a new token"
     )]
     ClusterExists {
         /// The address of that seed.
@@ -164,7 +168,8 @@ pub enum NodeStartError {
     Machine(#[from] StartError),
     /// The state machine panicked: a bug of this program.
     #[error(
-        "the node panicked while it started, which is a bug: {0}; move the content of its data folder aside to join as a new member"
+        "the node panicked while it started, which is a bug: {0}; move the content of its data \
+         directory aside to join as a new member"
     )]
     Panicked(String),
 }

@@ -254,7 +254,7 @@ impl Node {
         if count > 0 {
             tracing::warn!(
                 count,
-                "this ephemeral host stops with queued events; only its data folder has them"
+                "this ephemeral host stops with queued events; only its data directory has them"
             );
         }
         match timeout(LEAVE_TIMEOUT, self.end_membership())

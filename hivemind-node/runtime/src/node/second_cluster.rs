@@ -44,8 +44,10 @@ pub(super) async fn report_other_cluster(node: NodeHandle) {
             .refused
             .contains_key(&ConnectionRefusal::OtherCa)
         {
-            let problem = "this host has created a cluster of its own, but hosts of another cluster connect to it. If it has lost its data \
-                           folder, stop it, move the new folder aside, and start it with `Node::join` and a token of that cluster";
+            let problem = "this host has created a cluster of its own, but hosts of another \
+                           cluster connect to it. If it has lost its data directory, stop it, \
+                           move the new directory aside, and start it with `Node::join` and a \
+                           token of that cluster";
             node.set_problems_of(PART, ProblemKind::Settings, Some(problem.to_owned()));
         }
         sleep(CHECK_INTERVAL).await;

@@ -402,15 +402,17 @@ pub(super) fn spawn_copy_monitor(node: &Node, addresses: &[SocketAddr]) {
         .map(|address| format!(" at {}", address.ip()))
         .unwrap_or_default();
     let state = (node.handle.clone(), node.transport.refused_copy(), own);
-    node.tasks.supervise(&node.handle, "reports copies of the data folder", state, |(handle, copies, own)| Box::pin(async move {
+    node.tasks.supervise(&node.handle, "reports copies of the data directory", state, |(handle, copies, own)| Box::pin(async move {
         let mut is_shown = false;
         loop {
             tokio::select! {
                 changed = copies.changed() => {
                     let Some(copy) = changed.ok().and_then(|()| *copies.borrow_and_update()) else { return };
                     let problem = format!(
-                        "two machines have the data folder of this host: this one{own}, which goes on, and {}, which was refused. On the one that \
-                         should be another host, move the content of the folder and node.toml aside, and join under another name",
+                        "two machines have the data directory of this host: this one{own}, which \
+                         goes on, and {}, which was refused. On the one that should be another \
+                         host, move the content of the directory and node.toml aside, and join \
+                         under another name",
                         copy.ip()
                     );
                     handle.set_problem(ProblemKind::CopiedIdentity, Some(problem));

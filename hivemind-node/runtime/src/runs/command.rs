@@ -353,7 +353,7 @@ fn process_of(
 ) -> Result<Process, String> {
     let folder = Path::new(spec.folder.as_deref().unwrap_or("/"));
     if !folder.is_dir() {
-        return Err(format!("this host has no folder {}", folder.display()));
+        return Err(format!("this host has no directory {}", folder.display()));
     }
     let (program, arguments) = match executable {
         Some(path) => (

@@ -48,13 +48,15 @@ const MAX_ATTEMPTS: usize = 3;
 #[derive(Debug, Error)]
 pub(super) enum DownloadError {
     #[error(
-        "this host has no room for the file, which needs twice its size; free space on the disk of its data folder"
+        "this host lacks disk space for the file, which needs twice its size; free space on the \
+         disk of its data directory"
     )]
     DiskFull,
     #[error("this host cannot store the file: {0}")]
     Disk(io::Error),
     #[error(
-        "the file was damaged on this host each time that it was fetched; check the disk of its data folder"
+        "the file was damaged on this host each time that it was fetched; check the disk of its \
+         data directory"
     )]
     Damaged,
     #[error("this host cannot fetch the file: {0}")]

@@ -350,7 +350,7 @@ fn read_journal(folder: &Path) -> Result<Journal, String> {
 /// still repair the host.
 fn write_journal(folder: Option<&Path>, journal: &[u8], running: &[u128]) -> Result<(), String> {
     let folder = folder.ok_or(
-        "this node has no data folder, so it could not remember that it has started a command",
+        "this node has no data directory, so it could not remember that it has started a command",
     )?;
     let write = || -> io::Result<()> {
         if !folder.exists() {

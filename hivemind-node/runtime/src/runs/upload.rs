@@ -46,7 +46,8 @@ impl Upload {
         if !opened.is_file() {
             return Err(unusable(
                 path,
-                "it is not a regular file; pack a folder with tar, and save the data of a pipe first",
+                "it is not a regular file; pack a directory with tar, and save the data of a \
+                 pipe first",
             ));
         }
         let name = path

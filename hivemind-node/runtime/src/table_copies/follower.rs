@@ -303,7 +303,7 @@ impl Follower {
                 // The copy stays until the salvage. Without it, the roles would take the table for
                 // empty.
                 Err(error) if is_temporary(&error) || error.is_about_lost_records() => {
-                    tracing::debug!(table = %self.id.table, %error, "cannot update a copy; retrying");
+                    tracing::debug!(table = %self.id.table, %error, "cannot update a table cache; retrying");
                     let contact = self
                         .copies
                         .entries()
@@ -315,7 +315,7 @@ impl Follower {
                 }
                 Err(error) if error.is_missing_stream() => Err(End::Missing),
                 Err(error) => {
-                    tracing::debug!(table = %self.id.table, %error, "cannot copy a table");
+                    tracing::debug!(table = %self.id.table, %error, "cannot cache a table");
                     Err(End::Impossible)
                 }
             };

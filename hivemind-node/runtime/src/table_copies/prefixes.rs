@@ -22,12 +22,14 @@ pub struct CopyPrefixes(Arc<[String]>);
 pub enum CopyPrefixesError {
     /// This text is not the beginning of a key up to a slash.
     #[error(
-        "{0:?} is not a folder of keys; write it with a final slash, and without spaces, wildcards or empty parts: \"settings/\""
+        "{0:?} is not a key prefix; write it with a final slash, and without spaces, wildcards \
+         or empty parts: \"settings/\""
     )]
     NotAFolder(String),
     /// The prefixes do not fit in one filter.
     #[error(
-        "the prefixes are too long: together they may have 500 bytes, less 2 for each; move the keys to a common folder"
+        "the prefixes are too long: together they may have 500 bytes, less 2 for each; move the \
+         keys to a common prefix"
     )]
     TooLong,
 }

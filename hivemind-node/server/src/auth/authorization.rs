@@ -107,8 +107,8 @@ impl PresentedCredential {
             |found| format!("`{found}`"),
         );
         let detail = format!(
-            "this operation needs the right `{right}`, but the credential has {found}; to change that, run: hivemind \
-             credential set {id} --right {right}"
+            "this operation needs the `{right}` permission, but the credential has {found}; to \
+             change that, run: hivemind credential set {id} --right {right}"
         );
         Err(ApiError::new(ApiErrorKind::Forbidden, detail))
     }
@@ -170,7 +170,8 @@ pub(crate) fn check(
         (None, _) if anonymous.right() >= Some(right) => Ok(None),
         (None, _) => {
             let required = format!(
-                "a credential with the right `{}` is required; send it as `Authorization: Bearer SECRET`",
+                "a credential with the `{}` permission is required; send it as `Authorization: \
+                 Bearer SECRET`",
                 right.name()
             );
             match needed {

@@ -76,7 +76,7 @@ impl Listener {
         }
         let problem = restored
             .err()
-            .map(|error| format!("the tool cannot reach this daemon: {error}"));
+            .map(|error| format!("the CLI cannot reach this daemon: {error}"));
         app.handle
             .set_problems_of("Unix socket", ProblemKind::Settings, problem);
     }

@@ -108,9 +108,9 @@ impl Standby {
             .await
             .unwrap_or_else(|error| Err(error.into()));
         self.is_saved = saved.is_ok();
-        let problem = saved
-            .err()
-            .map(|error| format!("cannot save {FILE}: {error}; check the disk of the data folder"));
+        let problem = saved.err().map(|error| {
+            format!("cannot save {FILE}: {error}; check the disk of the data directory")
+        });
         app.handle
             .set_problems_of("copy of the switch", ProblemKind::Storage, problem);
     }

@@ -28,7 +28,8 @@ pub enum UnixSocketError {
         path: PathBuf,
     },
     /// The system returned an error.
-    #[error("cannot create the socket {}: {source}; create its folder and make it writable for this user, or choose another path", path.display())]
+    #[error("cannot create the socket {}: {source}; create its directory and make it writable \
+             for this user, or choose another path", path.display())]
     System {
         /// The configured path.
         path: PathBuf,

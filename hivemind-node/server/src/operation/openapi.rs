@@ -119,14 +119,14 @@ fn describe_operation(operation: &Operation, generator: &mut SchemaGenerator) ->
     };
     if let Some(right) = operation.right {
         description["description"] = match operation.is_about_records {
-            true => format!("Requires a grant on the stream with the right `{right}`."),
+            true => format!("Requires a grant on the stream with the `{right}` permission."),
             false if operation.is_for_monitoring => {
-                format!("Requires the right `{right}`, or a credential for monitoring.")
+                format!("Requires the `{right}` permission, or a credential for monitoring.")
             }
             false if operation.parameters.contains(&DRY_RUN) => {
-                format!("Requires the right `{right}`, or `write` for a dry run.")
+                format!("Requires the `{right}` permission, or `write` for a dry run.")
             }
-            false => format!("Requires the right `{right}`."),
+            false => format!("Requires the `{right}` permission."),
         }
         .into();
     }
@@ -180,13 +180,14 @@ fn responses(operation: &Operation, generator: &mut SchemaGenerator) -> Value {
     }
     if operation.parameters.contains(&RECORD_CONSISTENCY) {
         headers[hivemind_api::STALE_SINCE] =
-            header("No voter answers; the records are from a copy of this time (RFC 3339).");
+            header("No voter answers; the records are from a cache as of this time (RFC 3339).");
     }
     let mut responses = json!({ "200": { "description": operation.summary, "headers": headers, "content": content } });
     if operation.announces {
         responses["202"] = responses["200"].clone();
         responses["202"]["description"] =
-            "The site is cut off. It has the change, and the host commits it when the link returns"
+            "The site is partitioned. It has the change, and the host commits it when the link \
+             returns"
                 .into();
     }
     if operation.creates {

@@ -253,7 +253,7 @@ impl RequestPipeline {
         {
             return Err(ApiError::new(
                 ApiErrorKind::Forbidden,
-                "a web-hook cannot call hivemind; use the port of your program",
+                "a webhook cannot call hivemind; use the port of your application",
             ));
         }
         // Prometheus may know this host by any name, which a file for all hosts cannot list.

@@ -274,7 +274,7 @@ pub(crate) const TABLE: Field<StreamName> = Field {
 pub(crate) const TTL_MS: Field<Option<u64>> = Field {
     parameter: Parameter::in_query(
         "ttl",
-        "The lifetime of the key or session, such as `30s`.",
+        "The TTL of the key or session, such as `30s`.",
         &[Pattern(LIFETIME_PATTERN)],
     ),
     parse: |text| lifetime_ms(text).map(Some),
@@ -284,7 +284,7 @@ pub(crate) const TTL_MS: Field<Option<u64>> = Field {
 pub(crate) const LEASE_TTL: Field<Duration> = Field {
     parameter: Parameter::in_query(
         "ttl",
-        "The lifetime of the lease, at most 365 days. Default: `15s`.",
+        "The TTL of the lease, at most 365 days. Default: `15s`.",
         &[Pattern(LEASE_PATTERN)],
     ),
     parse: lifetime,

@@ -173,8 +173,8 @@ pub(crate) const KNOWN_REVISION: Parameter = header(
 );
 pub(crate) const QUEUE_IDEMPOTENCY_KEY: Parameter = header(
     "Idempotency-Key",
-    "Any text that identifies this request. A repetition at the same host queues no event twice. The host remembers the last 16,384 keys \
-     for each region, also after a restart.",
+    "Any text that identifies this request. A retry at the same host queues no event twice. The \
+     host remembers the last 16,384 keys for each region, also after a restart.",
     &[
         MinLength(1),
         MaxLength(hivemind_client::MAX_IDEMPOTENCY_KEY),
@@ -182,8 +182,9 @@ pub(crate) const QUEUE_IDEMPOTENCY_KEY: Parameter = header(
 );
 pub(crate) const IDEMPOTENCY_KEY: Parameter = header(
     "Idempotency-Key",
-    "Any text that identifies this request. If the client repeats it with the same key, because the response was lost, it has no \
-     further effect, and gets its first answer. A key counts for ten minutes, and under heavy load for at least one.",
+    "Any text that identifies this request. If the client retries it with the same key, because \
+     the response was lost, it has no further effect, and gets its first response. A key counts \
+     for ten minutes, and under heavy load for at least one.",
     &[
         MinLength(1),
         MaxLength(hivemind_client::MAX_IDEMPOTENCY_KEY),

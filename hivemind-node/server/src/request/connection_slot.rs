@@ -160,7 +160,7 @@ impl ConnectionSlot {
     /// Exchanges the slot for one of the streams, because the request is going to wait.
     pub(crate) fn become_stream(&self, app: &AppState, client: ClientAddr) -> Result<(), ApiError> {
         if !self.is_stream() {
-            let detail = "too many open event streams and waiting requests; close some, or raise the limit of open files of the node";
+            let detail = "too many open event streams and long polls; close some, or raise the limit of open files of the node";
             let slot = app
                 .streams
                 .take(client)

@@ -427,7 +427,7 @@ impl Survey {
             }
             StopObstacle::VotersChange => format!("{title} is changing its voters; try again soon"),
             StopObstacle::VotersUnknown => {
-                format!("this host has no copy of {title}, so it cannot be certain; ask a voter")
+                format!("this host has no replica of {title}, so it cannot be certain; ask a voter")
             }
             _ if unready.is_empty() => {
                 format!(
@@ -488,8 +488,9 @@ pub(super) async fn keep_last_working_copy(
         if working.contains(&node) && !has_majority && !stopped.is_empty() {
             let name = &region.name;
             let detail = format!(
-                "this host may have the last copy of {}, which has stopped on {}; first repair that: see `hivemind problems`. Or run \
-                 `hivemind region recover {name}` on it, and let another host take part, or run `hivemind region delete {name}`",
+                "this host may have the last replica of {}, which has stopped on {}; first \
+                 repair that: see `hivemind problems`. Or run `hivemind region recover {name}` \
+                 on it, and let another host take part, or run `hivemind region delete {name}`",
                 survey.title(group),
                 stopped.join(" and ")
             );

@@ -29,7 +29,8 @@ pub(super) fn only_voters_know(view: &View, what: &str) -> ApiError {
     ApiError::new(
         ApiErrorKind::Conflict,
         format!(
-            "only voters know {what}; pass a credential with the right `admin`, or run the command on one of them: {}",
+            "only voters know {what}; pass a credential with the `admin` permission, or run the \
+             command on one of them: {}",
             voters.join(", ")
         ),
     )

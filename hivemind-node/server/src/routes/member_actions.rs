@@ -53,7 +53,7 @@ pub(super) const ROUTES: &[Route] = &[
     action(
         "/api/v1/members/{name}/resume",
         "resumeMember",
-        "Put a host's services back into the answers",
+        "Put a host's services back into rotation",
     )
     .handled_by(|request| Box::pin(member_action(request, Action::Resume))),
     action(

@@ -137,7 +137,8 @@ pub(super) fn unknown_member(view: &View, name: &NodeName) -> ApiError {
         )
     } else {
         format!(
-            "this node does not know a member `{name}`, but it does not know all members; ask a voter, or pass a credential with the right `admin`"
+            "this node does not know a member `{name}`, but it does not know all members; ask a \
+             voter, or pass a credential with the `admin` permission"
         )
     };
     ApiError::new(ApiErrorKind::NotFound, detail)

@@ -25,7 +25,8 @@ pub(super) fn refusal_error(request: &RequestContext, refusal: &Refusal) -> ApiE
     });
     if let Some(voter) = voters.next().filter(|_| *refusal == Refusal::NotAVoter) {
         error.detail = format!(
-            "only voters may do this; pass a credential with the right `admin`, or run the command on one of them, for example on {}",
+            "only voters may do this; pass a credential with the `admin` permission, or run the \
+             command on one of them, for example on {}",
             voter.name
         );
     }

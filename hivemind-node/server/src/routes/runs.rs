@@ -80,7 +80,7 @@ pub(super) const ROUTES: &[Route] = &[
         Method::Post,
         "/api/v1/runs",
         "sendRun",
-        "Send a signed run; a repetition has no effect",
+        "Send a signed run; a retry has no effect",
     )
     .parameters(&[])
     .batch_json::<model::RunBody>()

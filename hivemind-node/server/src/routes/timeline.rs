@@ -134,7 +134,7 @@ async fn journal_page(
     let view = request.view()?;
     if request.right(&view).is_none() {
         let missing =
-            vec!["changes of hosts and services are missing, because the credential lacks the right `read`".to_owned()];
+            vec!["changes of hosts and services are missing, because the credential lacks the `read` permission".to_owned()];
         return Ok((
             Timeline {
                 missing,

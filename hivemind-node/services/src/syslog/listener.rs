@@ -113,7 +113,8 @@ impl Listener {
             self.report(
                 "socket",
                 Some(format!(
-                    "cannot receive syslog messages at {}: {error}; check the folder of the socket, and `syslog.listen` in node.toml",
+                    "cannot receive syslog messages at {}: {error}; check the directory of the \
+                     socket, and `syslog.listen` in node.toml",
                     self.address
                 )),
             );

@@ -408,7 +408,7 @@ impl Deliverer {
         let until = Instant::now() + ASSIGN_INTERVAL / 2;
         for key in &self.due {
             if let Err(error) = maintenance::rewrite(&self.node, &self.region, key).await {
-                tracing::debug!(hook = %key, %error, "cannot rewrite a web-hook");
+                tracing::debug!(hook = %key, %error, "cannot rewrite a webhook");
             }
             if Instant::now() >= until {
                 return;
@@ -430,7 +430,8 @@ impl Deliverer {
             let id = hook.id();
             let reason = hook.parked_reason().unwrap_or_default();
             format!(
-                "the web-hook {name} of /{resource} is parked: {reason:.150}; to continue, run `hivemind hook resume {resource} {id}`"
+                "the webhook {name} of /{resource} is parked: {reason:.150}; to continue, run \
+                 `hivemind hook resume {resource} {id}`"
             )
         });
         self.set_problem("parked web-hooks", problem);
@@ -447,7 +448,8 @@ impl Deliverer {
                 let resource = hook.resource();
                 let id = hook.id();
                 format!(
-                    "the web-hook {name} of /{resource} {obstacle}, run `hivemind hook delete {resource} {id}`"
+                    "the webhook {name} of /{resource} {obstacle}, run `hivemind hook delete \
+                     {resource} {id}`"
                 )
             },
         );
@@ -470,7 +472,8 @@ impl Deliverer {
             let name = hook.short_name();
             let resource = hook.resource();
             format!(
-                "the web-hook {name} of /{resource} is failing: {error:.150}; check its receiver. No change is lost"
+                "the webhook {name} of /{resource} is failing: {error:.150}; check its receiver. \
+                 No change is lost"
             )
         });
         self.set_problem(FAILING, problem.map(|text| format!("{text} (ids: {ids})")));

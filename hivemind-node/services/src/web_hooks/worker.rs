@@ -346,7 +346,7 @@ impl Worker {
     /// Waits before the next attempt, or parks the hook.
     async fn on_failure(&mut self, Failure { error, change }: Failure) -> Result<(), Stopped> {
         let hook = self.hook.key();
-        tracing::debug!(%hook, failures = self.sender.failures, "a web-hook failed: {error}");
+        tracing::debug!(%hook, failures = self.sender.failures, "a webhook failed: {error}");
         // The region knows it even if this node stops.
         if let Err(error) = self.reader.flush().await {
             tracing::debug!(%hook, %error, "cannot record a failed delivery");
@@ -359,7 +359,7 @@ impl Worker {
             attempts >= MIN_ATTEMPTS && self.node.wall_time().0.saturating_sub(since) >= limit
         });
         if (is_over || error.is_final()) && self.park(&error.to_string()).await {
-            tracing::warn!(%hook, "parked a web-hook: {error}");
+            tracing::warn!(%hook, "parked a webhook: {error}");
             // The node that parked it stops this worker when it sees the new record.
             return self.pause(MAX_PAUSE).await;
         }

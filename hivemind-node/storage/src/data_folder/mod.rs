@@ -174,7 +174,7 @@ fn refuse_foreign_files(path: &Path, existing: &[String]) -> Result<(), OpenErro
         return Err(OpenError::damaged(
             &path.join(FORMAT_FILE),
             path,
-            "it is missing, but the folder has data of a node",
+            "it is missing, but the directory has data of a node",
         ));
     }
     let temporary_format_file = format!("{FORMAT_FILE}{}", atomic_file::TEMPORARY_SUFFIX);

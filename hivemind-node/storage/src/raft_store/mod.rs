@@ -210,7 +210,7 @@ impl RaftStore {
         self.set_log(None);
         if self.has_region_data() {
             let folder = self.folders.data_folder();
-            let why = "the node gives up its id, and could not read its copy of a region";
+            let why = "the node gives up its id, and could not read its replica of a region";
             set_aside(folder, &self.folders.all(), why)
                 .map_err(|error| WriteError::io(folder, std::io::Error::other(error)))?;
         }

@@ -421,7 +421,7 @@ async fn set_host_drain(request: &Request<'_>, reason: Option<String>) -> Reply 
         .is_some_and(|grants| !grants.allow_registration("*"))
     {
         return Err(Refusal::denied(
-            "this needs a credential with the grant `register *`, or with the right admin",
+            "this needs a credential with the grant `register *`, or with the admin permission",
         ));
     }
     let view = request.view()?;

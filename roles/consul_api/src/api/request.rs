@@ -309,7 +309,9 @@ impl<'a> Request<'a> {
     /// The view, if the client may read members and services.
     pub(super) fn readable_view(&self) -> Result<Arc<View>, Refusal> {
         self.right()?
-            .ok_or_else(|| Refusal::denied("send a credential with the right read as the token"))
+            .ok_or_else(|| {
+                Refusal::denied("send a credential with the read permission as the token")
+            })
             .and_then(|_| self.view())
     }
 

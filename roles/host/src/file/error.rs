@@ -78,11 +78,15 @@ pub enum FileProblem {
     )]
     Unreadable { reason: String },
     /// The folder of host files could not be read. What was published stays.
-    #[error("cannot read the folder of host files: {reason}; create it again, or make it readable")]
+    #[error(
+        "cannot read the directory of host files: {reason}; create it again, or make it \
+             readable"
+    )]
     UnreadableFolder { reason: String },
     /// The folder to check has no host files.
     #[error(
-        "no host files in this folder; their names end in `.toml` and do not start with `.` or `#`"
+        "no host files in this directory; their names end in `.toml` and do not start with `.` \
+         or `#`"
     )]
     NoHostFiles,
     /// The file has no `name`, and its own name is not a valid host name.
@@ -97,7 +101,8 @@ pub enum FileProblem {
     DuplicateHostName { name: String, other: PathBuf },
     /// The file names another host than the one that all files of its folder describe.
     #[error(
-        "this file is for the host `{name}`, but this folder is for `{expected}`; move the file to that host, or remove its `name`"
+        "this file is for the host `{name}`, but this directory is for `{expected}`; move the \
+         file to that host, or remove its `name`"
     )]
     WrongHostName { name: String, expected: String },
     /// The host exceeds a limit that applies to all its files together.

@@ -197,7 +197,8 @@ impl Draft<'_> {
         let is_for_programs = source != Source::Registry && entry.id.is_some();
         if !is_for_programs && self.request.requester.is_limited {
             return Err(Forbidden(format!(
-                "`{}` was not defined on this host with an id, so only `hivemind service` with the right admin can change it",
+                "`{}` was not defined on this host with an id, so only `hivemind service` with \
+                 the admin permission can change it",
                 ServiceSelector::from(entry)
             )));
         }
@@ -213,7 +214,8 @@ impl Draft<'_> {
     ) -> Result<(), ServiceRequestError> {
         match &self.request.requester.grants {
             Some(grants) if !are_enough(grants) => Err(Forbidden(format!(
-                "this needs a credential with the grant `register {advised}`, or with the right admin"
+                "this needs a credential with the grant `register {advised}`, or with the admin \
+                 permission"
             ))),
             _ => Ok(()),
         }
@@ -245,8 +247,10 @@ impl Draft<'_> {
             return Ok(());
         }
         Err(Forbidden(
-            "a check that runs a program has the rights of the daemon; add it as root, write it to a host file, or set \
-             roles.host.allow_exec = true in node.toml and use the right admin".to_owned(),
+            "a check that runs a program has the privileges of the daemon; add it as root, \
+             write it to a host file, or set roles.host.allow_exec = true in node.toml and use \
+             the admin permission"
+                .to_owned(),
         ))
     }
 

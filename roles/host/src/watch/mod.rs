@@ -47,7 +47,7 @@ const CHANGES_CAPACITY: usize = 16;
 #[derive(Debug, Error)]
 pub enum WatchError {
     /// The folder cannot be listed.
-    #[error("cannot read the folder {}; create it, or make it readable", folder.display())]
+    #[error("cannot read the directory {}; create it, or make it readable", folder.display())]
     Folder {
         /// The path of the folder.
         folder: PathBuf,
@@ -56,8 +56,8 @@ pub enum WatchError {
     },
     /// inotify is not available. The folder is scanned instead, so changes are noticed later.
     #[error(
-        "scanning the folder {} every second, because inotify is not available: {reason}; raise the system's limits \
-         fs.inotify.max_user_instances and fs.inotify.max_user_watches",
+        "scanning the directory {} every second, because inotify is not available: {reason}; \
+         raise the system's limits fs.inotify.max_user_instances and fs.inotify.max_user_watches",
         folder.display()
     )]
     NoInotify {
@@ -382,7 +382,7 @@ impl WatchedFolder {
             Err(error)
                 if self.watcher.is_some() && !matches!(error.kind, ErrorKind::MaxFilesWatch) =>
             {
-                tracing::debug!(%error, "cannot watch the folder of host files at the moment");
+                tracing::debug!(%error, "cannot watch the directory of host files at the moment");
             }
             Err(error) => {
                 let reason = error.to_string();
@@ -429,7 +429,7 @@ impl WatchedFolder {
         };
         for folder in before.folders().difference(symlinks.folders()) {
             if let Err(error) = watcher.unwatch(folder) {
-                tracing::debug!(folder = %folder.display(), %error, "the target folder of a symbolic link was no longer watched");
+                tracing::debug!(folder = %folder.display(), %error, "the target directory of a symbolic link was no longer watched");
             }
         }
         for folder in symlinks
@@ -440,7 +440,8 @@ impl WatchedFolder {
             if let Err(error) = watcher.watch(folder, RecursiveMode::NonRecursive) {
                 tracing::debug!(
                     folder = %folder.display(), %error,
-                    "cannot watch the target folder of a symbolic link; the periodic scan covers it"
+                    "cannot watch the target directory of a symbolic link; the periodic scan \
+                     covers it"
                 );
             }
         }
@@ -484,7 +485,7 @@ fn watch_folder(watcher: &mut RecommendedWatcher, folder: &Path) -> notify::Resu
     if let Some(parent) = folder.parent()
         && let Err(error) = watcher.watch(parent, RecursiveMode::NonRecursive)
     {
-        tracing::debug!(%error, "cannot watch the parent of the folder of host files; the periodic scan covers it");
+        tracing::debug!(%error, "cannot watch the parent of the directory of host files; the periodic scan covers it");
     }
     watcher.watch(folder, RecursiveMode::NonRecursive)
 }

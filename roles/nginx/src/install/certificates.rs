@@ -80,7 +80,7 @@ impl Certificates {
                 },
                 Err(reason) => (
                     reason,
-                    "check the free space and the permissions of that folder",
+                    "check the free space and the permissions of that directory",
                 ),
             },
             Err(reason) => (reason, CORRECT_FILES),

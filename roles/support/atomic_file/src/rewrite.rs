@@ -180,15 +180,17 @@ pub fn hidden_neighbor(path: &Path, suffix: &str) -> PathBuf {
 /// it.
 pub fn rewrite_advice(error: &io::Error) -> &'static str {
     match Errno::from_io_error(error) {
-        Some(Errno::NOENT | Errno::NOTDIR) => "; create its folder",
+        Some(Errno::NOENT | Errno::NOTDIR) => "; create its directory",
         Some(Errno::ACCESS) => {
-            "; this user must be able to write the file, and to create a temporary file in its folder"
+            "; this user must be able to write the file, and to create a temporary file in its \
+             directory"
         }
         Some(Errno::PERM) => {
-            "; the file or its folder may be immutable or append-only: see `lsattr`"
+            "; the file or its directory may be immutable or append-only: see `lsattr`"
         }
         Some(Errno::ROFS) => {
-            "; the file and its folder must be on a writable mount. In a systemd unit, add the folder to `ReadWritePaths=`"
+            "; the file and its directory must be on a writable mount. In a systemd unit, add \
+             the directory to `ReadWritePaths=`"
         }
         Some(Errno::NOSPC | Errno::DQUOT) => "; free some space on that disk",
         _ => "",

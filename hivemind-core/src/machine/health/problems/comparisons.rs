@@ -81,8 +81,8 @@ fn of_group(
         return None;
     }
     Some(format!(
-        "the effects of commands in {} differ between this host and {}. The voters now compare their copies; if their disks and memory \
-         work, report this as a bug",
+        "the effects of commands in {} differ between this host and {}. The voters now compare \
+         their replicas; if their disks and memory work, report this as a bug",
         title(),
         names(&status.drifting, state)
     ))
@@ -90,7 +90,8 @@ fn of_group(
 
 fn of_panic(title: &str, panic: &str) -> String {
     format!(
-        "this host no longer compares its copy of {title}, which is a bug; report it, and restart the daemon: {panic}"
+        "this host no longer compares its replica of {title}, which is a bug; report it, and \
+         restart the daemon: {panic}"
     )
 }
 
@@ -115,16 +116,18 @@ fn of_state_machine(
             names(&verdict.agreeing, state)
         };
         return Some(format!(
-            "the state machine {name} has applied commands on {} differently from {others}, so answers can depend on the voter. A rule or a \
-             field has changed without a version, or `apply` is not deterministic. Correct the program, and then choose a copy: \
+            "the state machine {name} has applied commands on {} differently from {others}, so \
+             answers can depend on the voter. A rule or a field has changed without a version, \
+             or `apply` is not deterministic. Correct the program, and then choose a replica: \
              `hivemind region verify {name} --trust HOST`",
             names(&verdict.differing, state)
         ));
     }
     status.has_rewritten.then(|| {
         format!(
-            "the state machine {name} on {} has replayed commands with other results than were acknowledged. After a crash, start \
-             the former program there at once to get them back. Otherwise, choose a copy: `hivemind region verify {name} --trust HOST`",
+            "the state machine {name} on {} has replayed commands with other results than were \
+             acknowledged. After a crash, start the former program there at once to get them \
+             back. Otherwise, choose a replica: `hivemind region verify {name} --trust HOST`",
             name_of(state, own)
         )
     })
@@ -134,16 +137,19 @@ fn of_verdict(region: Option<&str>, verdict: &Verdict, state: &ClusterState) -> 
     let hosts = names(&verdict.differing, state);
     match (verdict.finding, region) {
         (ComparisonFinding::Undecided, Some(region)) => Some(format!(
-            "the copies of the region {region} on {hosts} differ, and no majority agrees, so answers depend on the voter. Start the voters \
-             that are down. If all run, choose a copy: `hivemind region verify {region} --trust HOST`"
+            "the replicas of the region {region} on {hosts} differ, and no majority agrees, so \
+             answers depend on the voter. Start the voters that are down. If all run, choose a \
+             replica: `hivemind region verify {region} --trust HOST`"
         )),
         (ComparisonFinding::Undecided, None) => Some(format!(
-            "the copies of the control plane on {hosts} differ, and no majority agrees. Start the voters that are down. If all run, choose \
-             one, and replace the others one by one: see \"Copies that differ\" in docs/reference/recovery.md"
+            "the replicas of the control plane on {hosts} differ, and no majority agrees. Start \
+             the voters that are down. If all run, choose one, and replace the others one by \
+             one: see \"Copies that differ\" in docs/reference/recovery.md"
         )),
         (ComparisonFinding::Outvoted, None) => Some(format!(
-            "the copy of the control plane on {hosts} differs from those of the majority, and is not repaired automatically; replace it: \
-             see \"Copies that differ\" in docs/reference/recovery.md"
+            "the replica of the control plane on {hosts} differs from those of the majority, and \
+             is not repaired automatically; replace it: see \"Copies that differ\" in \
+             docs/reference/recovery.md"
         )),
         _ => None,
     }

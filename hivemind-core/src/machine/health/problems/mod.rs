@@ -451,8 +451,9 @@ impl Machine {
             |(key, RefusedCopy { original, copy, .. })| {
                 let name = &state.member_by_key(key)?.name;
                 let message = format!(
-                    "two machines have the data folder of {name}: {}, which goes on, and {}, which was refused. On the one that is not {name}, delete \
-                 the folder and node.toml, and join under another name",
+                    "two machines have the data directory of {name}: {}, which goes on, and {}, \
+                 which was refused. On the one that is not {name}, delete the directory and \
+                 node.toml, and join under another name",
                     original.ip(),
                     copy.ip(),
                 );
@@ -515,9 +516,10 @@ fn not_a_member(phase: Phase, identity: Option<&Identity>) -> Symptom {
 
 fn unconfirmed_recovery(host: &str) -> Symptom {
     let message = format!(
-        "the cluster was recovered on {host}, but its recovery key did not sign that. If it is true, run `hivemind recover` there, which \
-         prints the command for this host. If it was a mistake, evict {host}, move its data folder aside, and let it join again. If somebody \
-         tests a backup, stop that test"
+        "the cluster was recovered on {host}, but its recovery key did not sign that. If it is \
+         true, run `hivemind recover` there, which prints the command for this host. If it was a \
+         mistake, evict {host}, move its data directory aside, and let it join again. If \
+         somebody tests a backup, stop that test"
     );
     Symptom::new(
         ProblemKind::UnconfirmedRecovery,

@@ -353,8 +353,9 @@ impl<'a> SilentHostList<'a> {
             "several hosts"
         };
         let message = format!(
-            "the voters have no contact with {named} of the site {site}; check its link and its daemons. The site may work by itself. If a host is \
-             gone for good, run `hivemind member delete NAME`"
+            "the voters have no contact with {named} of the site {site}; check its link and its \
+             daemons. The site may work autonomously. If a host is gone for good, run `hivemind \
+             member delete NAME`"
         );
         if !hosts.iter().all(|host| host.is_at_sea()) {
             return symptom(ProblemSeverity::Critical, message);

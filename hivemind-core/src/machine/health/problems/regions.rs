@@ -66,8 +66,8 @@ fn lost_majority(state: &ClusterState, region: &RegionName, failed: &[NodeId]) -
         .and_then(|(_, region)| cut_off_majority(state, region))
     {
         return format!(
-            "{title} has the majority of its voters in the site {site}, which is cut off. It may still work there; check the \
-             link. Only if that site is gone for good, {recovery}"
+            "{title} has the majority of its voters in the site {site}, which is partitioned. It \
+             may still work there; check the link. Only if that site is gone for good, {recovery}"
         );
     }
     let failed: Vec<String> = failed.iter().map(|node| name_of(state, *node)).collect();
@@ -193,7 +193,7 @@ fn hosts_out_of_reach(
     };
     let describe = |host: NodeId| {
         let consequence = if region.has_member(host) {
-            "It keeps its copy until another host replaces it"
+            "It keeps its replica until another host replaces it"
         } else {
             "It gets no vote"
         };

@@ -94,9 +94,10 @@ pub(super) fn without_leader(own: NodeId, state: &ClusterState) -> Option<String
             .any(|voter| state.site_of(voter) != Some(site))
     })?;
     Some(format!(
-        "the site {site} reaches no majority of the voters, so it works by itself: no host can join or leave, and no records of the region global \
-         can be written. Check its link first, because the other sites may work without it. If the voters are lost for good, see \
-         `hivemind recover --help`"
+        "the site {site} reaches no majority of the voters, so it works autonomously: no host \
+         can join or leave, and no records of the region global can be written. Check its link \
+         first, because the other sites may work without it. If the voters are lost for good, \
+         see `hivemind recover --help`"
     ))
 }
 

@@ -37,8 +37,9 @@ pub(super) fn state_machine_problems(
         let name = &region.name;
         if region.voters.contains(&own) && !groups.can_run(group, name.as_str()) {
             let message = format!(
-                "this host has a vote in the state machine {name}, but runs without its program, so it counts as down there. Its copy stays \
-                 on disk; start the program with this data folder, or on another host"
+                "this host has a vote in the state machine {name}, but runs without its program, \
+                 so it counts as down there. Its replica stays on disk; start the program with \
+                 this data directory, or on another host"
             );
             problems.push(Symptom::new(
                 ProblemKind::Region,
@@ -54,10 +55,13 @@ fn missing_state_machine(own: NodeId, name: &RegionName, state: &ClusterState) -
     let create = format!("`hivemind region create {name} --state-machine`");
     if !state.has_feature(V0_1_3) {
         // Only a voter can tell.
-        return state
-            .is_voter(own)
-            .then(|| format!("this voter has installed the state machine {name}, but gets no copy; start the other voters. If it is new, run \
-                 `hivemind features enable {V0_1_3}`, and then {create}"));
+        return state.is_voter(own).then(|| {
+            format!(
+                "this voter has installed the state machine {name}, but gets no \
+                 replica; start the other voters. If it is new, run `hivemind features enable \
+                 {V0_1_3}`, and then {create}"
+            )
+        });
     }
     Some(match state.region(name) {
         Some(_) => format!(
@@ -88,7 +92,8 @@ fn voter_without_copy(
         .voters()
         .find(|voter| !configuration.incoming.contains(voter) && !state.has_failed(*voter))?;
     Some(format!(
-        "the voter {} has no copy of the state machine {name}; run its program there. With the feature {V0_1_3}, other hosts can hold it",
+        "the voter {} has no replica of the state machine {name}; run its program there. With \
+         the feature {V0_1_3}, other hosts can hold it",
         name_of(state, voter)
     ))
 }

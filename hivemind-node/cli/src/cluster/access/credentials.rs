@@ -35,7 +35,7 @@ pub enum CredentialSubcommand {
                             --right without --grant also applies to all records: `write` changes and deletes keys."
     )]
     Create(CreateArgs),
-    /// Change what a credential allows, or its lifetime. Takes effect at once
+    /// Change a credential's permissions or TTL. Takes effect immediately
     #[command(
         after_help = "Example:\n  hivemind credential set shop --grant 'write global/invoices'"
     )]
@@ -47,24 +47,24 @@ pub enum CredentialSubcommand {
         right: Option<Right>,
         #[command(flatten)]
         grants: GrantChanges,
-        /// New lifetime from now, such as 90d, or `never`. An expired credential works again
+        /// New TTL from now, such as 90d, or `never`. An expired credential works again
         #[arg(long, value_name = "TIME", value_parser = parse_ttl, conflicts_with_all = ["right", "added", "removed"])]
         ttl: Option<Ttl>,
     },
-    /// Print a new secret for a credential. It keeps its id and rights, and its lifetime begins
-    /// again
+    /// Rotate a credential's secret and print the new one. It keeps its id and permissions, and its
+    /// TTL restarts
     #[command(
         after_help = "Example:\n  hivemind credential rotate shop --overlap 2h > credential.new"
     )]
     Rotate {
         /// Label or id of the credential, or at least 4 characters of the id
         id: String,
-        /// How long the former secret still works. Afterwards it only delivers queued events. After
-        /// a theft, use 0s, which ends that too
+        /// How long the old secret still works. Afterwards it only delivers queued events. After a
+        /// theft, use 0s, which ends that too
         #[arg(long, value_name = "TIME", default_value = "1d", value_parser = parse_seconds)]
         overlap: u64,
     },
-    /// List the credentials with their lifetimes and last uses
+    /// List the credentials with their TTLs and last uses
     #[command(after_help = "Example:\n  hivemind credential list")]
     List,
     /// Show a credential, without its secret
@@ -105,10 +105,10 @@ pub struct CreateArgs {
     /// Access to the metrics and the lists of targets for Prometheus, and to nothing else
     #[arg(long, conflicts_with_all = ["right", "grants", "no_grants"])]
     monitoring: bool,
-    /// Lifetime, such as 90d. Default: it does not expire
+    /// TTL, such as 90d. Default: it does not expire
     #[arg(long, value_name = "TIME", value_parser = parse_ttl)]
     ttl: Option<Ttl>,
-    /// Use the secret in this file, which programs have already, instead of a new one
+    /// Use the secret in this file, which clients already have, instead of a new one
     #[arg(long, value_name = "FILE")]
     secret_file: Option<PathBuf>,
     /// With --ensure: write a new secret to this file instead of printing it. An interrupted run
@@ -421,7 +421,8 @@ fn plan_changes(
         }
         if body.right.is_none() && *right == Some(Right::Admin) {
             plan.warn(format!(
-                "warning: {label} still has the right admin, so it can give itself any grant; --right changes that"
+                "warning: {label} still has the admin permission, so it can give itself any \
+                 grant; --right changes that"
             ));
         }
         plan.post(
@@ -436,7 +437,7 @@ fn plan_changes(
     let is_comparable = found.ttl_s.is_some() || found.expires_ms.is_none() || body.ttl_s.is_none();
     if !is_comparable || (body.secret.is_some() && found.fingerprint.is_none()) {
         plan.warn(format!(
-            "warning: the node is too old to compare the lifetime and the secret of {label}; upgrade it"
+            "warning: the node is too old to compare the TTL and the secret of {label}; upgrade it"
         ));
     }
     let lifetime = found.ttl_s.or(found

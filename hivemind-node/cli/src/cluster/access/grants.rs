@@ -12,13 +12,13 @@ use crate::terminal::printer::Printer;
 /// Subcommands of `hivemind grants`.
 #[derive(Clone, Copy, Debug, Subcommand)]
 pub enum GrantsSubcommand {
-    /// Show whether grants are on
+    /// Show whether grants are enforced
     #[command(after_help = "Example:\n  hivemind grants show")]
     Show,
-    /// Let every host and every credential do everything with records
+    /// Stop enforcing grants: every host and credential gets full access to records
     #[command(after_help = "Example:\n  hivemind grants off")]
     Off(EnsureArgs),
-    /// Limit hosts and credentials to their grants again. Takes effect at once
+    /// Enforce the grants of hosts and credentials again. Takes effect immediately
     #[command(after_help = "Example:\n  hivemind grants on")]
     On(EnsureArgs),
 }

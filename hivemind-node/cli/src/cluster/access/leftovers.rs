@@ -23,7 +23,7 @@ const SESSION_PAUSE: Duration = Duration::from_millis(500);
 pub(super) async fn note(client: &ApiClient, id: &str, label: &str, printer: &Printer) {
     let searches = [
         (
-            "web-hooks and registered hosts",
+            "webhooks and registered hosts",
             in_registry(client, id, label).await,
         ),
         ("sessions", sessions(client, label).await),
@@ -75,11 +75,12 @@ fn describe(record: &Record, id: &str, label: &str) -> Option<String> {
             .is_some_and(|credential| credential.to_string() == id)
         {
             return Some(format!(
-                "its web-hook {name} stops; to continue, run `hivemind hook resume {resource} {hook_id}`"
+                "its webhook {name} stops; to continue, run `hivemind hook resume {resource} \
+                 {hook_id}`"
             ));
         }
         return is_author
-            .then(|| format!("the web-hook {name} of {label} goes on; to end it, run `hivemind hook delete {resource} {hook_id}`"));
+            .then(|| format!("the webhook {name} of {label} goes on; to end it, run `hivemind hook delete {resource} {hook_id}`"));
     }
     if !is_author {
         return None;

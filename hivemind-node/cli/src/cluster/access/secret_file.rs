@@ -127,7 +127,7 @@ impl SecretFile {
 
 fn unwritable(path: &Path, error: &io::Error) -> CliError {
     CliError::Usage(format!(
-        "cannot save a secret in {}: {error}; choose a file in a folder that you can write to",
+        "cannot save a secret in {}: {error}; choose a file in a directory that you can write to",
         path.display()
     ))
 }

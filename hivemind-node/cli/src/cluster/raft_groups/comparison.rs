@@ -35,10 +35,10 @@ pub struct VerifyArgs {
     /// Region or state machine
     #[arg(value_parser = RegionName::new, default_value = RegionName::GLOBAL)]
     name: RegionName,
-    /// Compare the copies of the control plane instead
+    /// Compare the replicas of the control plane instead
     #[arg(long, conflicts_with_all = ["name", "trust"])]
     control_plane: bool,
-    /// If the copies differ and no majority agrees, continue with the copy of this voter. The
+    /// If the replicas differ and no majority agrees, continue with the replica of this voter. The
     /// others are set aside. For a state machine, this also overrules a majority
     #[arg(long, value_name = "HOST", value_parser = NodeName::new)]
     trust: Option<NodeName>,
@@ -137,7 +137,8 @@ pub(crate) async fn verify(
             .map(|last| describe_finding(&group, &last))
             .unwrap_or_default();
         let effect = format!(
-            "{found}the voters whose copies differ from that of {host} set them aside, and take its data"
+            "{found}the voters whose replicas differ from that of {host} set them aside, and \
+             take its data"
         );
         confirm_at_terminal(args.yes, &effect, printer)?;
     }
@@ -145,7 +146,7 @@ pub(crate) async fn verify(
     let before: CopyComparison = client.post(COMPARE_PATH, &body).await?;
     let mut report = match wait_for_report(client, &body, &before).await {
         Err(error) if body.trust.is_some() => {
-            return Err(error.after("the copy may have been chosen: see `hivemind problems`"));
+            return Err(error.after("the replica may have been chosen: see `hivemind problems`"));
         }
         result => result?,
     };
@@ -236,7 +237,7 @@ async fn wait_for_report(
     let (percent, shown) = watch::channel(0);
     let _line = ProgressLine::changing(move || {
         format!(
-            "comparing the copies (Ctrl-C is safe): {} %",
+            "comparing the replicas (Ctrl-C is safe): {} %",
             *shown.borrow()
         )
     });
@@ -277,7 +278,9 @@ fn outcome(report: &ComparisonReport, trusted: Option<&String>) -> Result<(), Cl
             Ok(())
         }
         ComparisonResult::Incomplete => Err(CliError::NoAnswer(
-            "some voters are down, or are repairing their copies; see `hivemind problems`, and try again".to_owned(),
+            "some voters are down, or are repairing their replicas; see `hivemind problems`, \
+             and try again"
+                .to_owned(),
         )),
         _ => Err(CliError::AlreadyReported),
     }

@@ -27,7 +27,7 @@ pub enum LeaderSubcommand {
         #[arg(long, value_name = "NAME", value_parser = RegionName::new)]
         region: Option<RegionName>,
     },
-    /// Keep the leader of a region in one site, while a voter there works
+    /// Prefer a site for a region's leader, as long as a voter there is healthy
     #[command(after_help = "Example:\n  hivemind leader prefer --region eu oslo")]
     Prefer {
         /// Site of the leader
@@ -36,7 +36,7 @@ pub enum LeaderSubcommand {
         /// Region, which may be `global`
         #[arg(long, value_name = "NAME", value_parser = RegionName::new)]
         region: RegionName,
-        /// End the preference
+        /// Remove the preference
         #[arg(long, conflicts_with = "site")]
         any_site: bool,
     },

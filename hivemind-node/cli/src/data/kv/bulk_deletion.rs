@@ -58,7 +58,7 @@ impl Neighbors {
         if !self.names.is_empty() {
             let names = listed(&Vec::from_iter(self.names));
             printer.note(&format!(
-                "the prefix {0} also selects {names}; for only the folder, write {0}/",
+                "the prefix {0} also selects {names}; for only the directory, write {0}/",
                 self.prefix
             ));
         }

@@ -93,7 +93,7 @@ Example:
     /// List keys with their values
     #[command(after_help = "Example:\n  hivemind kv list settings/")]
     List {
-        /// Beginning of the keys. Default: all keys
+        /// Key prefix. Default: all keys
         #[arg(default_value = "", hide_default_value = true)]
         prefix: String,
     },
@@ -109,7 +109,7 @@ Example:
         #[arg(long, value_name = "REVISION")]
         if_revision: Option<u64>,
         /// Delete all keys that begin with KEY. `test` also selects `test2/`; write `test/` for the
-        /// folder
+        /// directory
         #[arg(long, conflicts_with = "if_revision")]
         prefix: bool,
         /// Delete all keys of the table
@@ -129,13 +129,13 @@ Example:
         /// Key
         key: String,
     },
-    /// List the former values of a key, with their authors
+    /// List the previous values of a key, with their authors
     #[command(after_help = "Example:\n  hivemind kv history settings/colour")]
     History {
         /// Key
         key: String,
     },
-    /// Set a key to a former value, also after its deletion
+    /// Roll a key back to a previous value, even if it was deleted
     #[command(
         after_help = "Example:\n  hivemind kv rollback settings/colour\n  hivemind kv rollback settings/colour --to REVISION"
     )]
@@ -149,7 +149,7 @@ Example:
     /// Print keys with their values as JSON, all of one revision
     #[command(after_help = "Example:\n  hivemind kv export settings/ > settings.json")]
     Export {
-        /// Beginning of the keys. Default: all keys
+        /// Key prefix. Default: all keys
         #[arg(default_value = "", hide_default_value = true)]
         prefix: String,
         /// Exit with 0 even if the region in --region has no quorum, and the export may lack recent
@@ -165,34 +165,34 @@ Example:
         #[arg(default_value = "-")]
         file: PathBuf,
     },
-    /// Read, check and write several keys at once. If a step fails, nothing is written, and the
-    /// exit status is 1
+    /// Read, check and write several keys in one transaction. If a step fails, nothing is written,
+    /// and the exit status is 1
     #[command(after_help = transaction::HELP)]
     Transaction {
         /// File with the steps, or `-` for standard input
         #[arg(default_value = "-")]
         file: PathBuf,
     },
-    /// Close a key and all below it to hosts and credentials without a grant on this path
+    /// Restrict a key and all keys below it to hosts and credentials with a grant on this path
     #[command(
         after_help = "Example:\n  hivemind kv protect secrets/db\n  hivemind kv protect --all"
     )]
     Protect {
-        /// Key or folder
+        /// Key or directory
         #[arg(required_unless_present = "all")]
         path: Option<String>,
-        /// Close the whole table, also for later keys. The grant 'read global/kv/*' then opens all
-        /// but the protected paths
+        /// Protect the whole table, also for later keys. The grant 'read global/kv/*' then opens
+        /// all but the protected paths
         #[arg(long, conflicts_with = "path")]
         all: bool,
-        /// With --all: leave only these paths open. Needs a credential with the right admin.
+        /// With --all: leave only these paths open. Needs a credential with the admin permission.
         /// Default: the exceptions stay
         #[arg(long, value_name = "PATH", conflicts_with_all = ["path", "off"])]
         except: Vec<String>,
-        /// With --all: end all exceptions. Needs a credential with the right admin
+        /// With --all: end all exceptions. Needs a credential with the admin permission
         #[arg(long, conflicts_with_all = ["path", "off", "except"])]
         no_exceptions: bool,
-        /// End the protection. Needs a credential with the right admin
+        /// Remove the protection. Needs a credential with the admin permission
         #[arg(long)]
         off: bool,
         #[command(flatten)]
@@ -202,7 +202,7 @@ Example:
     /// restarts
     #[command(after_help = "Example:\n  hivemind kv watch settings/")]
     Watch {
-        /// Beginning of the keys. Default: all keys
+        /// Key prefix. Default: all keys
         #[arg(default_value = "", hide_default_value = true)]
         prefix: String,
     },

@@ -335,7 +335,7 @@ impl Table {
         if batches.first().is_some_and(|first| first.len() < protected)
             && !self.client.has_credential()
         {
-            let advice = "pass --credential-file with a credential that has the right admin";
+            let advice = "pass --credential-file with a credential that has the admin permission";
             return Err(CliError::Refused(format!(
                 "this host could not write the keys after it has protected them; {advice}; nothing was changed"
             )));
@@ -343,7 +343,8 @@ impl Table {
         let mut written = 0;
         for batch in batches {
             let done = format!(
-                "the first {written} of {changed} keys were imported before this error; the import can be repeated"
+                "the first {written} of {changed} keys were imported before this error; the \
+                 import can be retried"
             );
             let keys = batch.iter().filter(is_key).count();
             self.write_batch(batch).await.map_err(|error| {
@@ -357,7 +358,7 @@ impl Table {
         }
         for renewal in renewals {
             self.renew_imported(renewal).await.map_err(|error| {
-                error.after("some keys were imported; the import can be repeated")
+                error.after("some keys were imported; the import can be retried")
             })?;
         }
         let unchanged = count - changed;

@@ -217,7 +217,7 @@ impl Table {
             Some(ttl) => self
                 .renew(stored, revision, ttl)
                 .await
-                .map_err(|error| error.after("the key has its value, but no lifetime")),
+                .map_err(|error| error.after("the key has its value, but no TTL")),
             None => Ok(Written { revision, count: 1 }),
         }
     }

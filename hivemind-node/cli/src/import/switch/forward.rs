@@ -205,7 +205,8 @@ async fn wait_for_agents(sites: &mut Sites<'_>, all: &mut [WatchedKeys]) -> Resu
             None => quiet_rounds += 1,
             Some(awaited) if sites.is_late(start) => {
                 return Err(CliError::Refused(format!(
-                    "the agents have not stopped on {awaited}; start the others again, or repeat the command; nothing was changed"
+                    "the agents have not stopped on {awaited}; start the others again, or retry \
+                     the command; nothing was changed"
                 )));
             }
             Some(awaited) => {

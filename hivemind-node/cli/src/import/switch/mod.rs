@@ -21,10 +21,10 @@ use crate::terminal::printer::Printer;
 /// Subcommands of `hivemind consul`.
 #[derive(Clone, Debug, Subcommand)]
 pub enum ConsulSubcommand {
-    /// Show which program has the ports of Consul on each host
+    /// Show whether Consul or hivemind listens on Consul's ports on each host
     #[command(after_help = "Example:\n  hivemind consul status")]
     Status,
-    /// End the standby: the hosts take the ports when all agents have stopped
+    /// Leave standby: the hosts take over Consul's ports when all agents have stopped
     ///
     /// Run it while the agents run. It refuses if Consul has held locks or keys that are not
     /// copied, or if a host cannot be asked. Then it waits until you have stopped the agents, and

@@ -37,8 +37,8 @@ pub struct SwitchArgs {
     /// Only the hosts of this site. Can be repeated. Default: the whole cluster
     #[arg(long, value_name = "NAME")]
     site: Vec<SiteName>,
-    /// Go on despite held locks, keys that are not copied, and hosts that cannot be asked. A lock
-    /// can then have two holders
+    /// Continue despite held locks, keys that are not copied, and hosts that cannot be reached. A
+    /// lock can then have two holders
     #[arg(long)]
     force: bool,
     /// How long to wait for the agents, and for the hosts

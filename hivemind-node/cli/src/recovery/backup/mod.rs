@@ -234,7 +234,7 @@ async fn create(server: &ServerArgs, args: &CreateArgs, printer: &Printer) -> Re
         check_missing(path, args.force)?;
     } else if path.is_dir() || path.as_os_str().as_encoded_bytes().ends_with(b"/") {
         return Err(CliError::Usage(format!(
-            "{} is a folder; pass a name such as {}",
+            "{} is a directory; pass a name such as {}",
             path.display(),
             path.join("cluster.backup").display()
         )));
@@ -342,8 +342,9 @@ async fn print(server: &ServerArgs, args: &CreateArgs, printer: &Printer) -> Res
 fn lacks_regions(source: &Source, missing: &[String], location: &str) -> CliError {
     if matches!(source, Source::Folders(_)) {
         return CliError::Refused(format!(
-            "no readable copy of the regions {} was found; add the data folder of one of their voters with --data-dir. Everything else is \
-             in {location}, which you can restore",
+            "no readable replica of the regions {} was found; add the data directory of one of \
+             their voters with --data-dir. Everything else is in {location}, which you can \
+             restore",
             missing.join(", ")
         ));
     }
@@ -354,9 +355,10 @@ fn lacks_regions(source: &Source, missing: &[String], location: &str) -> CliErro
         }
     }
     CliError::Refused(format!(
-        "the regions {} have no majority, or their voters do not answer or are repairing their copies; see \
-         `hivemind region show NAME`, and run this command again. If `hivemind problems` names an entry that panics, stop these voters, \
-         and read their data folders with --data-dir. Everything else is in {location}{causes}",
+        "the regions {} have no majority, or their voters do not answer or are repairing their \
+         replicas; see `hivemind region show NAME`, and run this command again. If `hivemind \
+         problems` names an entry that panics, stop these voters, and read their data \
+         directories with --data-dir. Everything else is in {location}{causes}",
         missing.join(", ")
     ))
 }
@@ -372,11 +374,12 @@ async fn report_disputes(source: &Source, printer: &Printer) -> Option<String> {
     let warning = match disputed {
         Ok(groups) if groups.is_empty() => return None,
         Ok(groups) => format!(
-            "the copies of {} differ, and this backup may have a wrong one; see `hivemind problems`",
+            "the replicas of {} differ, and this backup may have a wrong one; see `hivemind \
+             problems`",
             groups.join(", ")
         ),
         Err(error) => format!(
-            "cannot tell whether the copies of the voters are equal: {}",
+            "cannot tell whether the replicas of the voters are equal: {}",
             error.message().unwrap_or_default()
         ),
     };

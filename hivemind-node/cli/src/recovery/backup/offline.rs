@@ -27,8 +27,8 @@ use crate::terminal::printer::Printer;
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, Args)]
 pub(super) struct OfflineArgs {
-    /// Read this data folder of a stopped node, with what is damaged or set aside. Repeat it for
-    /// the folders of further hosts
+    /// Read this data directory of a stopped node, with what is damaged or set aside. Repeat it for
+    /// the directories of further hosts
     #[arg(long, value_name = "DIR", conflicts_with = "keep")]
     data_dir: Vec<PathBuf>,
     /// Leave out this entry of a region's log, and all later ones; repeatable
@@ -106,7 +106,7 @@ impl OfflineSource {
         printer: &Printer,
     ) -> Result<Self, CliError> {
         let choice = args.choice(options.copy)?;
-        let progress = printer.progress("reading the data folder".to_owned());
+        let progress = printer.progress("reading the data directory".to_owned());
         let folders = Folders::read(&args.data_dir)?;
         let ca_key = options
             .ca_passphrase
@@ -188,7 +188,7 @@ fn note_sources(offline: &OfflineBackup, printer: &Printer) {
             "the backup does not use the copy in {place}; `--copy {id}` selects it"
         ));
     }
-    printer.note("other voters may have later entries. To include these, add their data folders with --data-dir");
+    printer.note("other voters may have later entries. To include these, add their data directories with --data-dir");
 }
 
 /// The data folders of one cluster.
@@ -209,7 +209,9 @@ impl Folders {
                     .permissions(Permissions::from_mode(0o700))
                     .tempdir();
                 let copy = copy.map_err(|error| {
-                    CliError::Refused(format!("{error}; set TMPDIR to a folder with room"))
+                    CliError::Refused(format!(
+                        "{error}; set TMPDIR to a directory with enough disk space"
+                    ))
                 })?;
                 folder
                     .convert_into(copy.path())
@@ -223,7 +225,7 @@ impl Folders {
                 .is_some_and(|(earlier, own)| earlier != own)
             {
                 return Err(CliError::Refused(format!(
-                    "{} belongs to another cluster than the first folder; omit it",
+                    "{} belongs to another cluster than the first directory; omit it",
                     path.display()
                 )));
             }
@@ -257,7 +259,8 @@ impl Folders {
     ) -> Result<BackupFile, CliError> {
         let lacks = |what| {
             CliError::Refused(format!(
-                "no readable {what} was found; add the data folder of any other host with --data-dir"
+                "no readable {what} was found; add the data directory of any other host with \
+                 --data-dir"
             ))
         };
         let first_voter = || Some(cluster.member(cluster.voters().next()?)?.name.clone());

@@ -74,7 +74,8 @@ impl OfflineFiles {
             return Ok(());
         };
         Err(CliError::Refused(format!(
-            "cannot repair a damaged file in {}: {error}; set TMPDIR to a folder with room",
+            "cannot repair a damaged file in {}: {error}; set TMPDIR to a directory with enough \
+             disk space",
             self.scratch.folder.display()
         )))
     }

@@ -112,7 +112,7 @@ fn open(path: &Path) -> io::Result<std::fs::File> {
     });
     copy.map_err(|error| {
         io::Error::other(format!(
-            "cannot copy it to {}: {error}; set TMPDIR to another folder",
+            "cannot copy it to {}: {error}; set TMPDIR to another directory",
             std::env::temp_dir().display()
         ))
     })

@@ -24,7 +24,7 @@ pub(super) fn check(
         Err(error) => {
             checks.push(fail(
                 "key",
-                format!("{error}; restore the data folder, or move its content aside and run `hivemind join TOKEN`"),
+                format!("{error}; restore the data directory, or move its content aside and run `hivemind join TOKEN`"),
             ));
             return None;
         }

@@ -79,7 +79,9 @@ fn check_socket(path: &Path, answers: bool) -> CheckResult {
         ),
         Err(error) => warn(
             "socket",
-            format!("{shown}: {error}; the daemon is not running, or you cannot access the folder"),
+            format!(
+                "{shown}: {error}; the daemon is not running, or you cannot access the directory"
+            ),
         ),
     }
 }
@@ -87,8 +89,9 @@ fn check_socket(path: &Path, answers: bool) -> CheckResult {
 fn check_status(settings: &NodeSettings, status: &Status) -> CheckResult {
     if status.name != settings.name.as_str() {
         let message = format!(
-            "the daemon runs {0}, but the settings are for {1}, so it would not start again. Set `name` to {0}. To rename the host, run `hivemind \
-             leave`, move the content of the data folder aside, and join under the new name",
+            "the daemon runs {0}, but the settings are for {1}, so it would not start again. Set \
+             `name` to {0}. To rename the host, run `hivemind leave`, move the content of the \
+             data directory aside, and join under the new name",
             status.name, settings.name
         );
         return fail("daemon", message);

@@ -33,7 +33,7 @@ pub(super) fn check(settings: &NodeSettings) -> Vec<CheckResult> {
         Ok(_) => {
             return vec![fail(
                 "data",
-                format!("{shown} is not a folder; change data_dir"),
+                format!("{shown} is not a directory; change data_dir"),
             )];
         }
         Err(error) if error.kind() == io::ErrorKind::NotFound => {
@@ -134,7 +134,7 @@ fn check_identity(folder: &Path, name: &NodeName) -> CheckResult {
         ),
         Ok(None) => fail(
             "identity",
-            "the folder has no node data; create a node with `hivemind init` or `hivemind join`",
+            "the directory has no node data; create a node with `hivemind init` or `hivemind join`",
         ),
         Err(error) => fail("identity", error.to_string()),
     }

@@ -264,8 +264,9 @@ pub(super) async fn check_other_instance(
             let name = &settings.name;
             let folder = settings.data_dir.display();
             let message = format!(
-                "the machine at {} runs with the key of {name}, so the daemon does not start here: one of the two has a copy of the other's data \
-                 folder. If this machine is not {name}, delete {folder} and node.toml, and join under another name",
+                "the machine at {} runs with the key of {name}, so the daemon does not start \
+                 here: one of the two has a copy of the other's data directory. If this machine \
+                 is not {name}, delete {folder} and node.toml, and join under another name",
                 address.ip()
             );
             return Some(fail("identity", message));
@@ -311,7 +312,7 @@ async fn check_membership(
         Ok(_) => ok("membership", "the cluster accepts the node's key"),
         Err(EnrollError::Refused(reason)) => {
             let message = format!(
-                "{reason}. The data folder is {}",
+                "{reason}. The data directory is {}",
                 settings.data_dir.display()
             );
             fail("membership", message)

@@ -29,7 +29,7 @@ fn check_data_folder(folder: &Path) -> Vec<CheckResult> {
         return vec![fail(
             "data",
             format!(
-                "cannot create {shown}: no parent folder exists; choose another with --data-dir"
+                "cannot create {shown}: no parent directory exists; choose another with --data-dir"
             ),
         )];
     };
@@ -37,7 +37,7 @@ fn check_data_folder(folder: &Path) -> Vec<CheckResult> {
         return vec![fail(
             "data",
             format!(
-                "cannot create {shown}: {} is not a folder; choose another with --data-dir",
+                "cannot create {shown}: {} is not a directory; choose another with --data-dir",
                 existing.display()
             ),
         )];
@@ -57,7 +57,8 @@ fn check_data_folder(folder: &Path) -> Vec<CheckResult> {
         Ok(Some(_)) => fail(
             "data",
             format!(
-                "{shown} has the data of a node, but the settings file is missing: restore it, or move the content of the folder aside to create a new node"
+                "{shown} has the data of a node, but the settings file is missing: restore it, \
+                 or move the content of the directory aside to create a new node"
             ),
         ),
         Err(error) => fail("data", error.to_string()),

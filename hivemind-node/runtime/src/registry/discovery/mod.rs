@@ -582,7 +582,8 @@ fn dispute_among(entries: &[&ResolvedEntry]) -> Option<String> {
     let first = copies.next()?;
     let other = copies.find(|copy| copy.address != first.address)?;
     Some(format!(
-        "the entries of the outside node {:?} have the addresses {:?} and {:?}; send only the node with its right address to /v1/catalog/register",
+        "the entries of the outside node {:?} have the addresses {:?} and {:?}; send only the \
+         node with its correct address to /v1/catalog/register",
         first.name, first.address, other.address
     ))
 }

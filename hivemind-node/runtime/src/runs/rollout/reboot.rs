@@ -111,7 +111,7 @@ impl<'a, B: Boot> RebootTurn<'a, B> {
     pub(in crate::runs) async fn abandon(&mut self, host: &NodeName) -> String {
         self.turn.clean_up(Action::Abandon).await;
         format!(
-            "{host} stays drained. Repair it, and repeat the reboot, or run `hivemind resume {host}`"
+            "{host} stays drained. Repair it, and retry the reboot, or run `hivemind resume {host}`"
         )
     }
 

@@ -115,7 +115,8 @@ impl<'a> Turn<'a> {
     pub(in crate::runs) async fn abandon(&mut self) -> String {
         self.clean_up(Action::Abandon).await;
         format!(
-            "{} stays drained here. Repair the release, and repeat the rollout: it starts with this host",
+            "{} stays drained here. Repair the release, and retry the rollout: it starts with \
+             this host",
             self.rollout.service
         )
     }
@@ -224,7 +225,7 @@ impl<'a> Turn<'a> {
         if let Some(resumed) = state.instances.iter().find(|instance| !instance.is_drained) {
             self.undo = Some(Action::Resume);
             return Err(format!(
-                "{} was resumed before the command could start; repeat the rollout",
+                "{} was resumed before the command could start; retry the rollout",
                 resumed.id
             ));
         }

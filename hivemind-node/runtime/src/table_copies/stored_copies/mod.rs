@@ -111,7 +111,7 @@ impl StoredCopies {
             }
         } else if let Err(error) = database.read(|change| found.apply(change)) {
             let folder = database.folder().display();
-            tracing::warn!(%folder, %error, "the copies of tables are damaged; reading them again from the voters");
+            tracing::warn!(%folder, %error, "the table caches are damaged; reading them again from the voters");
             database.clear();
             found = FoundCopies::default();
         }
@@ -153,7 +153,7 @@ impl StoredCopies {
         result.unwrap_or_else(|error| {
             if !had_failed {
                 let folder = self.database.folder().display();
-                tracing::warn!(%folder, %error, "cannot save the copies of tables; trying again each minute");
+                tracing::warn!(%folder, %error, "cannot save the table caches; trying again each minute");
             }
             // The database would keep values that are deleted from now on.
             self.database.clear();

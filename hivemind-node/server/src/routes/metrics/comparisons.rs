@@ -25,7 +25,8 @@ pub(super) fn equal_times(machine: &Machine) -> Vec<(String, u64)> {
 pub(super) fn write(text: &mut MetricsText, times: &[(String, u64)]) {
     text.gauges(
         "hivemind_copies_equal_timestamp_seconds",
-        "When the copies of all voters of a group were last found equal. 0 if not since this node started, as with one voter.",
+        "When the replicas of all voters of a group were last found equal. 0 if not since this \
+         node started, as with one voter.",
         times
             .iter()
             .map(|(group, seconds)| (labels(&[("group", group)]), *seconds)),

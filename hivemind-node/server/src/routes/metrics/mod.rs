@@ -526,14 +526,14 @@ fn roles(text: &mut MetricsText, roles: &[RoleReport]) {
 fn web_hooks(text: &mut MetricsText, deliveries: &WebHookDeliveries) {
     text.gauge(
         "hivemind_web_hooks",
-        "Web-hooks that this node delivers.",
+        "Webhooks that this node delivers.",
         deliveries.hooks(),
     );
     let name = "hivemind_web_hook_attempts_total";
     text.head(
         name,
         "counter",
-        "Requests to the receivers of web-hooks, by result.",
+        "Requests to the receivers of webhooks, by result.",
     );
     let (delivered, failed) = deliveries.attempts();
     for (result, count) in [("delivered", delivered), ("failed", failed)] {

@@ -215,12 +215,12 @@ pub(super) fn write_copies(text: &mut MetricsText, copies: &[CopyStatus]) {
     let metrics: [(&str, &str, CopyMetric); 2] = [
         (
             "hivemind_table_copy_bytes",
-            "The size of this node's copy of a table.",
+            "The size of this node's cache of a table.",
             |copy| copy.bytes,
         ),
         (
             "hivemind_table_copy_stale",
-            "1 if the copy gets no updates, because no voter answers.",
+            "1 if the cache gets no updates, because no voter answers.",
             |copy| copy.stale_since.is_some().into(),
         ),
     ];

@@ -57,7 +57,7 @@ pub(super) fn write_hosts(text: &mut MetricsText, sites: &[SiteMetrics]) {
     });
     text.gauges(
         "hivemind_site_hosts",
-        "Hosts of a site: up, cut off from the voters, or down.",
+        "Hosts of a site: up, partitioned from the voters, or down.",
         hosts,
     );
 }

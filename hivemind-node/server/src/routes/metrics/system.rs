@@ -24,7 +24,7 @@ pub(super) fn write_disks(text: &mut MetricsText, disks: &[(&str, DiskSpace)]) {
     };
     text.gauges(
         "hivemind_disk_free_bytes",
-        "Free space on the disk with the data folder of a host.",
+        "Free space on the disk with the data directory of a host.",
         samples(|disk| disk.free_bytes),
     );
     text.gauges(

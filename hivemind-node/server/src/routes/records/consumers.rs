@@ -113,7 +113,7 @@ fn changeable_consumer(request: &RequestContext) -> Result<(StreamName, StreamNa
     let name = consumer_name(request)?;
     if stream.as_str() == TABLE && WebHook::owns_consumer(&name) {
         let detail = format!(
-            "the consumer {name} is reserved for a web-hook; `hivemind hook list` shows these"
+            "the consumer {name} is reserved for a webhook; `hivemind hook list` shows these"
         );
         return Err(ApiError::new(ApiErrorKind::Conflict, detail));
     }

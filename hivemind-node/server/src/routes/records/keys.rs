@@ -56,7 +56,7 @@ pub(crate) const ROUTES: &[Route] = &[
     Operation::read_records::<Permitted<model::KeyNames>>(
         "/api/v1/folder",
         "listFolder",
-        "The keys and folders that start with a text, without values",
+        "The keys and directories that start with a text, without values",
     )
     .handled(&WithQuery(|request, query| {
         Box::pin(folder(request, query))
@@ -110,7 +110,7 @@ pub(crate) const ROUTES: &[Route] = &[
         Method::Post,
         "/api/v1/renew/{*key}",
         "renewKey",
-        "Give the key with the revision in `If-Match` a new lifetime. It keeps that revision",
+        "Give the key with the revision in `If-Match` a new TTL. It keeps that revision",
     )
     .path_parameters(&[KEY])
     .parameters(&[REGION, IF_MATCH])
@@ -182,7 +182,7 @@ route_query! {
 
 async fn folder(request: &RequestContext, query: &FolderQuery) -> Result<Response, ApiError> {
     let view = request.view()?;
-    let region = RegionAccess::new(request).with_purpose("a list of folders");
+    let region = RegionAccess::new(request).with_purpose("a list of directories");
     let stream = query.table.clone();
     let prefix = query.prefix.clone();
     let after = query
@@ -467,7 +467,7 @@ fn check_renewal(
     let needs_admin = is_problem_hook || table.as_str() == ConsulSwitch::TABLE;
     if is_anonymous && needs_admin && request.options.region.as_str() == RegionName::GLOBAL {
         let detail =
-            "an anonymous client cannot renew this key; use a credential with the right admin";
+            "an anonymous client cannot renew this key; use a credential with the admin permission";
         return Err(ApiError::new(ApiErrorKind::Forbidden, detail));
     }
     Ok(())

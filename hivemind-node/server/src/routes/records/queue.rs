@@ -121,8 +121,9 @@ pub(crate) async fn require_empty_queue(
     // A host queues events above all while it cannot report them.
     if member.node != view.node && view.cluster_state.may_run_in_its_site(member.node) {
         let detail = format!(
-            "`{name}` is cut off, and may have queued events that would be lost; nothing was changed. Wait for its link. To give them \
-             up, run on a voter: hivemind member delete {name}"
+            "`{name}` is partitioned, and may have queued events that would be lost; nothing was \
+             changed. Wait for its link. To give them up, run on a voter: hivemind member delete \
+             {name}"
         );
         return Err(ApiError::new(ApiErrorKind::Conflict, detail));
     }

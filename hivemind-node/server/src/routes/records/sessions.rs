@@ -56,7 +56,7 @@ pub(crate) const ROUTES: &[Route] = &[
         Method::Post,
         "/api/v1/sessions/{session}/renew",
         "renewSession",
-        "Start its lifetime again",
+        "Renew the session's TTL",
     )
     .path_parameters(ID)
     .answers_from_results()

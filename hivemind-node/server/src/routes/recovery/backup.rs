@@ -81,7 +81,7 @@ async fn note_backup(request: &RequestContext) -> Result<Response, ApiError> {
         let failed = |error| {
             ApiError::new(
                 Unavailable,
-                format!("cannot write to the data folder: {error}; check the disk of the voter"),
+                format!("cannot write to the data directory: {error}; check the disk of the voter"),
             )
         };
         request

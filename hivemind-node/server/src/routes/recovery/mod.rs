@@ -209,7 +209,8 @@ async fn check_other_hosts(
     if let Some(host) = host_with_newer_global(copies).filter(|_| lacks_only_global || !has_global)
     {
         return Err(conflict(format!(
-            "{host} has a newer copy of the region global, or hears its leader; run the command there"
+            "{host} has a newer replica of the region global, or hears its leader; run the \
+             command there"
         )));
     }
     if let Some((member, _)) = running

@@ -35,7 +35,7 @@ pub(crate) const ROUTES: &[Route] = &[
     Operation::change::<Region>(
         "/api/v1/regions/{region}/recover",
         "recoverRegion",
-        "Continue a region that lost the majority of its voters with a copy of this node",
+        "Recover a region from quorum loss, using a copy on this node",
     )
     .path_parameters(&[REGION_NAME])
     .parameters(&[])
@@ -111,7 +111,8 @@ async fn delete_region_copy(request: &RequestContext) -> Result<Response, ApiErr
             .any(|other| other.id() == copy.id() && !other.is_in_use)
         {
             true => {
-                "this copy has differed, and must stay until this host has mended its region; see `hivemind problems`"
+                "this copy has differed, and must stay until this host has repaired its region; \
+                 see `hivemind problems`"
             }
             false => "its region uses this copy; only a copy that is set aside can be deleted",
         };

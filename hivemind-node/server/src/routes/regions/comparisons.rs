@@ -19,7 +19,7 @@ use crate::routes::voters::find_member;
 pub(crate) const ROUTES: &[Route] = &[Operation::voter_change::<CopyComparison>(
     "/api/v1/voters/compare",
     "compareCopies",
-    "Begin to compare the copies of a region, or of the control plane",
+    "Begin to compare the replicas of a region, or of the control plane",
 )
 .optional_json::<CompareBody>()
 .handled_by(|request| Box::pin(compare(request)))];
@@ -84,7 +84,7 @@ async fn compare(request: &RequestContext) -> Result<Response, ApiError> {
         tracing::info!(
             region = body.region,
             trust = body.trust,
-            "requested a comparison of copies over HTTP"
+            "requested a comparison of replicas over HTTP"
         );
     }
     request.respond(view, &comparison)
@@ -111,7 +111,7 @@ fn obstacle_to_choice(
     comparison: &CopyComparison,
 ) -> Option<String> {
     let Some(region) = &comparison.region else {
-        return Some("only the copy of a region can be chosen; for the control plane, see docs/reference/recovery.md".to_owned());
+        return Some("only the replica of a region can be chosen; for the control plane, see docs/reference/recovery.md".to_owned());
     };
     let answers = surveyed_comparisons(health);
     if !answers.contains_key(&choice.voter) {
@@ -142,6 +142,7 @@ fn obstacle_to_choice(
         return None;
     }
     Some(format!(
-        "the last comparison has left nothing to choose; `hivemind region verify {region}` compares the copies again"
+        "the last comparison has left nothing to choose; `hivemind region verify {region}` \
+         compares the replicas again"
     ))
 }

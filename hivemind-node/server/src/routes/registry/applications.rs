@@ -36,7 +36,8 @@ pub(crate) const ROUTES: &[Route] = &[
     read_entry::<Application>(
         "/app/{application}",
         "getApplication",
-        "The configuration of an application. The header `ETag` has its revision, and `Link` the URL of its web-hooks",
+        "The configuration of an application. The header `ETag` has its revision, and `Link` the \
+         URL of its webhooks",
     )
     .path_parameters(&[APPLICATION])
     .handled_by(|request| Box::pin(application(request))),

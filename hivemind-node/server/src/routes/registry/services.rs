@@ -42,7 +42,7 @@ pub(crate) const ROUTES: &[Route] = &[
     read_entry::<BTreeMap<String, RegisteredHost>>(
         "/srv/{registered}",
         "getRegisteredService",
-        "The hosts of a service, by their names. The header `Link` has the URL of its web-hooks",
+        "The hosts of a service, by their names. The header `Link` has the URL of its webhooks",
     )
     .path_parameters(&[SERVICE])
     .handled(&WithQuery(|request, query| {

@@ -35,7 +35,7 @@ const TEST_TIMEOUT: Duration = Duration::from_secs(8);
 
 const HOOK: Parameter = Parameter::in_path(
     "hook",
-    "The id of a web-hook.",
+    "The id of a webhook.",
     &[Rule::Pattern("^[0-9a-f]{16}$")],
 );
 
@@ -70,7 +70,7 @@ pub(crate) const ROUTES: &[Route] = &[
     read_entry::<BTreeMap<String, model::WebHook>>(
         "/app/{application}/web-hooks",
         "listApplicationWebHooks",
-        "The web-hooks of an application, by their ids",
+        "The webhooks of an application, by their ids",
     )
     .path_parameters(&[APPLICATION])
     .handled_by(|request| Box::pin(list(request, "app"))),
@@ -85,7 +85,7 @@ pub(crate) const ROUTES: &[Route] = &[
     read_entry::<model::WebHook>(
         "/app/{application}/web-hooks/{hook}",
         "getApplicationWebHook",
-        "One web-hook of an application",
+        "One webhook of an application",
     )
     .path_parameters(&[APPLICATION, HOOK])
     .handled_by(|request| Box::pin(get(request, "app"))),
@@ -93,7 +93,7 @@ pub(crate) const ROUTES: &[Route] = &[
         Method::Put,
         "/app/{application}/web-hooks/{hook}",
         "putApplicationWebHook",
-        "Change a web-hook of an application. A parked one continues",
+        "Change a webhook of an application. A parked one continues",
     )
     .path_parameters(&[APPLICATION, HOOK])
     .parameters(&[DRY_RUN, IF_MATCH, IF_NONE_MATCH])
@@ -101,14 +101,14 @@ pub(crate) const ROUTES: &[Route] = &[
     delete_entry(
         "/app/{application}/web-hooks/{hook}",
         "deleteApplicationWebHook",
-        "Delete a web-hook of an application",
+        "Delete a webhook of an application",
     )
     .path_parameters(&[APPLICATION, HOOK])
     .handled_by(|request| Box::pin(delete(request, "app"))),
     read_entry::<BTreeMap<String, model::WebHook>>(
         "/srv/{registered}/web-hooks",
         "listServiceWebHooks",
-        "The web-hooks of a service, by their ids",
+        "The webhooks of a service, by their ids",
     )
     .path_parameters(&[SERVICE])
     .handled_by(|request| Box::pin(list(request, "srv"))),
@@ -123,7 +123,7 @@ pub(crate) const ROUTES: &[Route] = &[
     read_entry::<model::WebHook>(
         "/srv/{registered}/web-hooks/{hook}",
         "getServiceWebHook",
-        "One web-hook of a service",
+        "One webhook of a service",
     )
     .path_parameters(&[SERVICE, HOOK])
     .handled_by(|request| Box::pin(get(request, "srv"))),
@@ -131,7 +131,7 @@ pub(crate) const ROUTES: &[Route] = &[
         Method::Put,
         "/srv/{registered}/web-hooks/{hook}",
         "putServiceWebHook",
-        "Change a web-hook of a service. A parked one continues",
+        "Change a webhook of a service. A parked one continues",
     )
     .path_parameters(&[SERVICE, HOOK])
     .parameters(&[DRY_RUN, IF_MATCH, IF_NONE_MATCH])
@@ -139,14 +139,14 @@ pub(crate) const ROUTES: &[Route] = &[
     delete_entry(
         "/srv/{registered}/web-hooks/{hook}",
         "deleteServiceWebHook",
-        "Delete a web-hook of a service",
+        "Delete a webhook of a service",
     )
     .path_parameters(&[SERVICE, HOOK])
     .handled_by(|request| Box::pin(delete(request, "srv"))),
     read_entry::<BTreeMap<String, ProblemHook>>(
         "/problems/web-hooks",
         "listProblemWebHooks",
-        "The web-hooks for problems, by their ids",
+        "The webhooks for problems, by their ids",
     )
     .right(Right::Admin)
     .handled_by(|request| Box::pin(list(request, WebHook::PROBLEMS))),
@@ -161,7 +161,7 @@ pub(crate) const ROUTES: &[Route] = &[
     read_entry::<ProblemHook>(
         "/problems/web-hooks/{hook}",
         "getProblemWebHook",
-        "One web-hook for problems",
+        "One webhook for problems",
     )
     .right(Right::Admin)
     .path_parameters(&[HOOK])
@@ -170,7 +170,7 @@ pub(crate) const ROUTES: &[Route] = &[
         Method::Put,
         "/problems/web-hooks/{hook}",
         "putProblemWebHook",
-        "Change a web-hook for problems. A parked one continues",
+        "Change a webhook for problems. A parked one continues",
     )
     .right(Right::Admin)
     .path_parameters(&[HOOK])
@@ -179,7 +179,7 @@ pub(crate) const ROUTES: &[Route] = &[
     delete_entry(
         "/problems/web-hooks/{hook}",
         "deleteProblemWebHook",
-        "Delete a web-hook for problems",
+        "Delete a webhook for problems",
     )
     .right(Right::Admin)
     .path_parameters(&[HOOK])
@@ -187,7 +187,7 @@ pub(crate) const ROUTES: &[Route] = &[
     Operation::voter_change::<ProblemHook>(
         "/problems/web-hooks/{hook}/test",
         "testProblemWebHook",
-        "Send a test to the receiver of a web-hook for problems",
+        "Send a test to the receiver of a webhook for problems",
     )
     .path_parameters(&[HOOK])
     .handled_by(|request| Box::pin(test(request))),
@@ -202,12 +202,12 @@ fn resource(request: &RequestContext, tree: &str) -> Result<String, ApiError> {
     if let Some(credential) = &request.credential {
         credential.check_cluster_right(&request.app.handle, Right::Admin)?;
     } else if RegistryAccess::new(request).may_deliver(tree).is_err() {
-        let detail = "web-hooks for problems need the right `admin`; run the command on a voter, or use a credential with that right";
+        let detail = "webhooks for problems need the `admin` permission; run the command on a voter, or use a credential with that permission";
         return Err(ApiError::new(ApiErrorKind::Forbidden, detail));
     }
     // A voter of version 0.1.2 would delete the secrets of such a hook, and would report nothing as
     // its sender.
-    request.require_feature(V0_1_3, "a web-hook for problems")?;
+    request.require_feature(V0_1_3, "a webhook for problems")?;
     Ok(tree.to_owned())
 }
 
@@ -336,7 +336,9 @@ async fn test(request: &RequestContext) -> Result<Response, ApiError> {
     let conflict = |detail: String| ApiError::new(ApiErrorKind::Conflict, detail);
     if registry.may_deliver(WebHook::PROBLEMS).is_err() {
         return Err(conflict(
-            "this host does not report problems; run the command on a voter, or use a credential with the right `admin`".to_owned(),
+            "this host does not report problems; run the command on a voter, or use a \
+             credential with the `admin` permission"
+                .to_owned(),
         ));
     }
     let hook = registry.hook(&key).await?.ok_or_else(|| not_found(&key))?;
@@ -354,7 +356,7 @@ async fn test(request: &RequestContext) -> Result<Response, ApiError> {
         }) {
             let sender = request.app.handle.status().machine.name;
             return Err(conflict(format!(
-                "the web-hook {} has not accepted the test from {sender}: {reason}",
+                "the webhook {} has not accepted the test from {sender}: {reason}",
                 hook.name()
             )));
         }

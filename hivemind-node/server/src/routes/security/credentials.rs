@@ -72,7 +72,7 @@ pub(crate) const ROUTES: &[Route] = &[
     Operation::voter_change::<WithDetail<ChangedCredential>>(
         "/api/v1/credentials/{credential}/lifetime",
         "renewCredential",
-        "Give a credential a new lifetime, also if it has expired",
+        "Give a credential a new TTL, also if it has expired",
     )
     .path_parameters(&[CREDENTIAL])
     .required_json::<LifetimeBody>()
@@ -80,7 +80,7 @@ pub(crate) const ROUTES: &[Route] = &[
     Operation::voter_change::<WithDetail<NewCredential>>(
         "/api/v1/credentials/{credential}/rotate",
         "rotateCredential",
-        "Give a credential a new secret, and begin its lifetime again",
+        "Give a credential a new secret, and restart its TTL",
     )
     .path_parameters(&[CREDENTIAL])
     .optional_json::<RotationBody>()
@@ -187,10 +187,7 @@ async fn create_credential(request: &RequestContext) -> Result<Response, ApiErro
         }
     };
     if monitoring || ttl.is_some() {
-        request.require_feature(
-            CREDENTIALS_2,
-            "a credential with a lifetime or for monitoring",
-        )?;
+        request.require_feature(CREDENTIALS_2, "a credential with a TTL or for monitoring")?;
     }
     let must_be_new = request.expected.is_some();
     if must_be_new
@@ -354,14 +351,14 @@ async fn change_credential(request: &RequestContext) -> Result<Response, ApiErro
     )
     .await?;
     if !request.options.dry_run {
-        tracing::info!(credential = %id, ?right, grants = ?changed.grants, "changed the rights of a credential over HTTP");
+        tracing::info!(credential = %id, ?right, grants = ?changed.grants, "changed the permissions of a credential over HTTP");
     }
     Ok(response)
 }
 
 async fn renew_credential(request: &RequestContext) -> Result<Response, ApiError> {
     let LifetimeBody { ttl_s, .. } = request.body()?;
-    request.require_feature(CREDENTIALS_2, "a lifetime")?;
+    request.require_feature(CREDENTIALS_2, "a TTL")?;
     let view = view_for_change(request).await?;
     let KnownCredential { id, credential, .. } = find(request, &view)?;
     apply_change(

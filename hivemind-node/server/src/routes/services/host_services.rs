@@ -97,7 +97,7 @@ pub(crate) const ROUTES: &[Route] = &[
     action(
         "/api/v1/host/services/{service}/resume",
         "resumeService",
-        "Put a drained service of this node's host back into the answers",
+        "Put a drained service of this node's host back into rotation",
     )
     .handled(&WithQuery(|request, query| {
         Box::pin(resume(request, query, Addressing::Name))
@@ -140,7 +140,7 @@ pub(crate) const ROUTES: &[Route] = &[
     on_instance(
         "/api/v1/host/instances/{id}/resume",
         "resumeInstance",
-        "Put a drained instance back into the answers",
+        "Put a drained instance back into rotation",
     )
     .handled(&WithQuery(|request, query| {
         Box::pin(resume(request, query, Addressing::Id))
@@ -367,8 +367,9 @@ async fn send(
                     error.to_string()
                 };
                 warning = Some(format!(
-                    "cannot read the registry: {reason}; if it has this service on this host, repeat the command later. If this host is cut \
-                 off, proxies may send requests here until the port closes"
+                    "cannot read the registry: {reason}; if it has this service on this host, \
+                 retry the command later. If this host is partitioned, proxies may send requests \
+                 here until the port closes"
                 ));
             }
             RegistryHost::of(&view, view.node)

@@ -252,7 +252,7 @@ impl Reporter {
                 self.rest();
             }
             Err(error) => {
-                tracing::debug!(hook = %self.hook.key(), failures = self.sender.failures, "a web-hook failed: {error}");
+                tracing::debug!(hook = %self.hook.key(), failures = self.sender.failures, "a webhook failed: {error}");
                 self.retry_at = Instant::now()
                     + PAUSES
                         .delay_after(self.sender.failures)
