@@ -33,6 +33,8 @@ use crate::merged_files::MergedHost;
 
 /// A burst of events ends when there is no event for this long …
 const QUIET_TIME: Duration = Duration::from_millis(20);
+/// … or for this long after a single file was saved, …
+const QUIET_TIME_AFTER_SAVING: Duration = Duration::from_millis(4);
 /// … or after this time.
 const MAX_BURST: Duration = Duration::from_millis(100);
 /// How often the folder is scanned without an event.
@@ -353,9 +355,16 @@ async fn run(
 /// Waits until there are no more events, for at most [`MAX_BURST`].
 async fn wait_for_end_of_burst(pending: &SharedPendingChanges) {
     let end = Instant::now() + MAX_BURST;
+    let quiet_time = || {
+        if pending.is_one_saved_file() {
+            QUIET_TIME_AFTER_SAVING
+        } else {
+            QUIET_TIME
+        }
+    };
     // The inner timeout ends the loop after a quiet time, the outer one if events never stop.
     let _ = timeout_at(end, async {
-        while timeout(QUIET_TIME, pending.wait()).await.is_ok() {}
+        while timeout(quiet_time(), pending.wait()).await.is_ok() {}
     })
     .await;
 }

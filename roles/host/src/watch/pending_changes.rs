@@ -2,14 +2,16 @@
 
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
 
-use notify::event::{AccessKind, AccessMode};
+use notify::event::{AccessKind, AccessMode, ModifyKind, RenameMode};
 use notify::{Event, EventKind};
 use tokio::sync::Notify;
 
 use super::scan::FilesToRead;
 use super::symlinks::Symlinks;
+use crate::file_content::is_host_file;
 
 /// Maximum number of files that are remembered one by one. If more files change, all files are
 /// read.
@@ -31,6 +33,8 @@ pub(super) struct SharedPendingChanges {
     changes: Arc<Mutex<PendingChanges>>,
     added: Arc<Notify>,
     symlinks: Arc<Mutex<Symlinks>>,
+    /// Whether the last event has ended the saving of a host file.
+    is_saved: Arc<AtomicBool>,
 }
 
 impl SharedPendingChanges {
@@ -39,12 +43,24 @@ impl SharedPendingChanges {
             changes: Arc::new(Mutex::new(PendingChanges::none())),
             added: Arc::new(Notify::new()),
             symlinks: Arc::default(),
+            is_saved: Arc::default(),
         }
     }
 
     /// Waits for a change. Returns at once if there was one since the last call.
     pub(super) async fn wait(&self) {
         self.added.notified().await;
+    }
+
+    /// Whether a single host file has changed, and its writer has finished.
+    pub(super) fn is_one_saved_file(&self) -> bool {
+        let changes = self.changes.lock().unwrap_or_else(PoisonError::into_inner);
+        let FilesToRead::Changed(paths) = &changes.files else {
+            return false;
+        };
+        self.is_saved.load(Ordering::Relaxed)
+            && !changes.is_folder_replaced
+            && paths.iter().filter(|path| is_host_file(path)).count() == 1
     }
 
     /// Removes and returns the pending changes.
@@ -66,6 +82,7 @@ impl SharedPendingChanges {
     pub(super) fn add(&self, event: notify::Result<Event>, folder: &Path) {
         let symlinks = self.symlinks.lock().unwrap_or_else(PoisonError::into_inner);
         let mut changes = self.changes.lock().unwrap_or_else(PoisonError::into_inner);
+        let is_saved = event.as_ref().is_ok_and(ends_saving);
         let is_change = match event {
             // Events may be missing: there was an error, or the kernel's queue was full.
             Err(_) => changes.set_all(),
@@ -77,6 +94,7 @@ impl SharedPendingChanges {
         };
         drop((changes, symlinks));
         if is_change {
+            self.is_saved.store(is_saved, Ordering::Relaxed);
             self.added.notify_one();
         }
     }
@@ -126,6 +144,16 @@ impl PendingChanges {
     }
 }
 
+/// Whether a host file was closed after a write, or moved into place.
+fn ends_saving(event: &Event) -> bool {
+    let is_last_step = matches!(
+        event.kind,
+        EventKind::Access(AccessKind::Close(AccessMode::Write))
+            | EventKind::Modify(ModifyKind::Name(RenameMode::To | RenameMode::Both))
+    );
+    is_last_step && event.paths.last().is_some_and(|path| is_host_file(path))
+}
+
 /// Whether a file was only read. Every scan reads files: if that counted as a change, it would
 /// start the next scan.
 fn is_read_access(kind: &EventKind) -> bool {
@@ -161,6 +189,25 @@ mod tests {
             }
         );
         assert_eq!(pending.take(), PendingChanges::none());
+    }
+
+    #[test]
+    fn a_file_counts_as_saved_only_if_it_is_closed_and_no_other_has_changed() {
+        let closed = EventKind::Access(AccessKind::Close(AccessMode::Write));
+        let renamed = |mode| EventKind::Modify(ModifyKind::Name(mode));
+        let pending = SharedPendingChanges::new();
+        for (kind, name, is_saved) in [
+            (renamed(RenameMode::From), "web.toml", false),
+            (renamed(RenameMode::To), "web.toml~", false),
+            (EventKind::Create(CreateKind::File), "web.toml", false),
+            (closed, "web.toml", true),
+            (renamed(RenameMode::To), "web.toml", true),
+            (closed, "db.toml", false),
+        ] {
+            let event = Event::new(kind).add_path(Path::new(FOLDER).join(name));
+            pending.add(Ok(event), Path::new(FOLDER));
+            assert_eq!(pending.is_one_saved_file(), is_saved, "{kind:?} {name}");
+        }
     }
 
     #[test]
