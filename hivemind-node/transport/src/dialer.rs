@@ -23,9 +23,10 @@ use super::{HandshakeLimit, PeerPriority, Shared, TransportEvent};
 
 /// Server name in the TLS handshake. It is ignored, because nodes are identified by their keys.
 const SERVER_NAME: &str = "hivemind";
-/// The delays before a busy peer is dialed again.
+/// The delays before a busy peer is dialed again. Each refusal costs it CPU time, so hundreds of
+/// quick dialers would leave it none for the handshakes that it has begun.
 const BUSY_DELAYS: Backoff =
-    Backoff::new(Duration::from_millis(50), Duration::from_millis(400)).with_jitter(50, 150);
+    Backoff::new(Duration::from_millis(50), Duration::from_secs(3)).with_jitter(50, 150);
 /// Time limit for an answer of another process with this node's key. It takes a few round trips.
 const INSTANCE_SEARCH_TIMEOUT: Duration = Duration::from_secs(1);
 
@@ -37,10 +38,10 @@ enum DialRound {
     Unanswered,
 }
 
-/// Dials the addresses until one connects. Busy peers are dialed again, up to the handshake
-/// timeout.
+/// Dials the addresses until one connects. Busy peers are dialed again, for as long as a
+/// handshake may take.
 pub(super) async fn dial(shared: Arc<Shared>, target: DialTarget, mut addresses: Vec<SocketAddr>) {
-    let deadline = Instant::now() + shared.settings.handshake_timeout;
+    let deadline = Instant::now() + shared.settings.max_handshake_time();
     let mut delays = BUSY_DELAYS;
     let is_unanswered = loop {
         let delay = delays.next_delay();

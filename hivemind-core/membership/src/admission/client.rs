@@ -28,6 +28,10 @@ use crate::storage::RecoveredVoter;
 
 /// Each request goes to this many seeds, and to as many known members.
 const RECIPIENTS: usize = 3;
+/// The pause before a retry is this fraction of the time that the request has waited: an eighth.
+const BACKOFF_DIVISOR: u32 = 8;
+/// It is at most this many times `admission_retry`.
+const MAX_BACKOFF_FACTOR: u32 = 6;
 /// A ship that reaches no voter asks this many other members ashore.
 const WITNESSES: usize = 2;
 /// While one member refuses a ship, the ship asks the others this often. That member may be wrong.
@@ -235,6 +239,10 @@ impl Admission {
             ),
             Phase::Starting | Phase::Member | Phase::Stopped => return,
         }
+        // Each attempt dials other members. After a mass start, these handshakes would take the CPU
+        // time that the answers need.
+        let waited = ctx.now.time.since(self.client.attempt.progress_at);
+        let interval = (waited / BACKOFF_DIVISOR).clamp(interval, interval * MAX_BACKOFF_FACTOR);
         let jitter = ctx.rng.duration_below(interval / 2);
         ctx.set_timer(interval + jitter, Timer::Admission { attempt });
     }
