@@ -29,6 +29,8 @@ RETRY_DELAY = 0.25
 REPETITION = 15.0
 #: How long a node may wait for something new.
 WAIT = 5.0
+#: The client leaves a node after cancelled calls have waited this long for it, without a response in between.
+MAX_VAIN_WAIT = 0.5
 MAX_REQUEST_BYTES = 1 << 20
 
 
@@ -75,6 +77,9 @@ class _Node:
         if credential and url.scheme == "http" and not self.is_local:
             raise ValueError(f"{endpoint}: others could read the credential; use https, and set ca_file")
         self.address = Address(url, socket_path, tls)
+        self.responded_at = -math.inf
+        #: The total time of the calls that were cancelled since the last response.
+        self.vain_wait = 0.0
         self._url = str(url).rstrip("/")
         self._headers = {"Accept": "application/json", "Accept-Encoding": "gzip", "User-Agent": "hivemind-client"}
         if url.userinfo:
@@ -104,6 +109,8 @@ class _Node:
             raise Unreachable(f"{self.name}: {_reason(error)}", "unavailable") from error
         except httpx.RequestError as error:
             raise self._lost(request, _reason(error)) from error
+        self.responded_at = time.monotonic()
+        self.vain_wait = 0.0
         if response.is_success:
             return response
         if problem := error_of(response):
@@ -251,6 +258,7 @@ class Connection:
         abort = lifecycle.stop_flag() if request.wait else lifecycle.closed
         if abort.is_set():
             raise closed_error()
+        began = time.monotonic()
         try:
             response = await node.send(lifecycle.pool(node.address), request, request.timeout or self._timeout, abort)
         except Error as error:
@@ -261,6 +269,13 @@ class Connection:
             if error.is_temporary:
                 self._leave(node)
             raise
+        except BaseException:
+            # A caller with a short deadline never lets the client see a timeout. But a long poll is silent by design.
+            if not request.wait and node.responded_at < began:
+                node.vain_wait += time.monotonic() - began
+                if node.vain_wait >= MAX_VAIN_WAIT:
+                    self._leave(node)
+            raise
         self._has_answered = True
         # No change reaches a reader that waits at a node that is cut off.
         is_degraded = response.headers.get("hivemind-degraded") == "true" and request.query.get("region") is None
@@ -269,6 +284,7 @@ class Connection:
         return response
 
     def _leave(self, node: _Node) -> None:
+        node.vain_wait = 0.0
         if self._preferred is node:
             self._preferred = self._after(node)
 

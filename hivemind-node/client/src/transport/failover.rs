@@ -1,7 +1,6 @@
 //! Chooses the node for each request of an [`HttpClient`], and repeats changes whose answer is
 //! lost.
 
-use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use hivemind_api::model::ApiErrorKind;
@@ -108,7 +107,7 @@ impl HttpClient {
 
     /// Sends a request to the first node that answers. Also returns the number of that node.
     async fn send_to_any(&self, request: &ApiRequest) -> (usize, Result<ApiResponse, ClientError>) {
-        let mut number = self.preferred.load(Ordering::Relaxed);
+        let mut number = self.preferred.number();
         let mut failure = None;
         for _ in 0..self.servers.len() {
             match self.send_to(number, request).await {
@@ -134,6 +133,9 @@ impl HttpClient {
     ) -> Result<ApiResponse, ClientError> {
         let can_move =
             self.servers.len() > 1 && (request.method == Method::GET || self.is_one_sender());
+        // A long poll is silent by design, so its cancellation is no sign of failure.
+        let _open = (self.servers.len() > 1 && request.wait.is_zero())
+            .then(|| self.preferred.begin_call(number, self.after(number)));
         let result = tokio::select! {
             biased;
             result = self.exchange(number, request) => result,
@@ -149,7 +151,9 @@ impl HttpClient {
                     | ClientError::Unreachable { .. }
             ),
         };
-        if !is_useful {
+        if is_useful {
+            self.preferred.on_response(number);
+        } else {
             self.leave(number);
         }
         result
@@ -246,21 +250,15 @@ impl HttpClient {
         if self.servers.len() == 1 {
             return call.await;
         }
-        let number = self.preferred.load(Ordering::Relaxed);
+        let number = self.preferred.number();
         timeout(limit, call).await.unwrap_or_else(|_| {
             self.leave(number);
             Err(ClientError::OutcomeUnknown)
         })
     }
 
-    /// Many requests can fail at one node. Only the first of them changes the choice.
     fn leave(&self, number: usize) {
-        let _ = self.preferred.compare_exchange(
-            number,
-            self.after(number),
-            Ordering::Relaxed,
-            Ordering::Relaxed,
-        );
+        self.preferred.leave(number, self.after(number));
     }
 
     fn after(&self, number: usize) -> usize {

@@ -3,7 +3,6 @@
 use std::fmt;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
-use std::sync::atomic::AtomicUsize;
 
 use hivemind_api::DEFAULT_HTTP_PORT;
 use http::HeaderValue;
@@ -11,6 +10,7 @@ use serde::de::DeserializeOwned;
 use thiserror::Error;
 
 use super::endpoint::Endpoint;
+use super::node_choice::NodeChoice;
 use super::node_client::{self, ApiResponse};
 use super::server_address::{AddressError, NodeUrl, ServerAddress, read_ca_certificates};
 use crate::{Access, ClientError, RegionClient};
@@ -91,8 +91,8 @@ pub enum HttpSettingsError {
 #[derive(Clone)]
 pub struct HttpClient {
     pub(crate) servers: Arc<[Arc<Endpoint>]>,
-    /// The number of the server that answered last.
-    pub(crate) preferred: Arc<AtomicUsize>,
+    /// The server that answered last.
+    pub(crate) preferred: Arc<NodeChoice>,
     pub(crate) authorization: Option<HeaderValue>,
 }
 

@@ -5,6 +5,7 @@ pub(crate) mod endpoint;
 mod failover;
 pub(crate) mod http_client;
 pub(crate) mod http_records;
+mod node_choice;
 pub(crate) mod node_client;
 pub(crate) mod server_address;
 pub(crate) mod socket_owner;
