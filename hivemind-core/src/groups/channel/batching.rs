@@ -6,6 +6,8 @@
 //! The exception is a crowd of callers *in step*: each calls again as soon as it has its answer.
 //! They are fastest in one batch, so they wait for each other. A node tries that when it has many
 //! calls, and stops as soon as its callers turn out to be independent.
+//!
+//! A large crowd goes in two halves. The node then serves one while the voters replicate the other.
 
 use std::time::Duration;
 
@@ -18,6 +20,8 @@ const EARLY_BATCHES: u32 = 3;
 const ANSWER_TIME: Duration = Duration::from_millis(4);
 /// The smallest number of callers that wait for each other. One in this many may be out of step.
 const CROWD: u32 = 8;
+/// The smallest half of a crowd that is worth a round of its own.
+const MIN_HALF: u32 = 16;
 /// Callers in step call again within this time.
 const RETURN_TIME: Duration = Duration::from_millis(1);
 /// Many callers need this time each, because they take turns. That is about what an HTTP request
@@ -71,6 +75,7 @@ impl Batching {
     }
 
     pub(super) fn on_sent(&mut self, now: Time) {
+        let is_half = self.has_half_of_crowd();
         let calls = std::mem::take(&mut self.waiting);
         // Those calls take a slow link, or have failed.
         if now >= self.sent_at + ANSWER_TIME {
@@ -83,12 +88,17 @@ impl Batching {
         let Some(crowd) = self.crowd.take() else {
             return;
         };
-        let is_in_step = calls >= CROWD && crowd.returning.max(crowd.unexpected) <= calls / CROWD;
+        // The callers of the other half are not missing.
+        let returning = if is_half { crowd.returning } else { 0 };
+        let missing = crowd.returning - returning;
+        let is_in_step = calls >= CROWD && missing.max(crowd.unexpected) <= calls / CROWD;
         let failures = if is_in_step { 0 } else { crowd.failures + 1 };
         if failures < ATTEMPTS {
             self.crowd = Some(Crowd {
+                returning,
+                returned_by: crowd.returned_by,
+                unexpected: 0,
                 failures,
-                ..Crowd::default()
             });
         } else {
             self.next_probe = now + PROBE_INTERVAL;
@@ -110,10 +120,19 @@ impl Batching {
         }
     }
 
+    fn has_half_of_crowd(&self) -> bool {
+        self.crowd.as_ref().is_some_and(|crowd| {
+            let others = crowd.returning.saturating_add(self.unanswered);
+            // The halves need not be equal, or the smaller one would always wait for the other.
+            self.waiting >= MIN_HALF && self.waiting >= others / 2
+        })
+    }
+
     /// When to send the calls that wait, unless more happens. The first one came at `first_call`.
     pub(super) fn end(&self, first_call: Time) -> Time {
         let answered_by = self.sent_at + ANSWER_TIME;
         let end = match &self.crowd {
+            Some(_) if self.has_half_of_crowd() => Time::ZERO,
             Some(crowd) => {
                 let for_callers = (crowd.returning > 0).then_some(crowd.returned_by);
                 let for_answers = (self.unanswered > 0).then_some(answered_by);
