@@ -249,7 +249,8 @@ impl Executor {
         }
         if !order.proof.proves(&self.host, &request.targets) {
             return Err(format!(
-                "the sender did not sign the run for {}; check `name` in the settings of this host",
+                "the sender did not sign the run for {}; if the host name of the machine has changed, \
+                 set `name` to the member's name at the top of /etc/hivemind-commands.toml",
                 self.host
             ));
         }

@@ -63,11 +63,8 @@ fn a_signed_command_runs_as_root_and_can_restart_the_daemon() {
     machine.sh("systemctl show --property After hivemind | grep -F hivemind-commands.service");
 
     machine.sh("hostname web2");
-    assert_eq!(
-        run("-- true").0,
-        1,
-        "the service takes its name from the machine, and not from the daemon"
-    );
+    // The service takes its name from the machine, and not from the daemon.
+    assert_prints("-- true", 1, "at the top of /etc/hivemind-commands.toml");
     machine.sh("sed -i '1i name = \"web1\"' /etc/hivemind-commands.toml");
     assert_prints("-- echo named", 0, "web1 | named");
 
