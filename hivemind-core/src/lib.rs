@@ -45,9 +45,9 @@ pub mod internal {
         lose_entries_above,
     };
     pub use hivemind_types::internal::{
-        Diagnosis, ExpectedDuring, MAX_NAMED_HOSTS, MORE_PROBLEMS, ProblemList, ProblemSeverity,
-        ProblemSubject, QUORUM_PROBLEM, ROLE_REPORT_PREFIX, Symptom, SymptomReport, host_list,
-        problem_tolerance,
+        Diagnosis, ExpectedDuring, FORK_PROBLEM, MAX_NAMED_HOSTS, MORE_PROBLEMS, ProblemList,
+        ProblemSeverity, ProblemSubject, QUORUM_PROBLEM, ROLE_REPORT_PREFIX, Symptom,
+        SymptomReport, host_list, problem_tolerance,
     };
 
     pub use crate::copies::fixed_copies::region_of_fixed_group;

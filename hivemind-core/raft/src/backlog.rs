@@ -26,6 +26,9 @@ use crate::log::log_entry::EntryContent;
 /// A stalled replica has its log in memory. It takes no further entries while that has this size,
 /// in bytes.
 const MAX_STALLED_BYTES: usize = 256 << 20;
+/// A follower takes no entries while its [backlog](crate::LocalStorage::flush_backlog) exceeds this.
+/// The leader delays writers sooner, so this concerns only a disk that is slower than the leader's.
+const MAX_FLUSH_BACKLOG: u64 = 8;
 
 /// A checkpoint lasts for at most this many ticks. After each new one, the state copies every part
 /// that it changes.
@@ -210,7 +213,9 @@ impl<S: StateMachine> Backlog<S> {
     }
 
     pub(crate) fn is_log_full(&self, core: &GroupCore<S>) -> bool {
-        self.is_stalled() && core.raft.entry_bytes() >= MAX_STALLED_BYTES
+        let flush_backlog = core.state.as_ref().map_or(0, S::flush_backlog);
+        flush_backlog > MAX_FLUSH_BACKLOG
+            || (self.is_stalled() && core.raft.entry_bytes() >= MAX_STALLED_BYTES)
     }
 
     /// Whether the copy is known to need another voter. Records that all voters have lost do not

@@ -74,6 +74,7 @@ pub mod internal {
     };
     pub use crate::region::file_backed::name_limiting_voters;
     pub use crate::region::state::effects_of;
+    pub use crate::region::state::flush_backlog;
     pub use crate::region::stopped_copy::{
         leave_out_damaged_streams, mark_missing_as_lost, scrub_and_repair,
     };

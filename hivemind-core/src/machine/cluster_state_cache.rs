@@ -114,6 +114,15 @@ pub(super) fn save_cluster_state(cluster_state: &ClusterState, out: &mut Outbox)
     )]));
 }
 
+/// Saves the signature of the last event, with which this node can prove a fork after a restart.
+pub(super) fn save_checkpoint(log: &EventLog, out: &mut Outbox) {
+    if let Some(checkpoint) = log.known_checkpoint() {
+        let value = codec::encode(checkpoint).into();
+        out.writes
+            .push(Write::Cache(vec![(CHECKPOINT_KEY, Some(value))]));
+    }
+}
+
 /// Removes all events up to a state, because the next ones do not follow them.
 pub(super) fn remove_events(cluster_state: &ClusterState, out: &mut Outbox) {
     let last = cluster_state.position().index;

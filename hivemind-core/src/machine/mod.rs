@@ -110,6 +110,7 @@ use self::frames::peer_table::PeerTable;
 use self::health::clock_monitor::ClockMonitor;
 use self::health::completeness::Completeness;
 use self::health::condition_monitor::ConditionMonitor;
+use self::health::fork_monitor::ForkMonitor;
 use self::health::leadership_log::LeadershipLog;
 use self::health::problems::monitor::ProblemMonitor;
 use self::health::steady_clock::SteadyClock;
@@ -193,6 +194,7 @@ pub struct Machine {
     completeness: Completeness,
     feature_rollout: FeatureRollout,
     problems: ProblemMonitor,
+    forks: ForkMonitor,
     leadership_log: LeadershipLog,
     clocks: ClockMonitor,
     steady_clock: SteadyClock,

@@ -4,9 +4,9 @@ pub(crate) mod copy_report;
 mod peer;
 
 pub(crate) use hivemind_membership::protocol::node_message::{
-    ClockMessage, ControlGroupMessage, EncodedPeerMessage, HandoverMessage, Interest, NodeFrame,
-    NodeMessage, SiteMessage, SuspectList, backup, batch, channel, comparison, items, ship,
-    symptoms,
+    ClockMessage, ControlGroupMessage, EncodedPeerMessage, ForkMessage, HandoverMessage, Interest,
+    NodeFrame, NodeMessage, SiteMessage, SuspectList, backup, batch, channel, comparison, items,
+    ship, symptoms,
 };
 
 pub(crate) use self::peer::PeerMessage;

@@ -5,6 +5,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use super::request_numbers::next_number;
 use crate::context::Context;
 use crate::ids::{Index, NodeId, ProposalId, RequestId};
 use crate::injected_bug::InjectedBug;
@@ -258,7 +259,7 @@ impl<C: Clone, T, R> GroupClient<C, T, R> {
     }
 
     fn next_id(&mut self, ctx: &Context<'_>) -> ProposalId {
-        self.last_number += 1;
+        self.last_number = next_number(self.last_number, ctx);
         ProposalId {
             node: ctx.node,
             boot: ctx.boot,

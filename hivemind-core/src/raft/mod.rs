@@ -2,6 +2,7 @@
 
 pub(crate) mod client;
 pub(crate) mod replay;
+pub(crate) mod request_numbers;
 
 pub use hivemind_raft::{LogEnd, RecoverError, RepairCounts};
 pub use hivemind_types::error::SnapshotError;

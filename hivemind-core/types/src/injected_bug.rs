@@ -4,7 +4,7 @@
 //! `if settings.has_bug(InjectedBug::X)`. Without the feature `injected-bugs`, which only tests
 //! enable, this is `if false`.
 
-/// A bug. S1 to S21 and L1 to L7 name the invariant of the simulator that it breaks.
+/// A bug. S1 to S22 and L1 to L7 name the invariant of the simulator that it breaks.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum InjectedBug {
     /// S1: the view lacks the restarts that members announced.
@@ -147,4 +147,10 @@ pub enum InjectedBug {
     UnconfirmedPieceCounts,
     /// S8: the sender of an event starts again under another id after a piece has failed.
     TransferStartsOver,
+    /// S7: a node counts its requests, so it uses numbers again after a revert of its memory.
+    CountedRequests,
+    /// S22: the voters ignore hosts that have another history.
+    ForkIgnored,
+    /// L3: a leader steps down for its slow disk, although the others are just as slow.
+    SlowLeaderStepsDown,
 }

@@ -3,9 +3,9 @@
 
 use crate::cluster_state::ClusterState;
 pub use crate::diagnosis::{
-    Diagnosis, ExpectedDuring, MAX_EXPLANATIONS, MAX_NAMED_HOSTS, MORE_PROBLEMS, Outage,
-    ProblemList, ProblemSeverity, ProblemSubject, QUORUM_PROBLEM, ROLE_REPORT_PREFIX, Symptom,
-    SymptomReport, host_list, problem_tolerance,
+    Diagnosis, ExpectedDuring, FORK_PROBLEM, MAX_EXPLANATIONS, MAX_NAMED_HOSTS, MORE_PROBLEMS,
+    Outage, ProblemList, ProblemSeverity, ProblemSubject, QUORUM_PROBLEM, ROLE_REPORT_PREFIX,
+    Symptom, SymptomReport, host_list, problem_tolerance,
 };
 pub use crate::port_probes::{HostProbes, PortProbes, PortState};
 pub use crate::released::free_space::{decode_room, encode_room};

@@ -14,52 +14,114 @@ use crate::wire::codec;
 pub const MAX_PROBLEMS: usize = 16;
 
 /// What a problem is about. Operators set alerts on it.
+// A test generates `docs/reference/problems.md` from the comments of the variants.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub enum ProblemKind {
-    /// The voters have no quorum: no host can join or leave.
+    /// The node cannot reach a majority of the voters, so no host can join or leave.
+    ///
+    /// Remedy: Start the missing voters, or recover the cluster if they are lost for good. If only
+    /// one node reports it, check that node's network.
     NoQuorum,
-    /// The node is not a member, or has no contact to any other member.
+    /// The node has not joined, or has lost contact with all other members.
+    ///
+    /// Remedy: Run `hivemind doctor` on the host, and read its log.
     NotAMember,
-    /// A voter does not answer, or is too slow.
+    /// A voter does not respond, or is too slow.
+    ///
+    /// Remedy: Check its daemon, disk and network. `hivemind voters` shows which one is behind.
     VoterNotFollowing,
-    /// There are fewer voters than wanted, so the cluster tolerates fewer failures.
+    /// There are fewer than three voters, so the next failure can cost the quorum.
+    ///
+    /// Remedy: Join another host with `--voter`, or allow a member to vote.
     FewVoters,
     /// The number of voters is even, which tolerates no more failures than one voter fewer.
+    ///
+    /// Remedy: Add or remove a voter.
     EvenVoters,
-    /// The disk does not complete a write.
+    /// A voter's disk does not complete a write.
+    ///
+    /// Remedy: Check the disk with the data directory, and its load.
     DiskHangs,
-    /// The node cannot reach another member, although that one is not removed.
+    /// The node cannot reach a member, or a transfer makes no progress.
+    ///
+    /// Remedy: Check the firewall and the member's address. `hivemind doctor` tests the ports and
+    /// the MTU.
     Unreachable,
-    /// An admitted host is not running, or has no contact to the cluster.
+    /// An admitted host is down or partitioned. This is critical unless the host has never started,
+    /// or its absence is planned.
+    ///
+    /// Remedy: Start its daemon, or repair its link. If it is gone for good, run `hivemind member
+    /// delete NAME`.
     AbsentHost,
-    /// The settings of the node have a role or a vote for which the host was not admitted.
+    /// The host's settings have a role or a vote that its join token did not permit, or the cluster
+    /// rejects a host.
+    ///
+    /// Remedy: Grant the permission with `hivemind member set`, or change the settings. For a
+    /// rejected host, the message has the reason.
     NotAdmitted,
-    /// A role of the node requires another role that no member performs.
+    /// A role requires another role that no member has, as `hosts_file` requires `host`.
+    ///
+    /// Remedy: Enable the missing role on a host.
     MissingRole,
-    /// A role of the node does not work, or ignores invalid data.
+    /// A role or background task does not work. This includes invalid host files, entries that
+    /// cannot be served, failing health checks and stuck templates. It is critical if a service has
+    /// no healthy instance, or if nginx fails.
+    ///
+    /// Remedy: `hivemind check` finds errors in host files, and `hivemind services` shows why an
+    /// instance fails. Otherwise, read the host's log.
     Role,
-    /// The settings file is invalid, so the node would not start again. Or it has changes that the
-    /// node does not use before a restart.
+    /// The settings file is invalid, so the daemon would not start again, or it has changes that
+    /// need a restart. Or a new feature waits for older hosts or for the operator.
+    ///
+    /// Remedy: Correct the file and run `hivemind reload`, or restart the daemon. For a feature,
+    /// see `hivemind features`.
     Settings,
-    /// The certificate of the node was not renewed in time.
+    /// A certificate, credential or join token expires soon, or a host does not trust the
+    /// certificate authority.
+    ///
+    /// Remedy: Replace what expires. A node's certificate is renewed automatically once the node
+    /// reaches a voter. A host that does not trust the authority must join again.
     Certificate,
-    /// Another process runs with a copy of the data folder.
+    /// Another process runs with a copy of the data directory, for example on a cloned machine.
+    ///
+    /// Remedy: On the clone, stop the daemon, remove the copied data, and join under another name.
     CopiedIdentity,
-    /// Another node says that the cluster was recovered, without a signature of the recovery key.
+    /// Another node claims that the cluster was recovered, without the recovery key's signature.
+    ///
+    /// Remedy: If you recovered the cluster, run the command that the recovery printed. Otherwise,
+    /// investigate that node.
     UnconfirmedRecovery,
-    /// A region does not accept writes, or records of a consumer failed.
+    /// A region or state machine lacks voters, has stopped on a host, or rejects writes. This
+    /// includes lost records, records that a consumer could not process, and replicas that were set
+    /// aside. It is critical without a quorum.
+    ///
+    /// Remedy: Start the missing voters, which `hivemind region show NAME` lists. If the region is
+    /// full, delete records or lower the limits of large streams.
     Region,
-    /// The disk with the data folder is almost full. Regions accept only deletions from this node
-    /// if it is their leader.
+    /// The disk with the data directory is almost full. A region that depends on it accepts only
+    /// deletions.
+    ///
+    /// Remedy: Free disk space. Writes resume automatically.
     DiskFull,
-    /// The cluster was recovered, and this node began the new generation, or discarded changes when
-    /// it followed.
+    /// The cluster was recovered or restored during the last day, so recent changes may be lost.
+    ///
+    /// Remedy: Repeat the lost changes, then run `hivemind recover --acknowledge`.
     Recovered,
-    /// The wall clock of the node differs from those of most other members.
+    /// The node's clock differs from those of most other members by more than a minute (clock
+    /// skew), or a region has seen the date jump by more than a day.
+    ///
+    /// Remedy: Set the clock. If the new date is right, run `hivemind region confirm-date`.
     Clock,
-    /// The receiver of a web-hook accepts no changes, or the hook is parked.
+    /// A webhook's receiver has failed five times in a row or asks for a long pause, the webhook is
+    /// parked, or no node can deliver it.
+    ///
+    /// Remedy: Check the receiver. `hivemind hook list` shows the state of each webhook.
     WebHook,
-    /// The node cannot write its cache, or files with its Raft data are damaged or missing.
+    /// The node cannot write its cache or the Raft log of its regions, or has corrupt or missing
+    /// files. Or replicas or their results differ, or the last scheduled backup failed.
+    ///
+    /// Remedy: Check the disk, and run the repair command if the message names one. For a backup,
+    /// read the log of `hivemind-backup.service`.
     Storage,
 }
 

@@ -11,6 +11,7 @@ use tokio::time::{Instant, timeout};
 
 use crate::sending::Requests as _;
 use crate::transport::http_records::WAIT;
+use crate::unique_id::unique_id;
 use crate::waiter::{Waiter, has_wait_queues};
 use crate::{Access, ApiErrorKind, ClientError, Consistency, HttpClient, RegionClient, routes};
 
@@ -121,7 +122,7 @@ impl ConsumerReader {
                 &self.settled,
                 max,
                 waits,
-                self.client.batches.next(),
+                unique_id(),
             )
             .await?;
         self.has_gap |= has_gap;
@@ -342,10 +343,10 @@ impl ReaderTurns {
     pub fn of(reader: &ConsumerReader) -> Self {
         // All attempts of a request wake together, so the one whose client still listens gets the
         // records too.
-        let id = reader.client.retry().map_or_else(
-            || reader.client.batches.next(),
-            |retry| retry.key().digest(),
-        );
+        let id = reader
+            .client
+            .retry()
+            .map_or_else(unique_id, |retry| retry.key().digest());
         ReaderTurns::with_id(reader, id)
     }
 

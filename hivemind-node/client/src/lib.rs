@@ -27,13 +27,12 @@ mod session;
 mod shared_reads;
 mod stop;
 mod transport;
+mod unique_id;
 mod waiter;
 mod watcher;
 mod worker;
 
-use std::hash::{BuildHasher, Hasher, RandomState};
 use std::sync::Arc;
-use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
 use bytes::Bytes;
@@ -81,6 +80,7 @@ pub use self::transport::socket_owner::daemon_user_and_group;
 pub use self::watcher::cursor::WatchCursor;
 pub use self::watcher::{RecordWatcher, TableWatcher};
 pub use self::worker::{Job, retry_delay};
+use crate::unique_id::unique_id;
 
 /// The time between attempts while no voter answers.
 const RETRY_DELAY: Duration = Duration::from_millis(250);
@@ -116,7 +116,6 @@ pub struct RegionClient {
     author: Arc<str>,
     /// `None`: the requests have the rights of the node.
     credential: Option<PresentedSecret>,
-    batches: Arc<BatchIds>,
     /// Whether the node's copies of tables can answer, and reads create them.
     uses_copies: bool,
     retry: Option<Arc<Retry>>,
@@ -139,31 +138,6 @@ impl Access {
     fn is_running(&self) -> bool {
         !matches!(self, Access::Node(node) if !node.is_running())
     }
-}
-
-/// Creates the ids by which the region recognizes a batch that is sent again.
-#[derive(Debug)]
-struct BatchIds {
-    random: u64,
-    counter: AtomicU64,
-}
-
-impl BatchIds {
-    fn new() -> Self {
-        BatchIds {
-            random: random_number(),
-            counter: AtomicU64::new(0),
-        }
-    }
-
-    fn next(&self) -> u128 {
-        u128::from(self.random) << 64 | u128::from(self.counter.fetch_add(1, Ordering::Relaxed))
-    }
-}
-
-/// `RandomState` is the random generator of the standard library.
-fn random_number() -> u64 {
-    RandomState::new().build_hasher().finish()
 }
 
 fn milliseconds(duration: Duration) -> u64 {
@@ -226,7 +200,6 @@ impl RegionClient {
             region: region.into(),
             author,
             credential: None,
-            batches: Arc::new(BatchIds::new()),
             retry: None,
             table: None,
             retries_unknown: false,
@@ -326,7 +299,7 @@ impl RegionClient {
         records: Vec<NewRecord>,
     ) -> Result<Written, ClientError> {
         // A node in this process recognizes its own repetitions.
-        let batch = self.http().map(|_| self.batches.next());
+        let batch = self.http().map(|_| unique_id());
         let author = Arc::clone(&self.author).into();
         let written = self
             .propose_patiently(requests::Write {
@@ -515,7 +488,7 @@ impl RegionClient {
             self.clone(),
             stream,
             consumer,
-            &format!("{:016x}", random_number()),
+            &format!("{:016x}", unique_id() as u64),
         )
     }
 }

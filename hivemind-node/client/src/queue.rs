@@ -1,5 +1,6 @@
 //! Queues events on a host, which writes them to their stream as soon as the region answers.
 
+use crate::unique_id::unique_id;
 use crate::{Access, ClientError, NewRecord, RegionClient, StreamName, WRITE_REPETITION};
 
 impl RegionClient {
@@ -22,7 +23,7 @@ impl RegionClient {
         match &self.access {
             Access::Node(node) => node.queue(self, stream, &events, None).await,
             Access::Http(_) => {
-                self.queue_once(stream, events, &format!("{:032x}", self.batches.next()))
+                self.queue_once(stream, events, &format!("{:032x}", unique_id()))
                     .await
             }
         }

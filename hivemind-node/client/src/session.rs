@@ -7,6 +7,7 @@ use hivemind_api::model::{ApiErrorKind, SessionBody, SessionInfo};
 use crate::later::{self, SessionId};
 use crate::renewals::{DEFAULT_TTL, Lease, Lost, Renewals, check_ttl, now};
 use crate::transport::http_client::parse;
+use crate::unique_id::unique_id;
 use crate::{BoxFuture, ClientError, RegionClient, milliseconds, routes};
 
 impl RegionClient {
@@ -76,7 +77,7 @@ impl SessionRequest {
                 .json(settings);
             let created: SessionInfo = parse(
                 &http
-                    .send_until_decided(&request.idempotency_key(client.batches.next()))
+                    .send_until_decided(&request.idempotency_key(unique_id()))
                     .await?,
             )?;
             return created.id.parse().map_err(|_| ClientError::Unsupported);
@@ -188,7 +189,7 @@ impl Lease for SessionLease {
             .in_region(&self.client.region)
             .delete();
         match http
-            .send_until_decided(&request.idempotency_key(self.client.batches.next()))
+            .send_until_decided(&request.idempotency_key(unique_id()))
             .await
         {
             Err(error) if error.kind() == ApiErrorKind::NotFound => Ok(()),

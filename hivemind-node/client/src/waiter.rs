@@ -7,6 +7,7 @@ use tokio::runtime::Handle;
 
 use crate::retry::has_records_3;
 use crate::sending::Requests as _;
+use crate::unique_id::unique_id;
 use crate::{ClientError, Consistency, RegionClient};
 
 /// Whether this client can join a wait queue. Otherwise it must watch for changes, and wakes at
@@ -42,7 +43,7 @@ pub struct Waiter {
 impl Waiter {
     /// A waiter that joins the wait queue with its first query.
     pub fn new(client: &RegionClient, wanted: Wanted) -> Self {
-        Waiter::resume(client, wanted, client.batches.next(), None)
+        Waiter::resume(client, wanted, unique_id(), None)
     }
 
     /// Continues the wait of an earlier request. Waiters with the same `id` share one position, and

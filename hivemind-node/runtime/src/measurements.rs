@@ -6,6 +6,14 @@ use std::sync::{Mutex, PoisonError};
 use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
+use tokio::time::Instant;
+
+/// A disk is slow if [`SLOW_SYNCS`] syncs in a row take this long.
+pub(crate) const SLOW_SYNC: Duration = Duration::from_secs(1);
+/// A pause of the process prolongs only one sync of each of the two logs.
+const SLOW_SYNCS: u32 = 3;
+/// Without a further sync, the disk counts as slow for this time.
+const SLOW_DISK_TTL: Duration = Duration::from_secs(60);
 
 /// The upper bounds of the buckets, in microseconds. One more bucket has all longer times.
 const BOUNDS: [u64; 15] = [
@@ -78,12 +86,40 @@ pub struct Measurements {
     /// The time to write a batch and make it durable.
     pub syncs: LogLatencies,
     disk: Mutex<Option<DiskSpace>>,
+    /// The number of the last syncs that were all slow, and the end of the last one.
+    slow_syncs: Mutex<Option<SlowSyncs>>,
+}
+
+#[derive(Clone, Copy, Debug)]
+struct SlowSyncs {
+    count: u32,
+    last: Instant,
 }
 
 impl Measurements {
     /// The free space a few seconds ago. `None` if the node has no data folder.
     pub fn disk(&self) -> Option<DiskSpace> {
         *self.disk.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    pub(crate) fn note_sync(&self, duration: Duration) {
+        let mut slow = self
+            .slow_syncs
+            .lock()
+            .unwrap_or_else(PoisonError::into_inner);
+        *slow = (duration >= SLOW_SYNC).then(|| SlowSyncs {
+            count: slow.map_or(0, |slow| slow.count).saturating_add(1),
+            last: Instant::now(),
+        });
+    }
+
+    /// Whether each of the recent syncs has taken [`SLOW_SYNC`] or more.
+    pub(crate) fn is_disk_slow(&self) -> bool {
+        let slow = self
+            .slow_syncs
+            .lock()
+            .unwrap_or_else(PoisonError::into_inner);
+        slow.is_some_and(|slow| slow.count >= SLOW_SYNCS && slow.last.elapsed() < SLOW_DISK_TTL)
     }
 
     pub(crate) fn set_disk(&self, space: DiskSpace) {

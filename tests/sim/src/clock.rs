@@ -17,6 +17,8 @@ pub struct SimClock {
     drift_ppm: i32,
     /// Offset of the wall clock, in milliseconds.
     wall_offset_ms: i64,
+    /// The virtual time that reverts of the machine have undone.
+    reverted: Duration,
 }
 
 impl SimClock {
@@ -25,7 +27,7 @@ impl SimClock {
     pub fn with_drift(drift_ppm: i32) -> Self {
         SimClock {
             drift_ppm,
-            wall_offset_ms: 0,
+            ..SimClock::default()
         }
     }
 
@@ -34,9 +36,14 @@ impl SimClock {
         self.wall_offset_ms = self.wall_offset_ms.saturating_add(by_ms);
     }
 
+    /// Sets both clocks back, as the revert of a virtual machine does.
+    pub fn revert(&mut self, by: Duration) {
+        self.reverted += by;
+    }
+
     /// Returns both clocks at a virtual time.
     pub fn read(&self, virtual_time: Time) -> Now {
-        let time = self.local_time(virtual_time);
+        let time = self.local_time(virtual_time - self.reverted);
         let wall = i128::from(WALL_ORIGIN_MS)
             + time.since_origin().as_millis() as i128
             + i128::from(self.wall_offset_ms);
@@ -58,7 +65,7 @@ impl SimClock {
     /// Returns the first virtual time at which the monotonic clock shows `local` or more.
     pub fn to_virtual(&self, local: Time) -> Time {
         if self.drift_ppm == 0 {
-            return local;
+            return local + self.reverted;
         }
         let nanos = local.since_origin().as_nanos() as i128;
         let guess = nanos * MILLION / (MILLION + i128::from(self.drift_ppm));
@@ -66,7 +73,7 @@ impl SimClock {
         // never be early.
         let early = (guess - 2).max(0);
         let exact = (early..early + 6).find(|&nanos| self.local_time(time(nanos)) >= local);
-        time(exact.expect("the guess is within two nanoseconds"))
+        time(exact.expect("the guess is within two nanoseconds")) + self.reverted
     }
 }
 

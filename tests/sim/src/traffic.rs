@@ -33,7 +33,7 @@ const RAFT_NAMES: &[&str] = &[
 ];
 
 /// Names of the variants in `message`, in their order.
-const NAMES: [(&str, &[&str]); 16] = [
+const NAMES: [(&str, &[&str]); 17] = [
     (
         "admission",
         &[
@@ -122,6 +122,7 @@ const NAMES: [(&str, &[&str]); 16] = [
     ("ship", &["uses", "follow", "differences", "following"]),
     ("symptoms", &["report", "request", "response", "forwarded"]),
     ("suspects", &["list"]),
+    ("fork", &["checkpoint_wanted", "checkpoint", "proven"]),
 ];
 
 /// Variant number of config messages.

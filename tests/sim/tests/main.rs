@@ -9,6 +9,7 @@ mod lock_waiters;
 mod many_nodes;
 mod public_outages;
 mod short_chaos;
+mod virtual_machines;
 
 /// Simulations take a sixth less time than with the allocator of glibc.
 #[global_allocator]

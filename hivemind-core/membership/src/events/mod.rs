@@ -265,6 +265,30 @@ impl EventLog {
         Some(checkpoint)
     }
 
+    /// The checkpoint of the current position, if this node has received or signed one.
+    #[doc(hidden)]
+    pub fn known_checkpoint(&self) -> Option<&Checkpoint> {
+        self.tail.checkpoint_at(self.position().index)
+    }
+
+    /// Whether a current voter has signed a checkpoint, in this generation of this cluster.
+    #[doc(hidden)]
+    pub fn is_authentic(&self, checkpoint: &Checkpoint, ctx: &Context<'_>) -> bool {
+        let state = &self.cluster_state;
+        checkpoint.cluster == state.cluster()
+            && checkpoint.epoch.history() == state.epoch().history()
+            && batch_verification::verify_signature(checkpoint, state, ctx.keys).is_ok()
+    }
+
+    /// Whether this log ends before a position, or has other events up to it. `chain` is the prefix
+    /// of its chain hash.
+    #[doc(hidden)]
+    pub fn lacks(&self, index: Index, chain: u32) -> bool {
+        let known = self.tail.chain_at(index);
+        index > self.position().index
+            || known.is_some_and(|known| Header::chain_hash_prefix(&known) != chain)
+    }
+
     /// Adds a checkpoint that was verified elsewhere, if it is for the current position.
     pub fn add_checkpoint(&mut self, checkpoint: Checkpoint) {
         if checkpoint.index == self.position().index && checkpoint.chain == self.position().chain {

@@ -49,7 +49,7 @@ pub(crate) fn is_signed(snapshot: &ClusterSnapshot, keys: &dyn Keys) -> bool {
     verify_checkpoint(&snapshot.checkpoint, &state.position(), state, keys).is_ok()
 }
 
-fn verify_signature(
+pub(crate) fn verify_signature(
     checkpoint: &Checkpoint,
     cluster_state: &ClusterState,
     keys: &dyn Keys,

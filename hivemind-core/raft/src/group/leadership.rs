@@ -20,6 +20,10 @@ use hivemind_types::time::Time;
 use crate::requests::pending_requests::Stage;
 use crate::{Environment as _, GroupOutput, NotApplied, RaftGroup, StateMachine};
 
+/// A leader steps down if a write takes this many times longer than on the other voters. With equal
+/// disks, it can take twice as long, because it may wait for an earlier sync.
+const SLOW_DISK_FACTOR: u32 = 4;
+
 fn two_election_timeouts(settings: &RaftSettings) -> Duration {
     settings.tick * u32::try_from(settings.election_ticks * 2).unwrap_or(u32::MAX)
 }
@@ -109,17 +113,32 @@ impl<S: StateMachine> RaftGroup<S> {
         }
     }
 
-    /// Makes the leader step down if its disk hangs and the other voters can elect a new leader. A
-    /// leader cannot apply entries that are not on its own disk.
+    /// Makes the leader step down if its disk hangs, and the other voters are much faster. A leader
+    /// cannot apply entries that are not on its own disk. But if all disks are slow, an election
+    /// would only fail the writes in flight.
     pub(super) fn step_down_if_disk_hangs(&mut self, ctx: &S::Context<'_>) {
-        let limit = two_election_timeouts(&ctx.settings().raft);
-        let is_stuck = self
+        let now = ctx.now().time;
+        let Some(since) = self.core.raft.oldest_log_write() else {
+            return;
+        };
+        if !self.core.raft.is_overtaken()
+            && !ctx.settings().has_bug(InjectedBug::SlowLeaderStepsDown)
+        {
+            self.others_awaited_at = now;
+        }
+        // The way to the other voters says nothing about their disks.
+        let round_trips = self
             .core
-            .raft
-            .oldest_log_write()
-            .is_some_and(|since| ctx.now().time.since(since) >= limit);
+            .contacts
+            .nodes()
+            .map(|node| ctx.link(node).round_trip);
+        let time_of_others = self
+            .others_awaited_at
+            .since(since + round_trips.max().unwrap_or_default());
+        let limit =
+            two_election_timeouts(&ctx.settings().raft).max(time_of_others * SLOW_DISK_FACTOR);
         if !self.core.raft.is_leader()
-            || !is_stuck
+            || now.since(since) < limit
             || ctx.settings().has_bug(InjectedBug::StuckDiskLeads)
         {
             return;

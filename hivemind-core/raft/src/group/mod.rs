@@ -42,6 +42,8 @@ pub struct RaftGroup<S: StateMachine> {
     clock_correction: Option<ProposalId>,
     /// When entries were last applied, or began to wait for that.
     progress_at: Time,
+    /// The last tick at which neither this node nor a quorum of the others had finished a write.
+    others_awaited_at: Time,
     /// The leader and term of the last [`GroupOutput::LeaderChanged`].
     reported_leader: (Option<NodeId>, u64),
     /// The term in which this node is the leader.
@@ -178,7 +180,7 @@ impl<S: StateMachine> RaftGroup<S> {
         }
         self.core.send_deferred(|_| true, ctx);
         // Their senders must wait for the results, and not give up with an unknown outcome.
-        if self.backlog.has_waiting_commands() {
+        if self.backlog.has_waiting_commands() || self.awaits_flush() {
             self.progress_at = ctx.now().time;
         }
         self.backlog.tick(&self.core);

@@ -4,7 +4,7 @@
 //! | stage | the proposal | if the leader changes |
 //! |---|---|---|
 //! | forwarded | is on its way to the leader | it may be sent again |
-//! | held | waits on the leader for the next write | it is refused, because this attempt is in no log |
+//! | held | waits on the leader for the next write, or for a flush | it is refused, because this attempt is in no log |
 //! | appended | is in the log of the leader | its outcome is unknown |
 //!
 //! A repeated proposal can be in the log twice. The state remembers recent outcomes, so the second
@@ -215,10 +215,16 @@ impl<S: StateMachine> RaftGroup<S> {
             return;
         }
         let mut batch = Append::default();
+        let backlog = self.flush_backlog();
+        let mut delayed = Vec::new();
         while (!self.core.raft.is_leader()
             || self.core.raft.uncommitted_bytes() < MAX_UNCOMMITTED_BYTES)
             && let Some(proposal) = self.held.pop_front()
         {
+            if backlog > S::max_flush_backlog(&proposal.command) {
+                delayed.push(proposal);
+                continue;
+            }
             // Its timeout may be over.
             let Some(PendingProposal { deadline, .. }) =
                 self.pending.proposals.remove(&proposal.id)
@@ -234,7 +240,24 @@ impl<S: StateMachine> RaftGroup<S> {
                 self.append_batch(std::mem::take(&mut batch), ctx);
             }
         }
+        for proposal in delayed.into_iter().rev() {
+            self.held.push_front(proposal);
+        }
         self.append_batch(batch, ctx);
+    }
+
+    /// A former leader delays nothing, so that its proposals can go to the next one.
+    fn flush_backlog(&self) -> u64 {
+        match &self.core.state {
+            Some(state) if self.core.raft.is_leader() => state.flush_backlog(),
+            _ => 0,
+        }
+    }
+
+    /// Whether proposals wait until the leader has written the data in its memory to files.
+    pub(super) fn awaits_flush(&self) -> bool {
+        let strictest = self.held().map(S::max_flush_backlog).min();
+        strictest.is_some_and(|limit| self.flush_backlog() > limit)
     }
 
     /// Appends a proposal to the log as the leader.

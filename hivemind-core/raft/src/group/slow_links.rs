@@ -69,9 +69,12 @@ impl<S: StateMachine> RaftGroup<S> {
             .contacts
             .nodes()
             .filter_map(|follower| ctx.link(follower).progress_at);
+        // A slow disk is not idle. A write may have to wait for the one before it.
+        let disk_time =
+            (self.core.raft.write_latency() * 2).min(ctx.settings().raft.proposal_timeout);
         ctx.now()
             .time
-            .since(transfers.fold(self.progress_at, Ord::max))
+            .since(transfers.fold(self.progress_at + disk_time, Ord::max))
     }
 
     /// No part of a snapshot is overdue while its link carries a large frame.

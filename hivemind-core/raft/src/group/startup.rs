@@ -14,6 +14,7 @@ use std::sync::Arc;
 
 use hivemind_types::ids::{GroupId, NodeId};
 use hivemind_types::internal::Files;
+use hivemind_types::time::Time;
 use raft::eraftpb::HardState;
 
 use crate::comparison::Comparison;
@@ -116,6 +117,7 @@ impl<S: StateMachine> RaftGroup<S> {
             pending: PendingRequests::new(ctx.random()),
             held: VecDeque::new(),
             progress_at: ctx.now().time,
+            others_awaited_at: Time::ZERO,
             skipped_ticks: 0,
             round_timer: None,
             clock_correction: None,

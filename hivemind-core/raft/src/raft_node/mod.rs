@@ -360,6 +360,17 @@ impl RaftNode {
             .map(|write| write.since)
     }
 
+    /// Whether a quorum without this node has stored entries that are not durable here.
+    pub(crate) fn is_overtaken(&self) -> bool {
+        let log = &self.raft.raft.raft_log;
+        log.committed > log.persisted
+    }
+
+    /// How long the disk recently needed for a write of the log.
+    pub(crate) fn write_latency(&self) -> Duration {
+        self.write_latency
+    }
+
     /// The approximate size of the encoded state: the last snapshot plus the entries after it, in
     /// bytes.
     pub(crate) fn state_bytes(&self) -> usize {

@@ -37,6 +37,12 @@ pub trait LocalStorage {
         false
     }
 
+    /// How far a running flush is behind: the data in memory, as a multiple of the size at which a
+    /// flush begins. 0 if none is running, so that no writer waits in vain.
+    fn flush_backlog(&self) -> u64 {
+        0
+    }
+
     /// Whether the last snapshot must be replaced because of its files. Resets the flag.
     fn take_snapshot_outdated(&mut self) -> bool {
         false

@@ -78,6 +78,11 @@ pub trait StateMachine: LocalStorage<CatchUp: CatchUp<Self>> + Clone + Send + 's
         command: Option<&Self::Command>,
     ) -> Option<Self::Outcome>;
 
+    /// The leader holds a command back while the [backlog](LocalStorage::flush_backlog) exceeds this.
+    fn max_flush_backlog(_command: &Self::Command) -> u64 {
+        u64::MAX
+    }
+
     /// Adds to an outcome what is sent, but too large to remember.
     fn complete_outcome(&self, _outcome: &mut Self::Outcome) {}
 

@@ -127,6 +127,16 @@ impl FileJobs {
             .map(|(error, _)| error)
     }
 
+    /// See [`flush_backlog`](crate::internal::flush_backlog).
+    pub(crate) fn flush_backlog(&self, streams: &StreamMap) -> u64 {
+        match &self.flush {
+            Some((_, outcome)) if outcome.get().is_none() => {
+                streams.memory() / self.files.sizes().memory_bytes.max(1)
+            }
+            _ => 0,
+        }
+    }
+
     /// Fails if the region must not grow, because it cannot write its files.
     pub(crate) fn check_memory(&self) -> Result<(), FileError> {
         match self.failure() {

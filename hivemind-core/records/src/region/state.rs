@@ -211,6 +211,12 @@ impl RegionState {
     }
 }
 
+/// The records in memory, as a multiple of the size at which a flush begins. 0 unless one is running.
+pub fn flush_backlog(region: &RegionState) -> u64 {
+    let jobs = region.jobs.as_ref();
+    jobs.map_or(0, |jobs| jobs.flush_backlog(&region.data.streams))
+}
+
 /// A wrapping sum that each command changes alike on all voters. `None` before the rules of
 /// `records-3`, because correct copies could differ until then.
 pub fn effects_of(region: &RegionState) -> Option<u64> {

@@ -1,6 +1,6 @@
 //! The events that hosts have queued, and what they report about their queues.
 //!
-//! A host gives each event an id. The ids of one process are consecutive, and begin at a random
+//! A host gives each event an id. The ids of one backlog are consecutive, and begin at a random
 //! number. The region remembers the ranges of ids that it has written, by the name of the host.
 //! They depend neither on time nor on the records, so a host can repeat a batch at any time.
 

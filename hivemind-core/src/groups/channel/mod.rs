@@ -37,4 +37,4 @@ pub(super) use readers::Readers;
 pub(super) use reads::{ReadOutput, Reads};
 pub(super) use voter_choice::{VoterChoice, Voters};
 pub(crate) use writes::Call;
-pub(super) use writes::{WriteOutput, Writes};
+pub(super) use writes::{LARGE_BYTES, WriteOutput, Writes};

@@ -26,6 +26,7 @@ use crate::message::GroupMessage;
 use crate::node_message::NodeMessage;
 use crate::node_message::channel::{Lane, Query, Request, Status};
 use crate::raft::client::NextCheck;
+use crate::raft::request_numbers::number_at;
 use crate::time::Time;
 use crate::wire::codec;
 
@@ -98,7 +99,7 @@ impl Reads {
         }
         let mut delivery = Delivery::new(now);
         delivery.voter = failed;
-        self.last_number += 1;
+        self.last_number = number_at(self.last_number, now);
         self.first_new.get_or_insert((self.last_number, now));
         self.open.insert(
             self.last_number,

@@ -22,6 +22,7 @@ use crate::ids::{NodeId, RequestId};
 use crate::message::GroupRequest;
 use crate::node_message::channel::{Lane, Request, Status};
 use crate::raft::client::{NextCheck, response_time};
+use crate::raft::request_numbers::next_number;
 use crate::time::Time;
 use crate::wire::codec;
 
@@ -195,7 +196,7 @@ impl Watches {
         }
         for watch in self.watches.values_mut() {
             if watch.number.is_none() && !watch.readers.is_empty() {
-                *last_number += 1;
+                *last_number = next_number(*last_number, ctx);
                 watch.number = Some(*last_number);
                 watch.expect_response_after(Duration::ZERO, ctx);
                 Request::Watch {

@@ -29,12 +29,13 @@ use crate::node_message::batch::{
 use crate::node_message::channel::{BatchInquiry, Lane, Request, Status};
 use crate::node_message::items::{ITEM_OVERHEAD, ItemWriter};
 use crate::raft::client::NextCheck;
+use crate::raft::request_numbers::next_number;
 use crate::time::Time;
 use crate::wire::codec;
 use crate::wire::command::Proposal;
 
 /// A command above this size in bytes is large. Small commands never wait for large ones.
-const LARGE_BYTES: usize = 4 << 10;
+pub(crate) const LARGE_BYTES: usize = 4 << 10;
 /// The maximum size of a batch of several commands in bytes.
 const MAX_BATCH_BYTES: usize = 256 << 10;
 /// Further commands of a size class wait while its open batches have this many bytes.
@@ -241,18 +242,18 @@ impl Writes {
             } else {
                 let mut open = self.form_batch(class, voters.have_channel, ctx);
                 open.delivery.progress_at = progress_at;
-                let number = self.insert(open);
+                let number = self.insert(open, ctx);
                 self.poll_batch(number, voters, ctx);
             }
         }
     }
 
-    fn insert(&mut self, open: OpenBatch) -> u64 {
+    fn insert(&mut self, open: OpenBatch, ctx: &Context<'_>) -> u64 {
         debug_assert!(
             !open.may_be_appended && open.decided == 0,
             "with a new number, an appended batch would be applied twice"
         );
-        self.last_number += 1;
+        self.last_number = next_number(self.last_number, ctx);
         self.open.insert(self.last_number, open);
         self.last_number
     }
@@ -510,6 +511,15 @@ impl Writes {
             BatchOutcome::Whole(
                 refusal @ (GroupOutcome::NoLeader | GroupOutcome::Busy | GroupOutcome::Unknown),
             ) => {
+                // An election explains one unknown outcome. After that, the voters may know higher
+                // numbers of this sender, because the node was reverted. They would apply none of
+                // its batches. Only new batches may change the sender: this one may be applied.
+                if refusal == GroupOutcome::Unknown
+                    && open.may_be_appended
+                    && let Form::Many(head) = &open.batch.form
+                {
+                    self.sender.take_if(|sender| *sender == head.sender);
+                }
                 open.may_be_appended |= refusal == GroupOutcome::Unknown || open.decided > 0;
                 open.was_busy = refusal == GroupOutcome::Busy;
                 open.delivery.postpone(now);
@@ -525,7 +535,7 @@ impl Writes {
                 // answer to the next attempt.
                 if !open.may_be_appended {
                     let open = self.open.remove(&number).expect("the batch is open");
-                    self.insert(open);
+                    self.insert(open, ctx);
                 }
                 return;
             }
@@ -629,9 +639,9 @@ fn final_outcome(outcome: GroupOutcome, may_be_appended: bool) -> GroupOutcome {
 /// Other members could predict the random generator, but not a signature. That never leaves this
 /// function.
 fn new_sender(ctx: &mut Context<'_>) -> SenderId {
-    let signature = ctx
-        .keys
-        .sign(&Purpose::Join.digest(&codec::encode(&(ctx.boot, ctx.rng.next()))));
+    // The generator repeats itself after a revert of the memory.
+    let nonce = (ctx.boot, ctx.rng.next(), next_number(0, ctx));
+    let signature = ctx.keys.sign(&Purpose::Join.digest(&codec::encode(&nonce)));
     let digest = keys::hash(&[&signature.0]);
     SenderId(u128::from_le_bytes(
         *digest.0.first_chunk().expect("a digest has 32 bytes"),

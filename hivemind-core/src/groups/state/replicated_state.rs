@@ -20,7 +20,7 @@ use crate::context::Context;
 use crate::frame::Channel;
 use crate::groups::channel::{
     self, Batch, BatchMessage, BatchOutcome, DuplicateFilter, Form, Head, Item, ItemWriter,
-    MAX_COMMAND_BYTES, Outcomes, Seen,
+    LARGE_BYTES, MAX_COMMAND_BYTES, Outcomes, Seen,
 };
 use crate::groups::{CommandContext, ReplicatedData};
 use crate::ids::{BootNonce, GroupId, Index, NodeId, ProposalId};
@@ -46,6 +46,9 @@ const MAX_PROPOSERS: usize = 16_384;
 const MAX_REPLICATION_BYTES: usize = 64 << 20;
 /// The result of a write fits in this many bytes, with its length.
 const USUAL_RESULT_BYTES: usize = 16;
+/// See [`StateMachine::max_flush_backlog`]. A unit is 8 MiB, and the backlog is rounded down.
+const BACKLOG_FOR_LARGE_COMMANDS: u64 = 1;
+const BACKLOG_FOR_SMALL_COMMANDS: u64 = 5;
 /// A reply gets no further outcomes when it has this many bytes.
 const REPLY_BYTES: usize = 64 << 10;
 
@@ -510,6 +513,15 @@ impl<D: ReplicatedData> StateMachine for ReplicatedState<D> {
             Seen::Never => None,
             Seen::Applied(outcomes) => Some(BatchOutcome::Each(outcomes.clone())),
             Seen::Closed => Some(NotApplied::Unknown.into()),
+        }
+    }
+
+    /// Large values wait first, because the renewals of sessions share batches with small ones.
+    fn max_flush_backlog(batch: &Batch) -> u64 {
+        match batch.commands.len() {
+            ..=LARGE_BYTES => u64::MAX,
+            bytes if bytes / batch.len().max(1) > LARGE_BYTES => BACKLOG_FOR_LARGE_COMMANDS,
+            _ => BACKLOG_FOR_SMALL_COMMANDS,
         }
     }
 

@@ -121,6 +121,20 @@ impl MemberProcesses {
             .any(|rival| now.since(rival.last_frame_at) < duplicate_after)
     }
 
+    pub(super) fn is_reverted(&self, node: NodeId, duplicate_after: Duration) -> bool {
+        let Some(Processes {
+            first,
+            second: Some(second),
+            ..
+        }) = self.members.get(&node)
+        else {
+            return false;
+        };
+        // Late frames of a former process end sooner.
+        second.boot < first.boot
+            && second.last_frame_at.since(first.last_frame_at) > duplicate_after
+    }
+
     /// The processes of a member that were there before its joiner.
     fn rivals(&self, node: NodeId) -> impl Iterator<Item = &Process> {
         let joiner = self.joiners.get(&node).map(|joiner| joiner.boot);

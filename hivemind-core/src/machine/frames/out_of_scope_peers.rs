@@ -94,6 +94,7 @@ fn needs_no_trust(message: &NodeMessage) -> bool {
         | NodeMessage::Problems(_)
         | NodeMessage::Symptoms(_)
         | NodeMessage::Suspects(_)
+        | NodeMessage::Fork(_)
         | NodeMessage::Runs(_)
         | NodeMessage::Comparison { .. }
         | NodeMessage::Clock(_)

@@ -214,6 +214,11 @@ impl PeerTable {
         admission::notify_copy(header.from, header.boot, peer, ctx);
     }
 
+    /// Whether a member keeps sending from an earlier start than one that this node has heard.
+    pub(crate) fn is_reverted(&self, node: NodeId, duplicate_after: Duration) -> bool {
+        self.processes.is_reverted(node, duplicate_after)
+    }
+
     pub(crate) fn remove(&mut self, node: NodeId) {
         self.processes.remove(node);
         self.sources.remove(&node);

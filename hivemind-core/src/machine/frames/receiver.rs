@@ -51,8 +51,18 @@ impl Machine {
             return Err(reason);
         }
         let NodeFrame { header, message } = frame;
-        // The listed messages come from or go to nodes that are not members yet.
+        if let Some(log) = &self.event_log {
+            self.forks.on_header(peer, &header, log, &context!(self));
+        }
+        // The listed messages come from or go to nodes that need not be members.
         match message {
+            NodeMessage::Fork(message) => {
+                if let Some(log) = &self.event_log {
+                    self.forks
+                        .handle_message(peer, message, log, &mut context!(self));
+                }
+                Ok(())
+            }
             NodeMessage::Admission(AdmissionMessage::Join(join)) => {
                 self.handle_join_frame(peer, source, &header, *join)
             }

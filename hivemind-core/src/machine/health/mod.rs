@@ -3,6 +3,7 @@
 pub(crate) mod clock_monitor;
 pub(super) mod completeness;
 pub(super) mod condition_monitor;
+pub(super) mod fork_monitor;
 pub(super) mod leader_heartbeat;
 pub(super) mod leadership_log;
 mod missed_ca;

@@ -138,6 +138,7 @@ impl Machine {
         self.replace_cluster_state(snapshot.cluster_state);
         if let Some(log) = &mut self.event_log {
             log.add_checkpoint(snapshot.checkpoint);
+            cluster_state_cache::save_checkpoint(log, &mut self.out);
         }
     }
 
@@ -645,6 +646,7 @@ impl Machine {
             self.announce_settings();
             self.check_sites();
             self.check_suspects();
+            self.check_forks();
             self.check_date();
             self.roll_out_features(!is_pending);
             self.start_missing_groups(is_pending);

@@ -229,6 +229,7 @@ impl Machine {
             membership: Membership::new(),
             sites: Default::default(),
             suspects: Default::default(),
+            forks: Default::default(),
             control: None,
             groups: Groups::new(groups),
             event_log: None,

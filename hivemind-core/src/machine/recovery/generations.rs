@@ -419,6 +419,7 @@ impl Machine {
         let drop_logs = self.copies.drop_raft_logs(true);
         self.write_identity(change, vec![drop_logs], AfterWrite::Nothing);
         self.problems.on_new_generation();
+        self.forks.on_new_generation();
         self.end_forwarded_joins();
         self.membership.reset();
         self.condition_monitor.start_generation(self.now.time);

@@ -3,7 +3,8 @@
 use crate::control_outcome::{ControlOutcome, ControlRefusal};
 use crate::events::EventLog;
 use crate::frame::Channel;
-use crate::ids::{GroupId, Index, NodeId, ProposalId, PublicKey, RequestId};
+use crate::ids::{GroupId, Index, NodeId, Position, ProposalId, PublicKey, RequestId};
+use crate::machine::health::fork_monitor::FORK_READ;
 use crate::machine::{Machine, Phase, Reply};
 use crate::message::GroupMessage;
 use crate::node_message::{ControlGroupMessage, NodeMessage};
@@ -277,7 +278,27 @@ impl Machine {
             self.requests
                 .on_read_index(id, index, must_give_up, &mut context!(self))
         {
-            self.effects.reply(request, Reply::NotReadable);
+            self.finish_read(request, None);
+        }
+    }
+
+    /// Passes the result of a linearizable read to its origin. Without a position, it has failed.
+    pub(crate) fn finish_read(&mut self, request: RequestId, position: Option<Position>) {
+        if request == FORK_READ {
+            let confirmed = position.and(self.event_log.as_ref());
+            return self.forks.finish_read(confirmed, &mut context!(self));
+        }
+        let reply = position.map_or(Reply::NotReadable, |position| Reply::Readable { position });
+        self.effects.reply(request, reply);
+    }
+
+    /// Continues the proof of a fork, which needs such a read.
+    pub(crate) fn check_forks(&mut self) {
+        if let Some(log) = &self.event_log
+            && self.forks.tick(log, &mut context!(self))
+        {
+            self.requests.read(FORK_READ, &mut context!(self));
+            self.send_requests();
         }
     }
 
@@ -297,7 +318,7 @@ impl Machine {
             self.deliver_outcome(pending.tag.origin, outcome);
         }
         for request in reads {
-            self.effects.reply(request, Reply::NotReadable);
+            self.finish_read(request, None);
         }
         self.admission.expire_grants(self.now.time);
         self.send_requests();

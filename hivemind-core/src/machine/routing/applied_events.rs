@@ -13,6 +13,9 @@ impl Machine {
         let own = self.node();
         if let Some(log) = &self.event_log {
             cluster_state_cache::save_event(position, &logged, log.cluster_state(), &mut self.out);
+            if position == log.position() {
+                cluster_state_cache::save_checkpoint(log, &mut self.out);
+            }
         }
         // The departures of a fleet would displace the revocations that an operator must repeat
         // after a recovery.

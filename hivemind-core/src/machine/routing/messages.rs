@@ -118,8 +118,8 @@ impl Machine {
             NodeMessage::Symptoms(message) => return self.handle_symptoms_message(from, message),
             NodeMessage::Suspects(list) => self.handle_suspect_list(from, list),
             NodeMessage::Runs(message) => return self.handle_runs_message(from, message),
-            NodeMessage::Admission(_) => {
-                debug_assert!(false, "admission messages are handled before")
+            NodeMessage::Admission(_) | NodeMessage::Fork(_) => {
+                debug_assert!(false, "these messages are handled before")
             }
         }
         Ok(())

@@ -52,7 +52,7 @@ impl Machine {
         // combine the cluster state after the later one with the configs after the earlier one.
         if let Some(position) = self.event_log.as_ref().map(EventLog::position) {
             for request in self.requests.take_readable(position.index) {
-                self.effects.reply(request, Reply::Readable { position });
+                self.finish_read(request, Some(position));
             }
         }
         self.effects.store_outbox(&mut self.out);

@@ -12,6 +12,8 @@ use crate::time::Timestamp;
 
 /// The id of the problem that a node ashore reaches no majority of the voters.
 pub const QUORUM_PROBLEM: &str = "cluster/quorum";
+/// The id of the problem that the voters lack changes which they had confirmed.
+pub const FORK_PROBLEM: &str = "cluster/history-fork";
 /// The name of the symptom that counts those for which a list has no room.
 pub const MORE_PROBLEMS: &str = "more-problems";
 

@@ -9,7 +9,9 @@ mod list;
 mod symptom;
 
 pub use host_names::{MAX_NAMED_HOSTS, ROLE_REPORT_PREFIX, host_list};
-pub use list::{Diagnosis, MORE_PROBLEMS, Outage, ProblemList, QUORUM_PROBLEM, SymptomReport};
+pub use list::{
+    Diagnosis, FORK_PROBLEM, MORE_PROBLEMS, Outage, ProblemList, QUORUM_PROBLEM, SymptomReport,
+};
 pub use symptom::{
     ExpectedDuring, MAX_EXPLANATIONS, ProblemSeverity, ProblemSubject, Symptom, problem_tolerance,
 };

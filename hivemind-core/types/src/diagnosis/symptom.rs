@@ -182,6 +182,18 @@ impl Symptom {
         Symptom::new(kind, "", message)
     }
 
+    /// The symptom of [`FORK_PROBLEM`](super::FORK_PROBLEM). `evidence` says what the voters lack.
+    pub fn of_fork(evidence: &str) -> Self {
+        let message = format!(
+            "the history has forked: {evidence}. Were the voters reverted to snapshots? Hosts may serve old data, and accept revoked \
+             credentials. Save each voter's data directory, restore the cluster from these, and repeat all later writes and revocations: \
+             see \"Reverted voters\" in docs/reference/recovery.md"
+        );
+        Symptom::new(ProblemKind::Storage, "history-fork", message)
+            .about(ProblemSubject::Cluster)
+            .with_severity(ProblemSeverity::Critical)
+    }
+
     /// Sets the subject.
     #[must_use]
     pub fn about(self, subject: ProblemSubject) -> Self {

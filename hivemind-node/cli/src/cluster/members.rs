@@ -25,6 +25,7 @@ use super::host_versions::HostVersions;
 use super::role_list::{
     EPHEMERAL, REGIONS, SITE, describe_roles, region_of, regions_in, roles_in, table_with_regions,
 };
+use crate::cluster::monitoring::problems::warn_of_fork;
 use crate::connection::client::ApiClient;
 use crate::connection::pagination::{ServiceDetails, fetch_all, fetch_failed};
 use crate::ensure::{EnsureArgs, Plan};
@@ -688,6 +689,7 @@ async fn set(
         format!("{name} may have {roles}, and {rest}\n")
     })?;
     note_unconfirmed(&result.unconfirmed, printer);
+    warn_of_fork(client, printer).await;
     for warning in &warnings {
         printer.note(warning);
     }
@@ -857,6 +859,7 @@ pub(crate) async fn evict(
             member_name(&result.member)
         )
     })?;
+    warn_of_fork(client, printer).await;
     warn_of_frozen_files(host, printer);
     note_queued_secrets(client, name, printer).await;
     if !keep_token {

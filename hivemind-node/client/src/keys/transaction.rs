@@ -13,6 +13,7 @@ use crate::later::{Condition, Step, Value};
 use crate::lock::table::lock_name;
 use crate::transport::http_client::parse;
 use crate::transport::http_records::{check_sizes, record};
+use crate::unique_id::unique_id;
 use crate::{
     ClientError, Consistency, HttpClient, Record, RegionClient, Revision, Session, Subject, routes,
 };
@@ -191,7 +192,7 @@ async fn commit_over_http(
         .post()
         .json(&TransactionBody { steps });
     match http
-        .send_until_decided_if_safe(&request.idempotency_key(client.batches.next()))
+        .send_until_decided_if_safe(&request.idempotency_key(unique_id()))
         .await
     {
         Err(ClientError::Rejected(problem))

@@ -13,6 +13,7 @@ use self::table::{Contender, Holder, entry_name, lock_name};
 use self::wait_queue::{QueueEntry, QueueStatus};
 use crate::renewals::{DEFAULT_TTL, Lost, Renewals, check_ttl, now};
 use crate::stop::Stop;
+use crate::unique_id::unique_id;
 use crate::{BoxFuture, ClientError, RETRY_DELAY, RegionClient, Revision};
 
 /// A contender asks again after this time, because the node at which it waits may be cut off.
@@ -236,7 +237,7 @@ impl LockRequest {
         // A single attempt needs no position.
         let waiter = self
             .waiter
-            .or_else(|| (!self.wait.is_zero()).then(|| self.client.batches.next()));
+            .or_else(|| (!self.wait.is_zero()).then(unique_id));
         let mut queue_entry = waiter.map(|id| QueueEntry::new(&contender, id));
         let start = Instant::now();
         let remaining = || self.wait.saturating_sub(start.elapsed());
@@ -283,7 +284,7 @@ async fn release_or_let_expire(lock: Lock) {
 /// that does not wait overtakes no other contender.
 pub fn with_shared_queue_entry(request: LockRequest) -> LockRequest {
     LockRequest {
-        waiter: Some(request.client.batches.next()),
+        waiter: Some(unique_id()),
         ..request
     }
 }

@@ -14,6 +14,7 @@ use crate::renewals::Lease;
 use crate::routes::{self, Route};
 use crate::sending::Requests as _;
 use crate::transport::http_client::parse;
+use crate::unique_id::unique_id;
 use crate::{
     ApiRequest, ClientError, Consistency, NewRecord, ReadStart, RecordSelection, Records,
     RegionClient, Revision, StreamConfig, StreamName, SubjectFilter, WatchCursor, milliseconds,
@@ -112,11 +113,7 @@ impl Contender {
         let acquired = match self.client.http() {
             Some(http) => {
                 let response = http
-                    .send_until_decided(
-                        &self
-                            .request(None)
-                            .idempotency_key(self.client.batches.next()),
-                    )
+                    .send_until_decided(&self.request(None).idempotency_key(unique_id()))
                     .await;
                 response
                     .and_then(|response| parse(&response))

@@ -12,6 +12,7 @@ use tokio::time::sleep;
 use super::NodeAccess;
 use crate::retry_policy::Attempts;
 use crate::sending::{DatedReply, Link, require_features};
+use crate::unique_id::unique_id;
 use crate::{ApiNode, BoxFuture, ClientError, Consistency, RegionClient, WRITE_REPETITION};
 
 /// A new region follows the features of the cluster within this many pauses.
@@ -46,7 +47,7 @@ impl Link for Arc<dyn NodeAccess> {
                 RegionCommand::Write { batch, .. }
                     if retries_unknown && !self.repeats_commands() =>
                 {
-                    *batch = Some(client.batches.next());
+                    *batch = Some(unique_id());
                     write_until_decided(&**self, client, &command).await?
                 }
                 _ if retries_unknown => self.change_patiently(client, &command).await?,

@@ -65,14 +65,17 @@ fn timed<T>(
     move |writes| {
         let start = Instant::now();
         let result = write(writes);
-        if writes.iter().any(Write::is_of_group) {
-            measurements.syncs.regions.record(start.elapsed());
-        } else if !writes
-            .iter()
-            .all(|write| matches!(write, Write::Cache(_) | Write::ClearCache))
-        {
-            measurements.syncs.control.record(start.elapsed());
+        let duration = start.elapsed();
+        let is_cache = |write: &Write| matches!(write, Write::Cache(_) | Write::ClearCache);
+        if writes.iter().all(is_cache) {
+            return result;
         }
+        if writes.iter().any(Write::is_of_group) {
+            measurements.syncs.regions.record(duration);
+        } else {
+            measurements.syncs.control.record(duration);
+        }
+        measurements.note_sync(duration);
         result
     }
 }

@@ -8,12 +8,12 @@ use std::collections::BTreeSet;
 use std::io;
 use std::path::Path;
 
+use hivemind_client::internal::unique_id;
 use hivemind_client::later::{QueueLength, QueuedEvent};
 use hivemind_core::regions::StreamName;
 use hivemind_core::wire::access::CredentialId;
 use hivemind_storage::internal::{DiskBudget, DiskUse};
 use hivemind_types::bounded_map::BoundedMap;
-use ring::rand::{SecureRandom as _, SystemRandom};
 
 use super::entry::{Caller, Entry, RequestProgress, SetAside};
 use super::listing::{Listing, Page, Selection};
@@ -73,21 +73,22 @@ pub(super) struct Store {
     pub(super) shortage: Option<Shortage>,
 }
 
+/// Begins a range of ids. The region skips ids that it knows, and a host that was reverted to a
+/// snapshot would use some twice. So ids are consecutive only where that saves a command: among the
+/// waiting events of one process.
+fn first_id() -> u128 {
+    unique_id() >> 8
+}
+
 impl Store {
     pub(super) fn open(folder: &Path, budget: &DiskBudget) -> io::Result<Self> {
-        // The ids do not continue those on the disk, because a folder that was restored from a
-        // backup would use some twice.
-        let mut random = [0; 16];
-        SystemRandom::new()
-            .fill(&mut random[1..])
-            .map_err(|_| io::Error::other("the system has no random numbers"))?;
         let mut store = Store {
             waiting: CheckedOutbox::open(folder.join("waiting"), budget)?,
             set_aside: CheckedOutbox::open(folder.join("set-aside"), budget)?,
             listing: None,
             finished: CheckedOutbox::open(folder.join("requests"), budget)?,
             requests: BoundedMap::default(),
-            next_id: u128::from_be_bytes(random),
+            next_id: first_id(),
             may_have_duplicates: true,
             budget: budget.clone(),
             shares: None,
@@ -125,6 +126,9 @@ impl Store {
         let known = digest
             .and_then(|digest| self.requests.get(&digest).copied())
             .unwrap_or_default();
+        if self.waiting.count() == 0 {
+            self.next_id = first_id();
+        }
         let mut entries = Vec::new();
         for (event, events) in events.into_iter().zip(1..).skip(known as usize) {
             let request = digest.map(|digest| RequestProgress { digest, events });

@@ -12,7 +12,7 @@ use hivemind_storage::{RecordFiles, damaged_files_problem};
 use tokio::time::sleep;
 
 use crate::NodeHandle;
-use crate::measurements::DiskSpace;
+use crate::measurements::{DiskSpace, SLOW_SYNC};
 
 /// The time between two looks at the disk.
 const INTERVAL: Duration = Duration::from_secs(5);
@@ -34,6 +34,7 @@ impl DiskMonitor {
                 self.report_space(space);
             }
             self.report_failures();
+            self.report_speed();
             if !self.record_files.all().is_empty() {
                 log_transfers(&self.node).await;
             }
@@ -70,6 +71,19 @@ impl DiskMonitor {
             )
         });
         self.node.set_problem(ProblemKind::DiskFull, problem);
+    }
+
+    fn report_speed(&self) {
+        let problem = self.node.measurements.is_disk_slow().then(|| {
+            format!(
+                "the disk with {} on {} is slow: each sync takes more than {} s, and writes wait for it; check its load and its I/O limits",
+                self.folder.display(),
+                self.node.status().machine.name,
+                SLOW_SYNC.as_secs()
+            )
+        });
+        self.node
+            .set_problems_of("slow disk", ProblemKind::Storage, problem);
     }
 
     fn report_failures(&self) {

@@ -18,6 +18,7 @@ use hivemind_records::internal::InstanceFilter;
 use hivemind_supervisor::{Backoff, TaskOwner as _};
 use tokio::time::{Instant, sleep, timeout};
 
+use super::fork_check::ForkCheck;
 use super::registry_parts::may_read_instances;
 use super::saver::Saver;
 use super::stored_copies::StoredCopies;
@@ -243,6 +244,7 @@ impl Follower {
     async fn follow(&mut self) -> End {
         let mut current: Option<(Subscription, TableWatcher)> = None;
         let mut retries = RETRIES;
+        let mut forks = ForkCheck::new(&self.node, &self.id);
         if self.is_kept() {
             // An earlier query could only wait for its timeout.
             drop(
@@ -298,12 +300,22 @@ impl Follower {
             self.report(result.as_ref().err());
             let received = match result {
                 Ok((records, position, subscription)) => {
+                    match (&records, position) {
+                        (Some(records), _) if records.has_gap => forks.reset(),
+                        (None, Some(position)) => {
+                            forks
+                                .on_idle(&self.client, &subscription.filter, position)
+                                .await
+                        }
+                        _ => {}
+                    }
                     self.receive(records, position, subscription)
                 }
                 // The copy stays until the salvage. Without it, the roles would take the table for
                 // empty.
                 Err(error) if is_temporary(&error) || error.is_about_lost_records() => {
                     tracing::debug!(table = %self.id.table, %error, "cannot update a table cache; retrying");
+                    forks.on_outage();
                     let contact = self
                         .copies
                         .entries()

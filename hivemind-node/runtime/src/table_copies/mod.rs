@@ -9,6 +9,7 @@
 mod database;
 mod database_thread;
 mod follower;
+mod fork_check;
 mod prefixes;
 mod registry_parts;
 mod saver;

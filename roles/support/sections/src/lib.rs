@@ -102,6 +102,9 @@ pub const PRIVATE_REVERSE_ZONES: &[&str] = &[
 ];
 
 /// The content of one kind of section.
+///
+/// Give each field that you add later `#[serde(default)]`. Otherwise the sections of hosts that
+/// still run the older version are [invalid](Self::invalid).
 pub trait Section: Serialize + DeserializeOwned {
     /// The name of the section kind.
     const KIND: &'static str;
@@ -144,10 +147,20 @@ pub trait Section: Serialize + DeserializeOwned {
     }
 
     /// The sections of this kind that the hosts in a view have published, with their hosts. Skips
-    /// invalid ones.
+    /// the [invalid](Self::invalid) ones.
     fn published(view: &View) -> impl Iterator<Item = (&MemberInfo, Self)> {
         view.hosts()
             .filter_map(|(host, signed)| Some((&**host, Self::of(&signed.config)?)))
+    }
+
+    /// The hosts that [`published`](Self::published) skips because their section does not decode,
+    /// each with the reason. A role should report them as a problem.
+    fn invalid(view: &View) -> impl Iterator<Item = (&MemberInfo, SectionError)> {
+        view.hosts().filter_map(|(host, signed)| {
+            let section = signed.config.section(&Self::kind())?;
+            let error = Self::decode(&section.body).err()?;
+            Some((&**host, error))
+        })
     }
 }
 

@@ -131,6 +131,8 @@ pub enum Invariant {
     /// The version of a state machine rises only if all its voters support it. An orderly stop
     /// leaves no applied command to replay.
     S21,
+    /// A fork of the event log is reported in bounded time, and only if there is one.
+    S22,
     /// After faults stop, the cluster becomes healthy within a time limit.
     L1,
     /// Crashed members are removed, and no running member is evicted.

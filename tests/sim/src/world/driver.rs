@@ -303,7 +303,19 @@ impl World {
             effects.push(effect);
         }
         hivemind_core::internal::assert_no_replica_panicked(&process.machine);
-        self.record_committed_events(slot, &effects)?;
+        if self.is_forked {
+            effects.retain(|effect| {
+                !matches!(
+                    effect,
+                    Effect::Applied { .. }
+                        | Effect::View { .. }
+                        | Effect::Desired { .. }
+                        | Effect::Reply { .. }
+                )
+            });
+        } else {
+            self.record_committed_events(slot, &effects)?;
+        }
         if let Some(fenced) = fenced {
             let node = &self.nodes[slot.index()];
             let view = node.view().expect("a frame is only fenced by a view");

@@ -14,6 +14,7 @@ use hivemind_core::view::{View, ViewChanges};
 use hivemind_core::wire::event::{Event, LeaveReason, LogEvent, VotingStatus};
 
 use super::World;
+use super::reverts::is_fork;
 use crate::checkers::{CheckContext, Invariant, STABLE_PERIOD, Violation, check_local_hosts};
 use crate::convergence::Goal;
 use crate::incidents::Incident;
@@ -436,6 +437,11 @@ impl World {
                     .map(|process| process.machine.status().phase);
                 self.incidents
                     .add(Incident::Fenced, u64::from(phase == Some(Phase::Resyncing)));
+            }
+            Report::Problem { finding, .. } if !self.is_forked && is_fork(finding) => {
+                return Err(self
+                    .context(slot)
+                    .violation(Invariant::S22, "it reports a fork, but there is none"));
             }
             Report::Limit("members of a neighborhood") => {
                 return Err(self.context(slot).violation(

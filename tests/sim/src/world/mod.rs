@@ -15,6 +15,7 @@
 //! | `commands` | runs the commands of runs on each host |
 //! | `programs` | nodes with a state machine of their own |
 //! | `faults` | causes faults |
+//! | `reverts` | returns virtual machines to snapshots |
 
 mod client_requests;
 mod commands;
@@ -30,6 +31,7 @@ mod record_files;
 mod recovery;
 mod region_copies;
 mod region_requests;
+mod reverts;
 mod sites;
 mod slow_links;
 
@@ -182,6 +184,8 @@ pub struct World {
     /// The current generation. Nodes that still follow a former one are not checked against the
     /// history.
     generation: u16,
+    /// Whether the voters were reverted, so that there is no single history to check against.
+    is_forked: bool,
     /// The latest term in which a leader was elected.
     term: u64,
     /// Each leader, with the time at which it was elected.
@@ -248,6 +252,7 @@ impl World {
             fault_rng: rng.fork(),
             incidents: IncidentCounts::default(),
             generation: 1,
+            is_forked: false,
             term: 0,
             leader_history: Vec::new(),
             had_enough_voters: false,

@@ -5,6 +5,7 @@ pub mod batch;
 pub mod channel;
 mod clock;
 pub mod comparison;
+mod fork;
 mod handover;
 mod interest;
 pub mod items;
@@ -23,6 +24,7 @@ use self::backup::BackupMessage;
 use self::channel::{Request, Response};
 pub use self::clock::ClockMessage;
 use self::comparison::ComparisonMessage;
+pub use self::fork::ForkMessage;
 pub use self::handover::HandoverMessage;
 pub use self::interest::Interest;
 use self::ship::ShipMessage;
@@ -98,6 +100,8 @@ pub enum NodeMessage {
     Symptoms(SymptomsMessage),
     /// Names the members whose ports a subscriber should probe, with the feature `v0-1-4`.
     Suspects(SuspectList),
+    /// Proves a fork of the event log, with the feature `v0-1-4`.
+    Fork(ForkMessage),
 
     // Add variants here. The remaining ones have no number: the module `released` disguises them.
     /// Finds out which sites are reachable.

@@ -13,8 +13,8 @@ use hivemind_raft::{
 };
 use hivemind_records::RegionState;
 use hivemind_records::internal::{
-    Digester, SnapshotSource, distrust_records, has_other_history, is_checking_files,
-    request_file_check, trust_records,
+    Digester, SnapshotSource, distrust_records, flush_backlog, has_other_history,
+    is_checking_files, request_file_check, trust_records,
 };
 use hivemind_records::repair::{Answer, Question};
 use hivemind_records::store::{FileBacked, FileId, Files};
@@ -52,6 +52,10 @@ impl<D: ReplicatedData> LocalStorage for ReplicatedState<D> {
 
     fn maintain_files(&mut self, now: Time) -> bool {
         self.file_backed_mut().is_some_and(|data| data.tend(now))
+    }
+
+    fn flush_backlog(&self) -> u64 {
+        self.region().map_or(0, flush_backlog)
     }
 
     fn take_snapshot_outdated(&mut self) -> bool {

@@ -36,6 +36,13 @@ use crate::wire::command::VoterOverride;
 /// The maximum number of unreachable members that a node reports.
 const MAX_UNREACHABLE: usize = 8;
 
+fn reverted_voter(name: &str) -> String {
+    format!(
+        "this host ignores the voter {name}, which runs on an older copy of its data directory; if most voters were reverted to snapshots, \
+         see \"Reverted voters\" in docs/reference/recovery.md"
+    )
+}
+
 impl Machine {
     /// Replaces what the driver finds wrong.
     pub(crate) fn set_driver_symptoms(&mut self, symptoms: Vec<Symptom>) {
@@ -101,7 +108,7 @@ impl Machine {
 
     /// `without_answer`: members that this node cannot connect to.
     fn findings(&self, without_answer: &BTreeSet<NodeId>) -> Vec<Symptom> {
-        let mut found = Vec::new();
+        let mut found = Vec::from_iter(self.forks.symptom(self.now.time));
         let state = self.event_log.as_ref().map(EventLog::cluster_state);
         let is_degraded = self.condition_monitor.condition().degraded;
         if is_degraded {
@@ -256,6 +263,11 @@ impl Machine {
     }
 
     fn no_quorum_problem(&self) -> String {
+        if let Some(state) = self.event_log.as_ref().map(EventLog::cluster_state)
+            && let Some(voter) = state.voters().find(|voter| self.is_reverted(*voter))
+        {
+            return reverted_voter(&name_of(state, voter));
+        }
         if let Some((host, generation)) = self.sole_recovered_voter() {
             return format!(
                 "{host}, the only voter since the recovery to generation {generation}, does not answer; start it, or check the network. Former voters \
@@ -390,6 +402,10 @@ impl Machine {
         !state.is_behind_nat(self.node()) || state.is_voter(node) || is_subscriber(node)
     }
 
+    fn is_reverted(&self, node: NodeId) -> bool {
+        self.peers.is_reverted(node, self.settings.duplicate_after)
+    }
+
     /// Whether all other members are unreachable. Then the fault may be on this host.
     fn reaches_nobody(&self) -> bool {
         let Some(state) = self.event_log.as_ref().map(EventLog::cluster_state) else {
@@ -435,7 +451,9 @@ impl Machine {
                 "cannot reach {}{address}; check its daemon, its network and the firewalls",
                 name_of(state, node)
             );
-            if !state.can_connect(self.node(), node) {
+            if state.is_voter(node) && self.is_reverted(node) {
+                message = reverted_voter(&name_of(state, node));
+            } else if !state.can_connect(self.node(), node) {
                 message += ". It is behind NAT, so it must connect to this host";
             } else if let Some(source) = self.peers.other_source(node).map(|source| source.ip()) {
                 message += &format!(

@@ -18,6 +18,7 @@ use http::Method;
 use super::credential_text::{credential_table, in_plain_words, right_name};
 use super::id_prefix::{Purpose, find_by_prefix};
 use super::secret_file::{SecretFile, has_secret, is_output_overwritten, read_secret};
+use crate::cluster::monitoring::problems::warn_of_fork;
 use crate::connection::client::ApiClient;
 use crate::ensure::{EnsureArgs, Plan, unconfirmed_note};
 use crate::error::CliError;
@@ -568,6 +569,7 @@ async fn set(
     printer.result(&changed, |_| format!("{label} now has {news}\n"))?;
     note_abilities(changed.detail.as_ref(), printer);
     note_unconfirmed(&changed.result.unconfirmed, printer);
+    warn_of_fork(client, printer).await;
     Ok(())
 }
 
@@ -600,6 +602,7 @@ async fn revoke(client: &ApiClient, id_prefix: &str, printer: &Printer) -> Resul
     })?;
     super::leftovers::note(client, &id, &label, printer).await;
     note_unconfirmed(&result.unconfirmed, printer);
+    warn_of_fork(client, printer).await;
     Ok(())
 }
 

@@ -4,6 +4,7 @@ use clap::Subcommand;
 use hivemind_api::model::{GrantsSetting, SwitchedGrants};
 
 use super::credentials::note_unconfirmed;
+use crate::cluster::monitoring::problems::warn_of_fork;
 use crate::connection::client::ApiClient;
 use crate::ensure::{EnsureArgs, Plan};
 use crate::error::CliError;
@@ -72,6 +73,7 @@ async fn switch(
         .await?;
     printer.result(&result, |result| format!("{}\n", describe(result.enabled)))?;
     note_unconfirmed(&result.unconfirmed, printer);
+    warn_of_fork(client, printer).await;
     Ok(())
 }
 

@@ -23,6 +23,7 @@ use hivemind_daemon::settings_file::format_duration;
 use hivemind_sections::spelling::closest_match;
 
 use super::id_prefix::{Purpose, find_by_prefix, short_id};
+use crate::cluster::monitoring::problems::warn_of_fork;
 use crate::cluster::role_list::{
     EPHEMERAL, REGIONS, SITE, region_of, regions_in, roles_in, table_with_regions,
 };
@@ -435,7 +436,9 @@ async fn revoke(client: &ApiClient, id_prefix: &str, printer: &Printer) -> Resul
         .await?;
     printer.result(&result, |result| {
         format!("revoked token {} ({label})\n", short_id(&result.id))
-    })
+    })?;
+    warn_of_fork(client, printer).await;
+    Ok(())
 }
 
 fn parse_token_ttl(text: &str) -> Result<Duration, String> {
