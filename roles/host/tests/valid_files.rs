@@ -179,11 +179,7 @@ fn an_http_route_has_names_and_a_service() {
 
 #[test]
 fn every_example_in_the_documentation_is_valid() {
-    let pages = [
-        "docs/guides/services.md",
-        "docs/reference/services.md",
-        "docs/reference/host-files.md",
-    ];
+    let pages = ["docs/guides/services.md", "docs/reference/host-files.md"];
     let text = pages
         .map(|page| fs::read_to_string(repository().join(page)).expect("the documentation exists"))
         .concat();

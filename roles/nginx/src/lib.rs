@@ -8,7 +8,7 @@
 //! | the template becomes a configuration file | [`render`], [`IncrementalRenderer`] |
 //! | nginx tests and loads it | [`Installer`] |
 //!
-//! Only the last step has effects. It needs the feature `io`. `docs/reference/nginx.md` is the
+//! Only the last step has effects. It needs the feature `io`. `docs/guides/nginx.md` is the
 //! manual.
 
 mod claim;

@@ -3,7 +3,13 @@ import os
 from reader import Reader
 from surroundings import SLOW_CHECK, SLOW_DRAIN, point_public_name_at, surround
 
-PAGES = ["docs/guides/services.md", "docs/guides/nginx.md", "docs/guides/resolvers.md", "docs/guides/monitoring.md"]
+PAGES = [
+    "docs/guides/services.md",
+    "docs/guides/deploys.md",
+    "docs/guides/nginx.md",
+    "docs/guides/resolvers.md",
+    "docs/guides/monitoring.md",
+]
 
 
 def test_a_service_is_deployed_proxied_resolved_and_monitored() -> None:
@@ -23,7 +29,7 @@ def test_a_service_is_deployed_proxied_resolved_and_monitored() -> None:
             reader.skip(until="Roll back a failed deploy")
             reader.follow(until="Roll back during a deploy")
             reader.skip(until="Deploy with another tool")
-        reader.follow(until="Set it up")
+        reader.follow(until="Set up a proxy")
         reader.join("proxy1", "eu1")
         # unbound must not look for the root servers.
         reader.sh("eu1", "rm -f /etc/unbound/unbound.conf.d/*")

@@ -28,7 +28,7 @@ const MACHINES: [&str; 9] = [
 /// Ids in examples, which stand for any id.
 const EXAMPLE_IDS: [&str; 4] = ["3f2a91", "65537-3-120", "1.4711", "2d711642b726b044"];
 /// `watch_recipes.rs` runs the code blocks of this manual, with the real proxies.
-const RECIPES: &str = "docs/reference/watch.md";
+const RECIPES: &str = "docs/guides/templates.md";
 
 /// Gives a machine its own `/etc`, `/var/lib`, `/run` and `/usr/local`. Other programs that the
 /// examples name do nothing.

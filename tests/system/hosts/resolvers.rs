@@ -1,5 +1,4 @@
-//! Each kind of name in `docs/reference/services.md`, behind each resolver in
-//! `docs/guides/resolvers.md`.
+//! Each kind of name in `docs/guides/resolvers.md`, behind each resolver of that page.
 
 use std::collections::BTreeSet;
 use std::fmt::Write as _;
@@ -385,7 +384,7 @@ fn check_haproxy(server: &Server, cases: &[Case]) {
 }
 
 fn assert_each_kind_has_a_case(cases: &[Case]) {
-    let reference = manual_page("reference/services.md");
+    let reference = manual_page("guides/resolvers.md");
     for heading in ["## DNS names", "### Consul's DNS names"] {
         let (_, section) = reference.split_once(heading).unwrap();
         let table = section
@@ -433,6 +432,7 @@ fn each_kind_of_name_works_behind_each_resolver_of_the_manual() {
     for resolver in manual_page("guides/resolvers.md")
         .lines()
         .filter_map(|line| line.strip_prefix("## "))
+        .filter(|heading| *heading != "DNS names")
     {
         match resolver {
             "systemd-resolved" => {

@@ -1,4 +1,4 @@
-//! The recipes of `docs/reference/watch.md`, with the real nginx and HAProxy.
+//! The recipes of `docs/guides/templates.md`, with the real nginx and HAProxy.
 
 use std::fs;
 use std::io::{Read as _, Write as _};
@@ -143,10 +143,10 @@ impl Proxy {
     }
 }
 
-/// The code blocks of a section.
+/// The code blocks of a section, without the prompts.
 fn code_blocks(section: &str) -> Vec<String> {
     let manual = fs::read_to_string(
-        Path::new(env!("CARGO_MANIFEST_DIR")).join("../docs/reference/watch.md"),
+        Path::new(env!("CARGO_MANIFEST_DIR")).join("../docs/guides/templates.md"),
     )
     .unwrap();
     let text = manual
@@ -155,7 +155,7 @@ fn code_blocks(section: &str) -> Vec<String> {
         .unwrap_or_else(|| panic!("there is no section {section}"));
     let blocks = text.split("\n```").skip(1).step_by(2);
     blocks
-        .map(|block| block.split_once('\n').unwrap().1.to_owned() + "\n")
+        .map(|block| block.split_once('\n').unwrap().1.replace("web1$ ", "") + "\n")
         .collect()
 }
 

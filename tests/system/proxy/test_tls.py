@@ -11,6 +11,7 @@ from pathlib import Path
 import pytest
 
 from harness import PROGRAMS, CommandError, run, until
+from harness.manual import commands_of
 from harness.nginx import start_nginx
 from proxies import REPOSITORY, Proxies, Proxy, instances, issue_certificate, route
 
@@ -73,8 +74,10 @@ def wait_for_files(proxy: Proxy, certificate: Path) -> None:
 
 
 def test_the_recipe_brings_a_certificate_and_its_renewal_only_to_the_proxies(proxies: Proxies, tmp_path: Path) -> None:
-    section = (REPOSITORY / "docs/reference/watch.md").read_text().split("\n## One certificate on all proxies")[1].split("\n## ")[0]
-    protect, hook, template, watch = re.findall(r"```\w+\n(.*?)```", section, re.DOTALL)
+    page = REPOSITORY / "docs/guides/templates.md"
+    section = page.read_text().split("\n## One certificate on all proxies")[1].split("\n## ")[0]
+    _, hook, template, _ = re.findall(r"```\w+\n(.*?)```", section, re.DOTALL)
+    protect, watch = ("\n".join(command.line for command in commands_of(page) if command.machine == name) for name in ("eu1", "proxy1"))
     voter, issuer, _ = proxies.all
     run(*on_host(voter, protect), cwd=tmp_path)
     shutil.copy(tmp_path / "certbot.credential", issuer.node.folder)
