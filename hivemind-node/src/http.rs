@@ -1,4 +1,4 @@
-//! The HTTP API of a node. `docs/reference/http.md` describes it.
+//! The HTTP API of a node. `docs/guides/http-api.md` describes it.
 
 pub use hivemind_api::DEFAULT_HTTP_PORT;
 #[cfg(feature = "http")]

@@ -1,5 +1,5 @@
 //! What the server and the clients of the HTTP API share: the JSON types, and the entries of the
-//! registry. `docs/reference/http.md` describes the API.
+//! registry. `docs/guides/http-api.md` describes the API.
 
 mod anonymous;
 mod consul_switch;

@@ -1,7 +1,7 @@
 //! A part of `hivemind-node`, which chooses what is public: depend on that crate, not on this one.
 //!
 //! The HTTP API of a node, for the command-line tool, for programs and for browsers.
-//! `docs/reference/http.md` describes it.
+//! `docs/guides/http-api.md` describes it.
 //!
 //! [`HttpListener::bind`] binds an address, and [`HttpListener::serve`] serves a node there. A
 //! request passes through these modules:

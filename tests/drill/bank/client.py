@@ -1,4 +1,4 @@
-"""Clients that repeat requests: one of the HTTP API, as docs/reference/http.md says, and one of Consul."""
+"""Clients that repeat requests: one of the HTTP API, as docs/guides/http-api.md says, and one of Consul."""
 
 import http.client
 import time

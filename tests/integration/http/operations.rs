@@ -440,12 +440,12 @@ async fn every_operation_matches_the_openapi_document() {
 
 #[test]
 fn the_manual_has_every_error_with_its_status() {
-    let manual = include_str!("../../../docs/reference/http.md");
+    let manual = include_str!("../../../docs/guides/http-api.md");
     for kind in ApiErrorKind::ALL {
         let row = format!("| `{}` | {} |", kind.name(), kind.status());
         assert!(
             manual.contains(&row),
-            "docs/reference/http.md has no row `{row}`"
+            "docs/guides/http-api.md has no row `{row}`"
         );
     }
 }

@@ -1,4 +1,5 @@
-//! The examples of the reference, with curl and Go. `tests/system/guides` has those of the guides.
+//! The inline commands and the Go program of the guides about data. `tests/system/guides` runs
+//! their `console` blocks.
 
 use std::io::{BufRead as _, BufReader, Write as _};
 use std::os::unix::fs::PermissionsExt as _;
@@ -9,14 +10,25 @@ use hivemind_test_support::command_output::CommandOutput;
 use hivemind_test_support::host::{Host, free_port};
 use hivemind_test_support::time_limit::{TimedChild as _, TimedCommand as _};
 
-/// What the reader of the reference has from the guide to keys and streams.
+/// The data that the examples of keys and streams need.
 const AFTER_THE_GUIDE: &str = "
 hivemind kv set settings/colour blue
+hivemind kv set settings/size 1
+hivemind kv set settings/size 2
 hivemind stream create orders
 hivemind credential create shop --grant 'write global/orders' --grant 'write global/kv' > credential
 ";
 /// The same for the registry.
 const REGISTERED: &str = "hivemind srv set dm host1 http=http://localhost:5432/";
+
+/// The first inline code of a page that begins with `start`, which may include the closing
+/// backquote.
+fn inline_command<'a>(page: &'a str, start: &str) -> &'a str {
+    let Some(index) = page.find(&format!("`{start}")) else {
+        panic!("the page lacks `{start}`");
+    };
+    page[index + 1..].split('`').next().unwrap()
+}
 
 /// Runs the examples in their order, in one folder.
 #[test]
@@ -38,10 +50,11 @@ fn the_examples_of_records_work_as_printed() {
     .unwrap();
     std::fs::set_permissions(&program, std::fs::Permissions::from_mode(0o755)).unwrap();
 
-    let manual = include_str!("../../../docs/reference/records.md");
+    let manual = include_str!("../../../docs/guides/keys-and-streams.md");
+    let http_manual = include_str!("../../../docs/guides/http-api.md");
     let blocks = |language: &str| {
         let start = format!("```{language}\n");
-        let blocks = manual
+        let blocks = http_manual
             .split(&start)
             .skip(1)
             .filter_map(|rest| rest.split("```").next());
@@ -64,11 +77,19 @@ fn the_examples_of_records_work_as_printed() {
         command
     };
     // Another region needs more hosts: see `regions.rs`.
-    let scripts: Vec<String> = blocks("sh")
-        .into_iter()
-        .filter(|script| !script.contains("--region eu"))
-        .collect();
-    assert!(scripts.len() >= 5);
+    let scripts = [
+        "hivemind kv set locks/backup",
+        "hivemind kv history",
+        "hivemind kv rollback",
+        "hivemind kv purge",
+        "hivemind kv export",
+        "hivemind kv delete --prefix settings/ --dry-run",
+        "hivemind kv delete --prefix settings/`",
+        "hivemind kv import",
+        "hivemind token create --grant",
+        "hivemind credential set",
+    ]
+    .map(|start| inline_command(manual, start));
     let run_script = |script: &str| {
         CommandOutput::new(&run("sh", &["-ec", script]).timed_output().unwrap()).success()
     };
@@ -92,8 +113,8 @@ fn the_examples_of_records_work_as_printed() {
     let variables =
         format!("auth=\"Authorization: Bearer $(cat credential)\" api=http://{at}/api/v1");
     let events = format!(
-        "{variables}\n{}",
-        blocks("console")[0].replacen("$ ", "exec ", 1)
+        "{variables}\nexec {}",
+        inline_command(http_manual, "curl -N")
     );
     assert!(first_line_with("settings/colour", run("sh", &["-ec", &events])).contains("blue"));
     std::fs::write(host.path("colour.go"), &blocks("go")[0]).unwrap();
@@ -145,13 +166,21 @@ fn the_examples_of_the_registry_work_as_printed() {
     .unwrap();
     drop(file);
     std::fs::set_permissions(&program, std::fs::Permissions::from_mode(0o755)).unwrap();
-    let manual = include_str!("../../../docs/reference/registry.md");
-    let scripts: Vec<&str> = manual
-        .split("```sh\n")
-        .skip(1)
-        .filter_map(|rest| rest.split("```").next())
-        .collect();
-    assert!(scripts.len() >= 4);
+    let manual = include_str!("../../../docs/guides/registry.md");
+    let scripts = [
+        "curl 'http",
+        "hivemind hook create",
+        "hivemind hook list",
+        "curl -X PUT",
+        "hivemind lock backup",
+        "curl -X POST",
+        "hivemind lock pump",
+        "hivemind app set",
+        "hivemind app list",
+        "hivemind srv set",
+        "hivemind srv list",
+    ]
+    .map(|start| inline_command(manual, start));
     let mut output = String::new();
     for script in [REGISTERED].into_iter().chain(scripts) {
         let path = format!(

@@ -1,4 +1,4 @@
-//! The registry: `/app` and `/srv`. `docs/reference/registry.md` describes it.
+//! The registry: `/app` and `/srv`. `docs/guides/registry.md` describes it.
 
 pub(crate) mod announcing;
 pub(super) mod applications;
