@@ -1,4 +1,4 @@
-"""The hosts of all sites, set up as in docs/sites.md."""
+"""The hosts of all sites, set up as in docs/guides/sites.md and ships.md."""
 
 import contextlib
 import time

@@ -6,17 +6,12 @@ use hivemind_core::wire::feature;
 use super::tracked_files::{File, Finding};
 use super::{assert_no_findings, assert_rule_detects};
 
-const PAGE: &str = "docs/reference/upgrading.md";
+const PAGE: &str = "docs/guides/upgrading.md";
 
 fn describes_today(file: &File) -> bool {
-    let is_manual = [
-        "docs/guides/",
-        "docs/reference/",
-        "docs/concepts.md",
-        "docs/sites.md",
-    ]
-    .iter()
-    .any(|start| file.path.starts_with(start));
+    let is_manual = ["docs/guides/", "docs/reference/", "docs/concepts.md"]
+        .iter()
+        .any(|start| file.path.starts_with(start));
     is_manual && !file.path.contains("/upgrad")
 }
 

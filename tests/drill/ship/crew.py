@@ -1,4 +1,4 @@
-"""What the programs aboard do, with the grants of docs/sites.md."""
+"""What the programs aboard do, with the grants of docs/guides/ships.md."""
 
 import base64
 import contextlib

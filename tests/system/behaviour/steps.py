@@ -15,7 +15,7 @@ Today's programs must take each step, unless it has a mark:
     until /PATTERN/            it is repeated until its answer matches. Use it for an effect that comes later
 
 An indented line continues its step. The line `corrected in VERSION: TEXT` says that older versions give a wrong result for the step above.
-The upgrade guide must have that text.
+The changelog must have that text under "Corrected results".
 """
 
 import re

@@ -19,7 +19,7 @@ LAST_RELEASE = "5a38b83d"
 #: The oldest release that decodes the snapshots of a new cluster. A feature alone does not change their format.
 SNAPSHOT_FORMAT_SINCE = (0, 1, 3)
 FILES = sorted(Path(__file__).with_name("script").iterdir())
-GUIDE = Path("docs/reference/upgrading.md")
+CHANGELOG = Path("CHANGELOG.md")
 
 
 @pytest.fixture(scope="module")
@@ -90,7 +90,8 @@ def test_the_released_tool_saves_a_whole_backup_or_says_what_it_lacks(old_progra
             old_tool("backup", "--force", file)
 
 
-def test_the_upgrade_guide_lists_each_corrected_result() -> None:
-    guide = GUIDE.read_text()
+def test_the_changelog_lists_each_corrected_result() -> None:
+    sections = CHANGELOG.read_text().split("\n##")
+    listed = "".join(section for section in sections if section.startswith("# Corrected results"))
     steps = [step for file in FILES for step in read_steps(file)]
-    assert [step.place for step in steps if step.correction and step.correction.text not in guide] == []
+    assert [step.place for step in steps if step.correction and step.correction.text not in listed] == []

@@ -52,7 +52,7 @@ def test_the_key_on_another_machine_opens_both_kinds_of_backups() -> None:
 
 def test_signed_commands_restart_nginx_and_upgrade_a_ship() -> None:
     show_daemon = "systemctl show hivemind --property MainPID"
-    with Reader("docs/guides/commands.md") as reader:
+    with Reader("docs/guides/commands.md", "docs/guides/ships.md") as reader:
         reader.cluster("eu1")
         reader.sh("eu1", f"install -D -m 644 /dev/stdin /etc/hivemind/conf.d/http.toml <<'END'\n{blocks_of(ACCESS, 'toml')[0]}END")
         reader.sh("eu1", "systemctl restart hivemind")
@@ -61,7 +61,9 @@ def test_signed_commands_restart_nginx_and_upgrade_a_ship() -> None:
             reader.join(name, "eu1")
             reader.sh(name, "systemctl start nginx")
             reader.wait("eu1", "hivemind runs hosts", name)
-        reader.follow(until="Upgrade hivemind on a ship")
+        reader.follow(until="Set up a ship")
+        # test_sites.py follows the sections in between.
+        reader.skip(until="Upgrade hivemind on a ship")
 
         reader.sh("laptop", SMALL_PACKAGE)
         daemons = {}

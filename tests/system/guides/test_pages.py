@@ -8,7 +8,7 @@ import pytest
 from harness.manual import HEADING_OR_BLOCK, Command, Event, commands_of, steps_in_session
 from reader import Reader
 
-GUIDES = [*sorted(Path("docs/guides").glob("*.md")), Path("docs/sites.md")]
+GUIDES = sorted(Path("docs/guides").glob("*.md"))
 
 
 def untyped_blocks(page: str) -> list[str]:

@@ -1,4 +1,4 @@
-"""The guide about sites and ships."""
+"""The guides about sites and ships."""
 
 from harness import Router
 from harness.links import Internet, Shape, Uplink
@@ -17,7 +17,7 @@ def test_a_ship_behind_nat_works_without_its_link_and_delivers_its_event() -> No
     def set_link(is_cut: bool) -> None:
         link.is_cut = is_cut
 
-    with Reader("docs/sites.md") as reader:
+    with Reader("docs/guides/sites.md", "docs/guides/ships.md") as reader:
         reader.events["The ship loses its link."] = lambda: set_link(is_cut=True)
         reader.events["The link returns."] = lambda: set_link(is_cut=False)
         for name in [*VOTERS, "bergen2"]:
@@ -26,7 +26,7 @@ def test_a_ship_behind_nat_works_without_its_link_and_delivers_its_event() -> No
         reader.wait_for_daemon("oslo1")
         reader.follow(until="token create --site")
         reader.wait("oslo1", "hivemind voters --can-stop oslo1")
-        reader.follow(until="Ships")
+        reader.follow(until="Set up a ship")
 
         for name in ABOARD:
             reader.boot(name, ship.add_machine())
@@ -38,4 +38,6 @@ def test_a_ship_behind_nat_works_without_its_link_and_delivers_its_event() -> No
             reader.wait(name, "hivemind kv list --region aurora")
         reader.follow(until="stream watch")
         reader.wait("oslo1", "hivemind stream show engine", "1 record")
-        reader.follow()
+        reader.follow(until="Upgrade hivemind on a ship")
+        # test_laptop.py follows that section.
+        reader.skip()
