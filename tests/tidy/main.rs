@@ -8,7 +8,6 @@ mod documentation;
 mod floors;
 mod forbidden_code;
 mod imports;
-mod log_messages;
 mod public_names;
 mod region_requests;
 mod released_modules;

@@ -358,7 +358,7 @@ mod tests {
                 "{kind:?}"
             );
             assert!(
-                include_str!("../../../docs/reference/security.md")
+                include_str!("../../../docs/guides/access.md")
                     .contains(&format!("| `{}` |", kind.name())),
                 "{kind:?}"
             );

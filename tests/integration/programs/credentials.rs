@@ -482,9 +482,9 @@ fn each_kind_of_end_date_has_a_metric_and_only_a_near_one_is_a_problem() {
     host.create_token(&[]);
     let metrics = hivemind_test_support::host::send(&host, "GET", "/metrics", "");
     // A test of the server compares this table with its list.
-    let section = include_str!("../../../docs/reference/security.md")
+    let section = include_str!("../../../docs/guides/access.md")
         .split("\n## ")
-        .find(|section| section.starts_with("End dates"))
+        .find(|section| section.starts_with("Expiry warnings"))
         .unwrap();
     let kinds: Vec<&str> = section
         .lines()

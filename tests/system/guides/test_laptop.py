@@ -28,7 +28,7 @@ def test_a_colleague_sees_hosts_services_and_problems_and_no_key() -> None:
         reader.sh("eu1", f"hivemind kv set {HIDDEN} {HIDDEN}; hivemind service create shop --port 81 --check http://127.0.0.1:81/")
         reader.follow(until="credential create")
         reader.wait_for_daemon("eu1")
-        reader.follow(until="The tool")
+        reader.follow(until="The CLI")
         # The imported certificate must outlive a restart.
         reader.sh("eu1", "systemctl restart hivemind")
         reader.wait("eu1", "hivemind kv list")

@@ -349,10 +349,7 @@ fn only_the_page_about_security_and_its_own_help_recommend_an_eviction() {
     files.sort();
     assert_eq!(
         files,
-        [
-            "docs/reference/security.md",
-            "hivemind-node/cli/src/args.rs"
-        ]
-        .map(|path| repository().join(path))
+        ["docs/guides/access.md", "hivemind-node/cli/src/args.rs"]
+            .map(|path| repository().join(path))
     );
 }
