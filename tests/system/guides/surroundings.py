@@ -8,8 +8,8 @@ from reader import Reader
 SLOW_DRAIN = r"for its clients(?: \w+ \| \[\w+\] warning: no confirmation of the drain from \w+(?:, \w+)*)*"
 #: There, the check of a broken release can also time out, or end after the rollout.
 SLOW_CHECK = r"the check of web:8080 (?:fails: .*?|has no new result); web stays"
-#: The machines have nginx already. Its package would also start it.
-APT = 'apt() { systemctl start "${!#}"; }'
+#: The machines have nginx already. Its package would also enable and start it.
+APT = 'apt() { systemctl add-wants --quiet --no-reload multi-user.target "${!#}" && systemctl start "${!#}"; }'
 #: Gets a certificate only if the proxy serves the challenge.
 CERTBOT = """certbot() (
     name=${!#} challenge=.well-known/acme-challenge/token
@@ -46,13 +46,18 @@ server.serve_forever()
 """
 
 
+def create_public_certificate(reader: Reader, name: str) -> None:
+    """Creates public.pem and public.key in /run/shared, for example.org and the names below it."""
+    reader.sh(
+        name,
+        "openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=example.org -addext basicConstraints=CA:FALSE"
+        " -addext 'subjectAltName=DNS:example.org,DNS:*.example.org' -out /run/shared/public.pem -keyout /run/shared/public.key",
+    )
+
+
 def surround(reader: Reader, *names: str) -> None:
     """Starts the chat, whose messages go to /run/shared/chat, and gives these machines the other stand-ins."""
-    reader.sh(
-        "chat",
-        "openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=example.org -addext basicConstraints=CA:FALSE"
-        " -addext 'subjectAltName=DNS:*.example.org' -out /run/shared/public.pem -keyout /run/shared/public.key",
-    )
+    create_public_certificate(reader, "chat")
     (reader.shared / "chat.py").write_text(CHAT)
     reader.sh("chat", "systemd-run python3 /run/shared/chat.py")
     for name in names:

@@ -240,4 +240,6 @@ def _visible(printed: bytes) -> str:
     # The tool draws and erases its progress line in this way.
     text = re.sub(r"\r\x1b\[K(?:[^\r\n]*? … \d+ s)?", "", printed.decode(errors="replace"))
     text = re.sub(r"\x1b\[[0-9;?]*[A-Za-z]", "", text)
+    # curl turns the header `Location` into a hyperlink.
+    text = re.sub(r"\x1b\]8;.*?\x1b\\", "", text)
     return re.sub(r"(?m)^.*\r", "", text.replace("\r\n", "\n"))

@@ -5,10 +5,9 @@ AS_NOBODY = "setpriv --reuid nobody --regid nogroup"
 
 
 def test_hosts_with_the_same_files_join_by_themselves_and_nothing_warns() -> None:
-    with Reader("docs/guides/fleets.md") as reader:
+    with Reader("docs/guides/install.md", "docs/guides/fleets.md") as reader:
         # The first voter has the archive instead, and a new volume for its data.
         reader.boot("eu1", installed=False)
-        reader.sh("eu1", "tar -C /usr/local -xf hivemind-*.tar.gz")
         reader.sh("eu1", "mount --mkdir -t tmpfs -o mode=755 volume /var/lib/hivemind; mkdir -m 700 /var/lib/hivemind/lost+found")
         reader.sh("web1", "systemctl enable --now hivemind")
         assert reader.sh("web1", "systemctl is-active hivemind || true") == "inactive\n", "there is nothing to start with"

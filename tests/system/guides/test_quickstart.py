@@ -1,12 +1,22 @@
 import os
 
-from harness.manual import blocks_of, commands_of
+from harness.manual import Command, File, Heading, blocks_of, commands_of, steps_of
 from health import wait_until_nothing_warns
 from reader import Reader
 from surroundings import SLOW_CHECK, SLOW_DRAIN, surround
 
 PAGE = "docs/guides/quickstart.md"
 MACHINES = ["eu1", "eu2", "eu3"]
+
+
+def test_one_machine_serves_a_request_after_six_commands_and_one_file() -> None:
+    steps = list(steps_of(PAGE))
+    beginning = steps[: steps.index(Heading("2. Grow to three machines"))]
+    commands = [step for step in beginning if isinstance(step, Command)]
+    [file] = [step for step in beginning if isinstance(step, File)]
+    assert len(commands) <= 6
+    assert {command.machine for command in commands} == {file.machine}
+    assert commands[-1].output == "Hello from eu1"
 
 
 def test_the_archive_is_enough_for_the_quick_start_and_the_story_of_the_readme() -> None:
@@ -16,6 +26,7 @@ def test_the_archive_is_enough_for_the_quick_start_and_the_story_of_the_readme()
         wait_until_nothing_warns(reader, *MACHINES)
         for name in MACHINES:
             assert reader.sh(name, "stat -c %U /proc/$(systemctl show hivemind --property MainPID --value)") == "hivemind\n"
+            reader.sh(name, "test -d /etc/hivemind/conf.d")
             reader.wait("eu1", f"dig @{name} -p 5300 +short eu3.node.hive", "192.0.2.3")
         reader.wait("eu1", "hivemind run --service web --dry-run | xargs", "eu1 eu2 eu3")
 
@@ -33,3 +44,6 @@ def test_the_archive_is_enough_for_the_quick_start_and_the_story_of_the_readme()
         if "LONG_TESTS" in os.environ:
             [message] = blocks_of(PAGE, "text")
             reader.wait("chat", "cat /run/shared/chat", message.partition("…")[0])
+
+        reader.machines["eu3"].power_on()
+        reader.wait("eu1", request.replace("192.0.2.1", "192.0.2.3"), "Hello from eu3")

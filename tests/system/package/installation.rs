@@ -29,7 +29,7 @@ const FILES: [&str; 26] = [
     "/usr/share/doc/hivemind/README.md",
     "/usr/share/doc/hivemind/console.png",
     "/usr/share/doc/hivemind/guides/quickstart.md",
-    "/usr/share/doc/hivemind/reference/daemon.md",
+    "/usr/share/doc/hivemind/guides/install.md",
     "/usr/share/doc/hivemind/reference/host-files.md",
     "/usr/share/doc/hivemind/examples/node.toml",
     "/usr/share/bash-completion/completions/hivemind",
@@ -47,11 +47,11 @@ fn the_package_installs_programs_folders_and_a_user() {
             "{file} is not in:\n{installed}"
         );
     }
-    let owners = "stat -L -c '%U:%G %a %n' /usr/bin/hivemind /usr/bin/hivemind-node /etc/hivemind /etc/hivemind/hosts.d /var/lib/hivemind";
+    let owners = "stat -L -c '%U:%G %a %n' /usr/bin/hivemind /usr/bin/hivemind-node /etc/hivemind /etc/hivemind/conf.d /etc/hivemind/hosts.d /var/lib/hivemind";
     assert_eq!(
         sandbox.sh(owners),
         "root:root 755 /usr/bin/hivemind\nroot:root 755 /usr/bin/hivemind-node\nhivemind:hivemind 755 /etc/hivemind\n\
-         hivemind:hivemind 755 /etc/hivemind/hosts.d\nhivemind:hivemind 700 /var/lib/hivemind\n"
+         hivemind:hivemind 755 /etc/hivemind/conf.d\nhivemind:hivemind 755 /etc/hivemind/hosts.d\nhivemind:hivemind 700 /var/lib/hivemind\n"
     );
     let user = sandbox.sh("getent passwd hivemind");
     assert!(

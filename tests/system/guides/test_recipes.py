@@ -1,0 +1,99 @@
+"""The recipes for containers and for the proxy, each on one machine."""
+
+import shlex
+
+from harness.manual import File, steps_of
+from reader import Reader
+from surroundings import create_public_certificate
+
+#: Podman configures its bridge in /proc/sys/net, which belongs to the machine's own network namespace.
+#: Its storage cannot be an overlay on top of the machine's overlay.
+#: With its default cgroups and ulimits, it would raise resource limits, which a test machine may not permit.
+PREPARE_PODMAN = """
+mount --bind /proc/sys/net /proc/sys/net
+mount -o remount,bind,rw /proc/sys/net
+mount --mkdir -t tmpfs containers /var/lib/containers
+cat > /etc/containers/containers.conf <<'END'
+[containers]
+cgroups = "disabled"
+default_ulimits = ["nofile=1024:1024", "nproc=1024:1024"]
+END
+"""
+#: The machines cannot pull images.
+BUILD_IMAGES = """
+mkdir -p image/bin image/www
+cp --parents $(ldd /bin/busybox | grep -o '/[^ ]*') image
+cp /bin/busybox image/bin
+ln -s busybox image/bin/sh
+ln -s busybox image/bin/wget
+echo 'Hello from a container' > image/www/index.html
+tar -C image -cf image.tar .
+podman import --quiet --change 'CMD /bin/busybox httpd -f -h /www' image.tar shop
+podman tag shop busybox
+"""
+#: HAProxy, with the settings that the page gives for a cloud load balancer.
+LOAD_BALANCER = """
+global
+    maxconn 100
+    ssl-load-extra-del-ext
+listen www
+    mode http
+    timeout connect 1m
+    timeout client 1m
+    timeout server 1m
+    bind :443 ssl crt public.crt
+    option forwardfor
+    http-request set-header X-Forwarded-Proto https
+    option httpchk GET /
+    server eu1 192.0.2.1:80 check port 8081 rise 1 downinter 200ms
+"""
+#: An instance that shows what it learns about the client.
+ECHO_SERVER = 'server { listen 8080; return 200 "<$http_x_forwarded_for $http_x_forwarded_proto>"; }'
+
+
+def save_first_file(reader: Reader, page: str, directory: str) -> None:
+    """Saves a file of a page on which a recipe builds."""
+    file = next(step for step in steps_of(page) if isinstance(step, File) and step.path.startswith(directory))
+    reader.sh("eu1", f"printf %s {shlex.quote(file.text)} > {file.path}")
+
+
+def start_proxy(reader: Reader) -> None:
+    reader.sh("eu1", "systemctl start nginx hivemind-nginx.path")
+    reader.cluster("eu1", roles="host,dns_processor,nginx,observer")
+
+
+def test_a_container_is_an_instance_and_another_one_resolves_its_name() -> None:
+    with Reader("docs/guides/containers.md") as reader:
+        start_proxy(reader)
+        reader.sh("eu1", PREPARE_PODMAN + BUILD_IMAGES)
+        # unbound must not look for the root servers.
+        reader.sh("eu1", "rm -f /etc/unbound/unbound.conf.d/*")
+        reader.sh("eu1", "echo 'forward-zone: name: . forward-addr: 127.0.0.1@9' > /etc/unbound/unbound.conf.d/offline.conf")
+        save_first_file(reader, "docs/guides/resolvers.md", "/etc/unbound")
+        reader.follow(until="--dns")
+        reader.wait("eu1", "dig +short shop.service.hive", "192.0.2.1")
+        reader.follow()
+
+
+def test_a_proxy_behind_a_load_balancer_redirects_and_shows_a_maintenance_page() -> None:
+    with Reader("docs/guides/proxy-recipes.md") as reader:
+        start_proxy(reader)
+        save_first_file(reader, "docs/guides/quickstart.md", "/etc/hivemind/hosts.d")
+        reader.sh("eu1", "systemctl enable --now /usr/share/hivemind/web.service")
+        create_public_certificate(reader, "eu1")
+        reader.sh("eu1", "export CURL_CA_BUNDLE=/run/shared/public.pem")
+        reader.sh("eu1", "install -D /run/shared/public.pem /etc/letsencrypt/live/example.org/fullchain.pem")
+        reader.sh("eu1", "install -m 600 /run/shared/public.key /etc/letsencrypt/live/example.org/privkey.pem")
+
+        network = reader.plug_in("balancer")
+        (reader.shared / "public.crt").symlink_to("public.pem")
+        (reader.shared / "haproxy.cfg").write_text(LOAD_BALANCER)
+        with network.entered():
+            reader.spawn("haproxy", "haproxy", "-f", "haproxy.cfg", cwd=reader.shared)
+        reader.sh("eu1", f"printf '{network.address} www.example.org\\n192.0.2.1 example.org\\n' >> /etc/hosts")
+        reader.follow()
+
+        reader.sh("eu1", "systemctl disable --now web")
+        reader.wait("eu1", "curl -d 1 --write-out '%{http_code} %{content_type}' https://www.example.org/", "soon</h1>\n502 text/html")
+        reader.sh("eu1", f"echo '{ECHO_SERVER}' > /etc/nginx/conf.d/web.conf; systemctl reload nginx")
+        reader.wait("eu1", "curl -H 'X-Forwarded-For: 203.0.113.9' https://www.example.org/", "<192.0.2.1 https>")
