@@ -28,7 +28,7 @@ def test_a_colleague_sees_hosts_services_and_problems_and_no_key() -> None:
         reader.sh("eu1", f"hivemind kv set {HIDDEN} {HIDDEN}; hivemind service create shop --port 81 --check http://127.0.0.1:81/")
         reader.follow(until="credential create")
         reader.wait_for_daemon("eu1")
-        reader.follow(until="The tool")
+        reader.follow(until="The CLI")
         # The imported certificate must outlive a restart.
         reader.sh("eu1", "systemctl restart hivemind")
         reader.wait("eu1", "hivemind kv list")
@@ -52,7 +52,7 @@ def test_the_key_on_another_machine_opens_both_kinds_of_backups() -> None:
 
 def test_signed_commands_restart_nginx_and_upgrade_a_ship() -> None:
     show_daemon = "systemctl show hivemind --property MainPID"
-    with Reader("docs/guides/commands.md") as reader:
+    with Reader("docs/guides/commands.md", "docs/guides/ships.md") as reader:
         reader.cluster("eu1")
         reader.sh("eu1", f"install -D -m 644 /dev/stdin /etc/hivemind/conf.d/http.toml <<'END'\n{blocks_of(ACCESS, 'toml')[0]}END")
         reader.sh("eu1", "systemctl restart hivemind")
@@ -61,7 +61,9 @@ def test_signed_commands_restart_nginx_and_upgrade_a_ship() -> None:
             reader.join(name, "eu1")
             reader.sh(name, "systemctl start nginx")
             reader.wait("eu1", "hivemind runs hosts", name)
-        reader.follow(until="Upgrade hivemind on a ship")
+        reader.follow(until="Set up a ship")
+        # test_sites.py follows the sections in between.
+        reader.skip(until="Upgrade hivemind on a ship")
 
         reader.sh("laptop", SMALL_PACKAGE)
         daemons = {}
