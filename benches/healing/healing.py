@@ -20,7 +20,7 @@ from filling import BATCH, MB, create, fill, fill_megabytes
 from harness import PROGRAMS, Cluster, CommandError, Node, three_voters, wait_until
 from harness.disk import Files
 from harness.report import Figure, Figures, caught, report
-from memory import churn, large_region, long_keys
+from memory import bulk_load, churn, large_region, long_keys
 from writer import Writer
 
 
@@ -140,6 +140,7 @@ ROWS: dict[str, Callable[[argparse.Namespace], Figures]] = {
     "rate": lambda options: rate(options.turns, options.baseline),
     "verify": lambda options: verify(options.megabytes),
     "memory": lambda options: large_region(options.megabytes),
+    "bulk": lambda options: bulk_load(options.megabytes),
     "long-keys": lambda options: long_keys(options.keys),
     "churn": lambda options: churn(options.duration),
 }
@@ -156,7 +157,7 @@ def main() -> int:
     parser.add_argument("--only", choices=ROWS, nargs="+", default=[row for row in ROWS if row != "churn"], help="the rows to measure")
     parser.add_argument("--turns", type=positive, default=30, help="of each cluster in the row `rate`")
     parser.add_argument("--baseline", type=Path, default=PROGRAMS, help="the folder with the programs that do not compare in that row")
-    parser.add_argument("--megabytes", type=positive, default=2_000, help="of the region in the rows `verify` and `memory`")
+    parser.add_argument("--megabytes", type=positive, default=2_000, help="of the region in the rows `verify`, `memory` and `bulk`")
     parser.add_argument("--keys", type=positive, default=10_000, help="of the row `long-keys`")
     parser.add_argument("--duration", type=parse_duration, default="1h", help="of the row `churn`")
     options = parser.parse_args()

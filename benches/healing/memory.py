@@ -2,9 +2,11 @@
 
 import itertools
 import json
+import os
 import statistics
 import time
 import uuid
+from concurrent.futures import ThreadPoolExecutor, wait
 from typing import Any
 
 from filling import fill_megabytes, value
@@ -12,6 +14,9 @@ from harness import Cluster, Node, send, three_voters, until
 from harness.report import Figures
 
 LIMIT_MB = 150
+BULK_LIMIT_MB = 300
+BULK_WRITERS = 32
+BULK_BYTES = 400_000
 KEY_BYTES = 4_096
 #: A table keeps ten former values of each key.
 VERSIONS = 12
@@ -34,6 +39,35 @@ def large_region(megabytes: int) -> Figures:
         fill_megabytes(cluster.founder, megabytes)
         peak = largest(cluster, "VmHWM")
         yield f"peak memory of a voter with {megabytes:,} MB of records: {peak:.0f} MB", peak <= LIMIT_MB
+
+
+def bulk_load(megabytes: int) -> Figures:
+    """Writers outrun the disk of a sole voter, while a session must stay alive. Then the voter crashes."""
+    body = os.urandom(BULK_BYTES)
+    with Cluster() as cluster, ThreadPoolExecutor(BULK_WRITERS) as pool:
+        voter = Node(cluster, "v1")
+        cluster.bootstrap([voter])
+        voter.hivemind("stream", "create", "bulk")
+        session = change(voter, "POST", "/api/v1/sessions?ttl=10s", {"name": "bystander"})["id"]
+        start = time.monotonic()
+        count = megabytes * 10**6 // BULK_BYTES
+        writes = [pool.submit(voter.request, "POST", "/api/v1/streams/bulk/records/item", body) for _ in range(count)]
+        slowest = 0.0
+        while wait(writes[-1:], 0.2).not_done:
+            began = time.monotonic()
+            voter.request("POST", f"/api/v1/sessions/{session}/renew", {})
+            slowest = max(slowest, time.monotonic() - began)
+        for write in writes:
+            write.result()
+        peak = voter.program.megabytes("VmHWM")
+        yield f"a sole voter takes {megabytes:,} MB in {time.monotonic() - start:.0f} s, with {peak:.0f} MB of memory", peak <= BULK_LIMIT_MB
+        yield f"the slowest renewal of a session meanwhile: {slowest:.2f} s", slowest < 3
+
+        voter.kill()
+        voter.start()
+        voter.catch_up()
+        peak = voter.program.megabytes("VmHWM")
+        yield f"its restart after a crash: {peak:.0f} MB", peak <= BULK_LIMIT_MB
 
 
 def long_keys(count: int) -> Figures:

@@ -67,6 +67,15 @@ class Costs:
         self._open.append(span)
         self._record.lost_voters.extend([LostVoter(host, span, site) for host in hosts if host.is_voter])
 
+    @contextlib.contextmanager
+    def returning_votes(self) -> Iterator[None]:
+        """The votes that are lost within the context count again after it, so that faults in a row excuse no outage."""
+        known = len(self._record.lost_voters)
+        yield
+        for lost in self._record.lost_voters[known:]:
+            lost.span.end = self._now()
+            self._open = [span for span in self._open if span is not lost.span]
+
     def stock_ledger(self) -> None:
         """No majority of its hosts is connected for the rest of the round."""
         span = Span(self._now())

@@ -1,12 +1,14 @@
 """What a faulty disk does to the data folder of a voter. hivemind-node/storage/src/README.md describes the files."""
 
+import contextlib
 import os
 import random
+from collections.abc import Iterable, Iterator
 from dataclasses import dataclass
 from enum import StrEnum
 from pathlib import Path
 
-from .programs import Sandbox, run
+from .programs import Program, Sandbox, run
 from .waiting import until
 
 BLOCK = 4096
@@ -114,6 +116,20 @@ class Disk:
 
     def _read(self, files: Files) -> dict[Path, bytes]:
         return {path: path.read_bytes() for path in self.paths(files)}
+
+
+@contextlib.contextmanager
+def slow_syncs(sandbox: Sandbox, daemons: Iterable[Program], seconds: float) -> Iterator[None]:
+    """Delays each sync of these daemons. It needs strace."""
+    delay = ["-e", "trace=fsync,fdatasync", "-e", f"inject=fsync,fdatasync:delay_enter={round(seconds * 1e6)}"]
+    tracers = [sandbox.spawn("strace", "strace", "-qq", "-f", "-o", os.devnull, *delay, "-p", daemon.process.pid) for daemon in daemons]
+    try:
+        yield
+        assert all(tracer.is_running() for tracer in tracers), "strace cannot delay the syncs"
+    finally:
+        for tracer in tracers:
+            tracer.process.terminate()
+            tracer.process.wait()
 
 
 def _block(content: bytes, offset: int) -> bytes:

@@ -5,7 +5,8 @@ use std::time::Duration;
 use bytes::Bytes;
 use hivemind_core::groups::{Access, ReplicatedData as _};
 use hivemind_core::ids::GroupId;
-use hivemind_core::machine::{MachineInput, files_named_by};
+use hivemind_core::machine::{MachineInput, Reply, files_named_by};
+use hivemind_core::message::GroupOutcome;
 use hivemind_core::problem::ProblemKind;
 use hivemind_core::regions::{GLOBAL, Region, RegionQuery, Revision, StreamName};
 use hivemind_core::storage::{FileId, FileReader, Files as _};
@@ -102,6 +103,26 @@ pub(crate) fn storage_problems(net: &Network, name: &str) -> Vec<String> {
         .filter(|finding| finding.kind == ProblemKind::Storage)
         .map(|finding| finding.message)
         .collect()
+}
+
+#[test]
+fn large_writes_wait_for_a_slow_flush_while_small_ones_pass() {
+    let mut net = cluster(&["v1"]);
+    let put = |net: &mut Network, key: &str, bytes: usize| put_within(net, ("v1", GLOBAL), key, vec![1; bytes].into(), seconds(1));
+    // From now on, no job ends.
+    net.uses_files = false;
+    assert!(put(&mut net, "flushed", 20_000));
+    net.run(seconds(1));
+    assert!(!put(&mut net, "waiting", 20_000));
+    assert!(put(&mut net, "small", 100));
+
+    // The wait is longer than the timeout of a write.
+    net.node_mut("v1").replies.clear();
+    net.run(seconds(15));
+    net.uses_files = true;
+    net.run(seconds(1));
+    let replies = Vec::from_iter(net.nodes["v1"].replies.values());
+    assert!(matches!(replies[..], [Reply::GroupOutcome(GroupOutcome::Applied { .. })]), "{replies:?}");
 }
 
 #[test]

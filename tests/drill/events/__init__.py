@@ -9,7 +9,7 @@ from .operations import BrokenRollout, ConflictingRoute, HostReplaced, Rollout, 
 from .outages import LongOutage
 from .ship import LinkFlaps, ShipIdles, Voyage
 from .stock import StockKilled, StockReplaced, StockRestarted, StockUpgraded
-from .voters import BlockDamaged, ClockJumps, DiskFills, LogEndLost
+from .voters import BlockDamaged, ClockJumps, DiskFills, DisksSlow, LogEndLost
 
 EVENTS: list[type[Event]] = [
     DaemonKilled,
@@ -33,6 +33,7 @@ EVENTS: list[type[Event]] = [
     BlockDamaged,
     LogEndLost,
     DiskFills,
+    DisksSlow,
     ClockJumps,
     StockKilled,
     StockReplaced,

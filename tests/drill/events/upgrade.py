@@ -8,8 +8,12 @@ from harness import PROGRAMS, until
 from ..company import Company
 from ..costs import Costs
 from ..layout import Host
-from .daemons import DaemonRestarted
+from .daemons import DaemonKilled, DaemonPaused, DaemonRestarted
 from .event import Event, Part
+from .voters import LogEndLost
+
+#: The seconds of each fault while the versions are mixed.
+FAULT_SECONDS = 5
 
 
 class Upgrade(Event):
@@ -29,11 +33,24 @@ class Upgrade(Event):
         self.last()
         for host in hosts:
             self._install(company, costs, host, PROGRAMS)
+            if host.is_voter and host != hosts[-1]:
+                self._disturb(company, costs, new=host, old=hosts[-1])
         # A host can downgrade until a new feature is enabled.
         for programs in (company.release, PROGRAMS):
             self._install(company, costs, hosts[-1], programs)
         company.administer("features", "enable", "--all")
         until(lambda: all(feature["enabled"] for feature in company.founder.api("features")["features"]))
+
+    def _disturb(self, company: Company, costs: Costs, new: Host, old: Host) -> None:
+        """A leader of each version fails, and a voter is repaired."""
+        for leader, fault in ((new, DaemonKilled), (old, DaemonPaused)):
+            until(company.is_healthy)
+            company.make_region_leader(company.machines[leader])
+            with costs.returning_votes():
+                fault(self.layout, leader.name, FAULT_SECONDS).happen(company, costs)
+                until(company.is_healthy)
+        LogEndLost(self.layout, "leader,killed", 0).happen(company, costs)
+        until(company.is_whole)
 
     def _install(self, company: Company, costs: Costs, host: Host, programs: Path) -> None:
         until(lambda: [company.founder.hivemind("voters", "--can-stop", host.name)])

@@ -9,7 +9,7 @@ from typing import ClassVar
 
 from harness import Node, paused, until
 from harness.clock import Clock
-from harness.disk import Fault, Files
+from harness.disk import Fault, Files, slow_syncs
 
 from ..company import DISK_BYTES, Company
 from ..costs import Costs
@@ -20,6 +20,7 @@ from .event import Event, Part
 FOREIGN_BYTES = 300 << 20
 LOW_BYTES = 12 << 20
 JUMP_DAYS = 30
+SLOW_SYNC_SECONDS = 1.2
 
 
 class VoterEvent(Event):
@@ -135,6 +136,24 @@ class DiskFills(VoterEvent):
             if not voter.program.is_running():
                 voter.start()
         await_repair(company, voter)
+
+
+class DisksSlow(VoterEvent):
+    """Each sync takes long, on the victim or on all voters."""
+
+    kind = "disks-slow"
+    durations = (20,)
+
+    @classmethod
+    def subjects(cls, layout: Layout) -> list[str]:
+        return ["all", "leader", "follower"]
+
+    def happen(self, company: Company, costs: Costs) -> None:
+        voters = company.voters if self.subject == "all" else [self.victim(company)]
+        with slow_syncs(company, [voter.program for voter in voters], SLOW_SYNC_SECONDS):
+            self.last()
+            for voter in voters:
+                await_problem(company, voter, "storage")
 
 
 class ClockJumps(VoterEvent):

@@ -133,9 +133,6 @@ class Reader(Sandbox):
                 for name in names_in(lost[1]):
                     self.machines[name].cut_power()
             case File(name, path, text):
-                # docs/README.md tells readers to create the directory of a systemd drop-in. All others must exist.
-                if drop_in := re.match(r"/etc/systemd/system/[^/]+\.d/", path):
-                    self.sh(name, f"mkdir -p {drop_in[0]}")
                 self.sh(name, f"printf %s {shlex.quote(self._paste(text))} > {path}")
             case Command():
                 self._run(step)

@@ -470,6 +470,19 @@ mod tests {
     }
 
     #[test]
+    fn ids_are_consecutive_only_within_a_backlog() {
+        let folder = tempfile::tempdir().unwrap();
+        let mut store = Store::open(folder.path(), &DiskBudget::default()).unwrap();
+        add(&mut store, "app", 1).unwrap();
+        add(&mut store, "app", 1).unwrap();
+        let backlog = store.oldest(10).unwrap();
+        assert_eq!(backlog[1].id, backlog[0].id + 1);
+        store.confirm(&backlog).unwrap();
+        add(&mut store, "app", 1).unwrap();
+        assert_ne!(store.oldest(1).unwrap()[0].id, backlog[1].id + 1);
+    }
+
+    #[test]
     fn a_caller_that_fills_the_queue_with_refused_events_leaves_others_a_bounded_reserve() {
         let folder = tempfile::tempdir().unwrap();
         let open = || Store::open(folder.path(), &DiskBudget::default()).unwrap();
