@@ -47,8 +47,8 @@ pub enum ProblemKind {
     /// Remedy: Check the firewall and the member's address. `hivemind doctor` tests the ports and
     /// the MTU.
     Unreachable,
-    /// An admitted host is down or partitioned. This is critical unless the host has never started,
-    /// or its absence is planned.
+    /// An admitted host is down or partitioned. The severity rises to critical if the host has run
+    /// before, and its absence is not planned.
     ///
     /// Remedy: Start its daemon, or repair its link. If it is gone for good, run `hivemind member
     /// delete NAME`.

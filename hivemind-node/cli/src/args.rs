@@ -527,25 +527,6 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_manual_lists_every_command() {
-        let manual = std::fs::read_to_string("../../docs/reference/tool.md").unwrap();
-        let listed: String = manual
-            .lines()
-            .filter_map(|line| line.strip_prefix('|')?.split('|').next())
-            .collect();
-        for command in Cli::command()
-            .get_subcommands()
-            .filter(|command| !command.is_hide_set())
-        {
-            assert!(
-                listed.contains(&format!("`{}`", command.get_name())),
-                "docs/reference/tool.md lacks {}",
-                command.get_name()
-            );
-        }
-    }
-
-    #[test]
     fn the_command_line_is_consistent_and_every_subcommand_has_an_example() {
         let mut command = Cli::command();
         command.clone().debug_assert();

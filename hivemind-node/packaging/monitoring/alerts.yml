@@ -3,7 +3,7 @@
 groups:
   - name: hivemind
     rules:
-      # A partitioned voter sees all other hosts as down. It counts only if no voter has a quorum.
+      # A voter that is partitioned sees all other hosts as down. It counts only if no voter has a quorum.
       - record: hivemind:informed_voter
         expr: |
           hivemind_is_voter == 1
@@ -27,6 +27,7 @@ groups:
             "group", "control plane", "id", "host/.+"), "group", "$1", "id", "region/([^/]+)/.+"))
 
       - alert: HivemindNoVoterScraped
+        # Fires if Prometheus reaches no voter.
         expr: |
           (group by (job) (max_over_time(hivemind_is_voter[1d]) == 1) unless on (job) hivemind_is_voter == 1)
           or on () absent(hivemind_is_voter == 1)
@@ -38,6 +39,7 @@ groups:
 
       # A region has no alert of its own if the control plane, a host or a site is the cause.
       - alert: HivemindQuorumLost
+        # Fires if the control plane, a region or a state machine has no quorum.
         expr: |
           max by (job, group) (hivemind_group_has_quorum{group="control plane"}) == 0
           or on (job) (
@@ -50,10 +52,11 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: 'The group "{{ $labels.group }}" has no quorum, and accepts no writes.'
-          description: 'Start its voters. `hivemind voters` shows which are missing, and `hivemind problems` why a replica has stopped.'
+          description: 'Start its voters. `hivemind voters` shows which ones are missing, and `hivemind problems` why a replica has stopped.'
           content: '{{ with printf "hivemind_group_info{job=%q,group=%q}" $labels.job $labels.group | query }}{{ . | first | label "content" }}{{ end }}'
 
       - alert: HivemindServiceLost
+        # Fires if a service has lost its last healthy instance.
         expr: max by (job, service) (hivemind:problem{id=~"service/.+/unhealthy", severity="critical"})
         for: 1m
         labels: { severity: critical }
@@ -65,6 +68,7 @@ groups:
           description: '`hivemind services` shows the reason for each instance.'
 
       - alert: HivemindHostDown
+        # Fires if a host is down, unless it is ephemeral.
         expr: max by (job, host) (hivemind:problem{id=~"host/[^/]+/down", severity="critical"})
         for: 2m
         labels: { severity: critical }
@@ -74,6 +78,7 @@ groups:
 
       # For a ship, it is a warning unless the ship is overdue, or a service is lost with it.
       - alert: HivemindSiteCutOff
+        # Fires if a site is partitioned, unless it is a ship within its allowed time away.
         expr: max by (job, site, severity) (hivemind:problem{id=~"site/.+/cut-off", severity!="notice"})
         for: 2m
         annotations:
@@ -81,6 +86,7 @@ groups:
           description: 'Check its link. `hivemind problems` shows what is lost with it, and how to allow a ship to be away.'
 
       - alert: HivemindProxyFailing
+        # Fires if nginx is down on a proxy, or gets no changes.
         expr: max by (job, host) (hivemind:problem{id=~"host/[^/]+/nginx"})
         for: 1m
         labels: { severity: critical }
@@ -89,6 +95,7 @@ groups:
           description: '`hivemind problems` says what to do.'
 
       - alert: HivemindDiskFull
+        # Fires if any host has less than its `min_free_space`.
         expr: max by (job, host) (hivemind_host_problems{kind="disk_full"})
         for: 1m
         labels: { severity: critical }
@@ -97,6 +104,7 @@ groups:
           description: 'Free some space. Regions that it leads accept only deletions, and the daemon stops when the disk is full.'
 
       - alert: HivemindUrgentProblem
+        # Fires if there is another critical problem, such as a disk that hangs.
         expr: |
           hivemind:problem{
             severity="critical", kind!="disk_full",
@@ -113,6 +121,7 @@ groups:
 
       # Failing checks have an alert of their own.
       - alert: HivemindProblem
+        # Fires if there is another problem with the severity `warning`.
         expr: |
           hivemind:problem{severity="warning", id!~"site/.+/cut-off"}
           unless on (job, id) label_replace(hivemind_service_instances{state="failing"} > 0, "id", "service/$1/unhealthy", "service", "(.+)")
@@ -126,6 +135,7 @@ groups:
           description: '`hivemind problems` says what to do.'
 
       - alert: HivemindStateUnknown
+        # Fires if no voter can collect a part of the metrics.
         expr: min by (job, part, region) (hivemind_unknown and on (job, instance) hivemind:informed_voter) == 1
         for: 5m
         labels: { severity: warning }
@@ -134,6 +144,7 @@ groups:
           description: 'See "Unknown parts" in /usr/share/doc/hivemind/reference/metrics.md.'
 
       - alert: HivemindVoterNotScraped
+        # Fires if Prometheus reaches only some voters.
         expr: |
           sum by (job) (hivemind_is_voter == 1 or hivemind:rebooting_voters{group="control plane"})
           < max by (job) (hivemind_voters and on (job, instance) hivemind:informed_voter)
@@ -144,6 +155,7 @@ groups:
           description: 'Votes can move. Compare `hivemind voters` with the targets of Prometheus.'
 
       - alert: HivemindNoFailureTolerated
+        # Fires if a Raft group with several voters tolerates no further failure.
         expr: |
           max by (job, group) (hivemind_group_tolerated_failures) == 0
           and on (job, group) hivemind_group_has_quorum == 1
@@ -160,6 +172,7 @@ groups:
           content: '{{ with printf "hivemind_group_info{job=%q,group=%q}" $labels.job $labels.group | query }}{{ . | first | label "content" }}{{ end }}'
 
       - alert: HivemindInstancesFailing
+        # Fires if a service has both healthy and failing instances.
         expr: |
           max by (job, service) (hivemind_service_instances{state="failing"} and on (job, instance) hivemind:informed_voter) > 0
           and on (job, service) hivemind_service_lost == 0
@@ -173,6 +186,7 @@ groups:
           description: '`hivemind services` shows the reason for each instance.'
 
       - alert: HivemindDiskLow
+        # Fires if a voter of any Raft group has less than 10 % of its disk free.
         expr: min by (job, host) (hivemind_disk_free_bytes / hivemind_disk_size_bytes) < 0.1
         for: 10m
         labels: { severity: warning }
@@ -181,6 +195,7 @@ groups:
           description: 'Free some space, or lower the limits of large streams.'
 
       - alert: HivemindRegionAlmostFull
+        # Fires if a region has reached 85 % of its limit.
         expr: max by (job, region) (hivemind_region_bytes / hivemind_region_max_bytes) > 0.85
         for: 10m
         labels: { severity: warning }
@@ -189,6 +204,7 @@ groups:
           description: 'Delete records, lower the limits of large streams, or give its voters larger disks.'
 
       - alert: HivemindConsumerStuck
+        # Fires if a consumer has records left, and has not advanced for 5 minutes.
         expr: |
           min by (job, region, stream, consumer) (hivemind_consumer_lag + hivemind_consumer_pending) > 0
           unless on (job, region, stream, consumer) changes(hivemind_consumer_revision[5m]) > 0
@@ -200,6 +216,7 @@ groups:
 
       # The counter is replicated and survives restarts. If it falls, the consumer is a new one.
       - alert: HivemindConsumerMissedRecords
+        # Fires if retention limits removed records before a consumer read them.
         expr: max by (job, region, stream, consumer) (delta(hivemind_consumer_gaps_total[30m])) > 0
         labels: { severity: warning }
         annotations:
@@ -207,6 +224,7 @@ groups:
           description: 'The limits of the stream removed them first. Raise the limits, or add readers.'
 
       - alert: HivemindManySessions
+        # Fires if a region has more than 40,000 sessions.
         expr: max by (job, region) (hivemind_region_sessions) > 40000
         for: 10m
         labels: { severity: warning }
@@ -216,6 +234,7 @@ groups:
 
       # The daily timer has a random delay of an hour.
       - alert: HivemindBackupOld
+        # Fires if the last backup is older than 26 hours.
         expr: time() - (max by (job) (hivemind_last_backup_timestamp_seconds) > 0) > 26 * 3600
         for: 10m
         labels: { severity: warning }
@@ -224,6 +243,7 @@ groups:
           description: 'See the log of hivemind-backup.service.'
 
       - alert: HivemindNoBackup
+        # Fires if the voters know of no backup.
         expr: max by (job) (hivemind_last_backup_timestamp_seconds) == 0
         for: 26h
         labels: { severity: warning }
@@ -232,6 +252,7 @@ groups:
           description: 'Enable hivemind-backup.timer on a voter.'
 
       - alert: HivemindFrequentElections
+        # Fires if a scraped voter saw more than 4 elections in 15 minutes.
         expr: |
           max by (job) (changes(hivemind_raft_term[15m])) > 4
           or max by (job, region) (changes(hivemind_region_term[15m])) > 4
@@ -242,6 +263,7 @@ groups:
           description: 'Check the network between them, their disks and their load.'
 
       - alert: HivemindSlowSyncs
+        # Fires if 1 % of a node's fsync calls take more than 0.5 s.
         expr: histogram_quantile(0.99, sum by (job, instance, log, le) (rate(hivemind_sync_duration_seconds_bucket[5m]))) > 0.5
         for: 10m
         labels: { severity: warning }
@@ -250,6 +272,7 @@ groups:
           description: 'Each write waits for it. Give the data directory a faster disk, or one of its own.'
 
       - alert: HivemindSlowCommits
+        # Fires if 1 % of the commits through a node take more than 1 s.
         expr: histogram_quantile(0.99, sum by (job, instance, log, le) (rate(hivemind_commit_duration_seconds_bucket[5m]))) > 1
         for: 10m
         labels: { severity: warning }
@@ -258,6 +281,7 @@ groups:
           description: 'Check the disks of the voters, the network between them, and the rate of writes.'
 
       - alert: HivemindRequestsFailing
+        # Fires if 5 % of a node's HTTP responses are server errors.
         expr: |
           sum by (job, instance) (rate(hivemind_http_responses_total{class="5xx"}[5m]))
           / sum by (job, instance) (rate(hivemind_http_responses_total[5m])) > 0.05
@@ -268,6 +292,7 @@ groups:
           description: 'Its log has the paths and the statuses.'
 
       - alert: HivemindTooManyOpenFiles
+        # Fires if a node has reached 90 % of its limit of open files.
         expr: process_open_fds / process_max_fds > 0.9 and on (job, instance) hivemind_build_info
         for: 10m
         labels: { severity: warning }

@@ -9,6 +9,15 @@ use super::error_list::ErrorList;
 use super::health_check;
 use super::table_reader::{Field, TableReader};
 
+/// The keys of a check that has its own table, besides `check` and `check_…`. The service itself
+/// then has no health check keys.
+#[rustfmt::skip] // It would move each comment behind the previous key.
+const KEYS: [&str; 2] = [
+    // string: Identifies the check within its service. Default: `service:ID:NUMBER`.
+    "id",
+    // string: A description of one line.
+    "name",
+];
 const EXAMPLE: &str = "`[[service.checks]]` with `check = \"tcp://127.0.0.1:8080\"` below it";
 /// Maximum size of an id or a name, in bytes.
 const MAX_TEXT: usize = 256;
@@ -35,7 +44,7 @@ pub(super) fn read(
             errors,
         );
     }
-    let known = [&options[..], &["id", "name"]].concat();
+    let known = [&options[..], &KEYS].concat();
     let mut checks: Vec<(CheckKey, CheckSpec)> = Vec::new();
     for (number, entry) in (1..).zip(list.entries(MAX_CHECKS, EXAMPLE, errors)) {
         let Some(own) = entry.table(&known, EXAMPLE, errors) else {

@@ -14,6 +14,19 @@ use super::table_reader::{Field, TableReader};
 /// The time to live of a record without `ttl`, in seconds.
 pub(crate) const DEFAULT_TTL: u32 = 60;
 
+/// The keys of a DNS record. Names are always absolute, with or without the final dot. They have at
+/// most 255 bytes in wire format, and can contain `_`.
+#[rustfmt::skip] // It would move each comment behind the previous key.
+const KEYS: [&str; 4] = [
+    // string, required: The record's name, in one of the allowed zones.
+    "name",
+    // string, required: The record type.
+    "type",
+    // string, required: The value, in the format of the record type.
+    "data",
+    // duration: How long resolvers can cache the record, 0 to 2147483647 s. Default: 60 s.
+    "ttl",
+];
 const EXAMPLE: &str = "`[[dns]]` with `name`, `type` and `data` below it";
 const NAME_EXAMPLE: &str = "`name = \"blog.example.org.\"`";
 const TYPE_EXAMPLE: &str = "`type = \"CNAME\"`";
@@ -39,7 +52,7 @@ pub(crate) fn read(
     };
     let mut records = Vec::new();
     for entry in field.entries(MAX_RECORDS, EXAMPLE, errors) {
-        let Some(table) = entry.table(&["name", "type", "data", "ttl"], EXAMPLE, errors) else {
+        let Some(table) = entry.table(&KEYS, EXAMPLE, errors) else {
             continue;
         };
         let name = table.required("name", NAME_EXAMPLE, errors);
@@ -104,15 +117,25 @@ pub(crate) fn describe(record: &DnsRecord) -> String {
     format!("a record of type {}", record.data.type_name())
 }
 
-/// The record types that a host file can contain.
+/// The record types that a host file can contain, each with the format of its `data`.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum RecordType {
+    /// An IPv4 address: `"10.0.0.11"`.
     A,
+    /// An IPv6 address: `"fd00::11"`.
     Aaaa,
+    /// The target of the alias, in any zone: `"web1.node.hive."`.
     Cname,
+    /// Up to 4,096 bytes of text, which is split into strings of 255 bytes. To split it yourself,
+    /// write an array: `["v=DKIM1; ", "p=…"]`.
     Txt,
+    /// Priority, weight, port and target: `"10 5 5060 sip1.node.hive."`. The target `.` means that
+    /// the service does not exist.
     Srv,
+    /// The name of an address: `"web1.node.hive."`.
     Ptr,
+    /// Preference and mail server: `"10 mail1.node.hive."`. The server `.` means that the domain
+    /// accepts no mail.
     Mx,
 }
 

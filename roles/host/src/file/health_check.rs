@@ -16,18 +16,34 @@ use super::table_reader::{Field, TableReader};
 
 /// The keys of a service that belong to its health check.
 pub(crate) const KEYS: [&str; 13] = [
+    // string or array: An HTTP path such as `"/health"`; a URL with `http`, `https`, `tcp`, `grpc`
+    // or `grpcs`; or an array with the absolute path of an executable and its arguments.
     "check",
+    // array: Several values of `check` or `check_ttl`, such as `["tcp://127.0.0.1:80", "30 s"]`.
+    // The instance fails if one does. The other keys apply to each check that supports them.
     "checks",
+    // duration: Instead of `check`: the service reports its own health at least this often, 1 s to
+    // 24 h.
     "check_ttl",
+    // duration: The time between checks, 1 s to 1 h. Default: 5 s.
     "check_interval",
+    // duration: 1 s to 1 min. Default: 2 s.
     "check_timeout",
+    // integer: Consecutive failures until the instance is unhealthy, 1 to 100. Default: 2.
     "check_failures",
+    // integer: Consecutive successes until it is healthy again, 1 to 100. Default: 1.
     "check_successes",
+    // string: Text that must be in the first 64 KiB of the HTTP response; at most 1 KiB.
     "check_body",
+    // boolean: Whether to verify the TLS certificate. Default: `true`.
     "check_verify",
+    // string: The HTTP method. Default: `GET`.
     "check_method",
+    // table of strings: HTTP request headers or gRPC metadata; at most 32. They are not published.
     "check_headers",
+    // string: The HTTP request body; at most 16 KiB.
     "check_request_body",
+    // boolean: Whether to follow up to 9 HTTP redirects. Default: `false`.
     "check_follow_redirects",
 ];
 /// Those that no gRPC check has.

@@ -11,15 +11,29 @@ use super::error::FileProblem;
 use super::error_list::ErrorList;
 use super::table_reader::TableReader;
 
+/// The keys of a route, by which the proxies send requests to a service's instances on any host.
 const KEYS: &[&str] = &[
+    // array of strings, required: At most 32 server names. `*.example.org` matches all names below
+    // `example.org`. Write international names in Punycode: `xn--bcher-kva.example`.
     "names",
+    // string: The path prefix. The longest matching one wins. Default: `/`.
     "path",
+    // string, required: The name of the service.
     "service",
+    // string: The name of a TLS certificate on the proxies. HTTP is then redirected to HTTPS.
+    // Default: plain HTTP.
     "certificate",
+    // table of strings: At most 32 response headers. They replace the instance's headers of the
+    // same name, except `Set-Cookie`.
     "headers",
+    // boolean: Use the healthy instances of the proxy's own site, or else of the nearest one.
+    // Default: `false`.
     "near",
+    // boolean: Reuse connections to the instances. Default: `false`.
     "keepalive",
+    // boolean: Sticky sessions: the client's IP address selects the instance. Default: `false`.
     "sticky",
+    // boolean: Proxy gRPC calls. Requires `certificate`. Default: `false`.
     "grpc",
 ];
 const EXAMPLE: &str =

@@ -1,4 +1,5 @@
 //! Parses and checks host files. The format is documented in `docs/reference/host-files.md`.
+//! A test generates its tables from the `TYPE: MEANING` comments in each list named `KEYS`.
 //!
 //! This module does not access the file system: [`parse`] takes the bytes of a file, and returns a
 //! [`HostFile`] or all errors in the file.
@@ -43,6 +44,22 @@ pub(crate) use merge::{ParsedFile, merge};
 #[cfg(feature = "io")]
 pub(crate) use service_definitions::ServiceDefinitions;
 use table_reader::TableReader;
+
+/// The top-level keys. All are optional, but a file needs at least one.
+const KEYS: [&str; 5] = [
+    // string: The host name, which must be the node's name (the default). One DNS label: 1 to 63
+    // characters of `a-z`, `0-9` and `-`, without a hyphen at either end.
+    "name",
+    // array of strings: IPv4 and IPv6 addresses, without port or prefix length. Default: the
+    // address at which other nodes reach the host.
+    "addresses",
+    // array of tables: The service instances on the host.
+    "service",
+    // array of tables: The routes for the reverse proxies.
+    "http",
+    // array of tables: Additional DNS records.
+    "dns",
+];
 
 /// Maximum size of a host file, in bytes.
 pub const MAX_FILE: usize = 512 << 10;
@@ -166,8 +183,7 @@ pub(crate) fn parse_host(
     if document.get_ref().is_empty() {
         return Err(vec![file_error(FileProblem::Empty)]);
     }
-    let known = &["name", "addresses", "service", "http", "dns"];
-    let table = TableReader::new(document.get_ref(), 0, String::new(), known, &mut errors);
+    let table = TableReader::new(document.get_ref(), 0, String::new(), &KEYS, &mut errors);
     match read_host(file, &table, expected_name, rules, &mut errors) {
         Some((host, offsets)) if errors.is_empty() => {
             let name_location =

@@ -19,15 +19,27 @@ use super::rules::HostFileRules;
 use super::service_definitions::ServiceDefinitions;
 use super::table_reader::{Field, TableReader};
 
-/// The keys of a service, apart from those of its checks.
+/// The keys of a service instance, apart from those of its health check. A host can have several
+/// instances of a service, with different ports or ids.
 const KEYS: [&str; 8] = [
+    // string, required: At most 62 letters and digits, with `-`, `_` or `.` between them.
     "name",
+    // integer, required: 1 to 65535.
     "port",
+    // string: Identifies the instance on its host. Default: the service's DNS label and port, such
+    // as `web:8080`.
     "id",
+    // string: An IP address or a host name. Default: the host's addresses.
     "address",
+    // array of strings: At most 32, each of one line.
     "tags",
+    // table of strings: Any metadata, such as `{ version = "2" }`.
     "meta",
+    // integer: The share of requests relative to other instances, 1 to 256. A and AAAA responses
+    // ignore it. Default: 1.
     "weight",
+    // string: What clients get if no instance is healthy: `"all"` instances (the default), or an
+    // `"empty"` response.
     "when_all_fail",
 ];
 const META_EXAMPLE: &str = "`meta = { version = \"2\" }`";

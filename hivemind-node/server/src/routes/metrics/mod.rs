@@ -594,19 +594,3 @@ fn http(text: &mut MetricsText, app: &AppState) {
         app.connections.closed(),
     );
 }
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn the_manual_describes_each_kind_of_problem() {
-        let manual = include_str!("../../../../../docs/reference/problems.md");
-        for kind in ProblemKind::ALL {
-            assert!(
-                manual.contains(&format!("| `{}` |", kind.name())),
-                "{kind:?}"
-            );
-        }
-    }
-}

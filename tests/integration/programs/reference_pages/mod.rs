@@ -1,4 +1,9 @@
 //! Generates the reference of settings, routes and metrics from what the daemon says about itself.
+//! The submodules generate the other pages from the source.
+
+mod alerts;
+mod cli;
+mod source_comments;
 
 use std::collections::{BTreeMap, BTreeSet};
 
