@@ -1,7 +1,8 @@
 //! Uses keys, a lock, a stream and a service over HTTP: `client ENDPOINT...`. It reads the file `credential`.
 
-use hivemind_node::Error;
-use hivemind_node::client::{HttpClient, HttpSettings};
+use hivemind_client::{HttpClient, HttpSettings};
+
+type Error = Box<dyn std::error::Error>;
 
 #[tokio::main]
 async fn main() -> Result<(), Error> {

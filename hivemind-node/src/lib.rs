@@ -9,14 +9,20 @@ mod http_server;
 pub mod runs;
 
 #[doc(inline)]
+pub use hivemind_config_file::{ConfigFile, InstallError, Installed};
+#[doc(inline)]
 pub use hivemind_core::{
     groups::CommandContext,
     ids::{NodeId, NodeName, Position, SectionKind, Seq},
     machine::{HaltReason, Phase, Status},
-    role::{Apply, InstalledRole, Publisher, Role, RoleContext, RoleSpec, RoleStatus},
+    role::{
+        Apply, Check, CheckStatus, InstalledRole, Metric, MetricsReader, ProblemReporter,
+        PublishSectionsError, Publisher, Role, RoleContext, RoleDescriptor, RoleEvent, RoleHandle,
+        RoleRequests, RoleSettings, RoleSpec, RoleStatus, Setting, SettingError, SettingValue,
+    },
     settings::Settings,
     time::Timestamp,
-    view::{Condition, View, ViewChanges},
+    view::{Availability, Condition, View, ViewChanges},
     wire::{
         access::{CredentialId, Label, NodePermissions, Right, RolePermissions},
         event::{Event, LeaveReason},
@@ -39,7 +45,7 @@ pub use hivemind_runtime::{
     AppliedEvent, ApplyStatus, CredentialSecret, DEFAULT_PORT, DEFAULT_RESTART_GRACE, Error, Feed,
     FeedItem, JoinError, JoinTokenRequest, MembershipError, NewCredential, Node, NodeBuilder,
     NodeHandle, NodePublishError, NodeStartError, NodeStatus, ReadError, Replicated, RoleReport,
-    SecretCreationError, Seed, SeedError, Services, StateMachine, StateMachineError,
+    SecretCreationError, Seed, SeedError, ServeError, Services, StateMachine, StateMachineError,
     StateMachineVersion, StateWatch, StopReason,
 };
 #[doc(hidden)]
@@ -48,8 +54,11 @@ pub use hivemind_runtime::{
 };
 #[doc(inline)]
 pub use hivemind_sections::{
-    HostSection, IntoSections, Section, SectionError, Service, ServiceInstance, ServiceSection,
+    HostSection, IntoSections, Section, SectionError, Service, ServiceInstance, ServiceInstances,
+    ServiceSection,
 };
+#[doc(inline)]
+pub use hivemind_supervisor::{ProblemSources, Supervisor};
 #[doc(inline)]
 pub use hivemind_transport::TransportStats;
 

@@ -10,9 +10,8 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use hivemind_haproxy_role::ROLE;
-use hivemind_node::Service;
 use hivemind_node::testing::TestClusterOptions;
-use hivemind_types::role::{RoleSettings, SettingValue};
+use hivemind_node::{RoleSettings, Service, SettingValue};
 use rustix::process::{Pid, Signal, kill_process};
 use tokio::time::{Instant, sleep};
 

@@ -17,6 +17,8 @@ const ROOT: &str = "
     CredentialId CredentialSecret Grant Grants JoinTokenRequest Label NewCredential NodePermissions Right RolePermissions SecretCreationError
     Replicated StateMachine StateMachineError http
     CommandContext StateMachineVersion StateWatch Timestamp
+    Availability Check CheckStatus ConfigFile InstallError Installed Metric MetricsReader ProblemReporter ProblemSources PublishSectionsError
+    RoleDescriptor RoleEvent RoleHandle RoleRequests RoleSettings ServeError ServiceInstances Setting SettingError SettingValue Supervisor
     StopReason Timing TokenError TokenFileError TransportStats Validity View ViewChanges client runs testing
 ";
 

@@ -1,16 +1,13 @@
-//! The role `haproxy`: writes the backends of HAProxy from the services of the cluster, and reloads it after each change.
+//! The role `haproxy`: writes the cluster's services as HAProxy backends, and reloads HAProxy.
 
 use std::sync::Arc;
 
-use hivemind_config_file::{ConfigFile, InstallError};
-use hivemind_sections::{HostSection, Section as _, ServiceInstances, ServiceSection};
-use hivemind_types::role::{
-    Apply, InstalledRole, Role, RoleDescriptor, RoleSettings, RoleSpec, Setting, SettingError,
-    SettingValue,
+use hivemind_node::{
+    Apply, ConfigFile, HostSection, InstallError, InstalledRole, Role, RoleDescriptor,
+    RoleSettings, RoleSpec, Section as _, ServiceInstances, ServiceSection, Setting, SettingError,
+    SettingValue, View,
 };
-use hivemind_types::view::View;
 
-/// The pure half: it computes the desired state from what the node knows about the cluster.
 struct Backends;
 
 impl Role for Backends {
@@ -26,7 +23,6 @@ impl Role for Backends {
     }
 }
 
-/// The outer half: it writes the desired state to the file of HAProxy.
 struct HaproxyFile {
     file: ConfigFile,
     services: Vec<String>,
@@ -42,14 +38,13 @@ impl Apply<Option<ServiceInstances>> for HaproxyFile {
         let Some(instances) = &*instances else {
             return Ok(());
         };
-        self.file
-            .install(config(&self.services, instances))
-            .await
-            .map(drop)
+        self.file.install(config(&self.services, instances)).await?;
+        Ok(())
     }
 }
 
-/// The text of the file. A service without instances has an empty backend: HAProxy refuses the whole file if a frontend uses a missing one.
+/// A service without instances gets an empty backend, because HAProxy rejects the whole file if a
+/// frontend uses a missing one.
 fn config(services: &[String], instances: &ServiceInstances) -> String {
     let mut text = "# Written by hivemind. Changes are overwritten.\n".to_owned();
     for service in services {
@@ -64,7 +59,7 @@ fn config(services: &[String], instances: &ServiceInstances) -> String {
     text
 }
 
-/// The role as a program offers it.
+/// The name, settings and constructor of the role.
 pub const ROLE: RoleDescriptor = RoleDescriptor {
     summary: "Write the services of the cluster to a file for HAProxy",
     spec: || Backends.spec(),
@@ -103,12 +98,6 @@ fn create(settings: &RoleSettings) -> Result<InstalledRole, SettingError> {
     let file = ConfigFile::new(settings.get("path", SettingValue::path)?)
         .check(command("check")?)
         .reload(command("reload")?);
-    Ok((
-        Backends,
-        HaproxyFile {
-            file,
-            services: settings.get("services", SettingValue::texts)?,
-        },
-    )
-        .into())
+    let services = settings.get("services", SettingValue::texts)?;
+    Ok((Backends, HaproxyFile { file, services }).into())
 }

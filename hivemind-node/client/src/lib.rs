@@ -1,8 +1,11 @@
-//! The client of regions and of the HTTP API, for programs, for the tool and for the node itself.
+//! The client of a hivemind cluster: keys, locks, streams and services. An application that does
+//! not embed a node needs only this crate.
 //!
-//! A [`RegionClient`] sends its requests with an [`HttpClient`], or through a node in the same
-//! process ([`NodeAccess`]). An [`Endpoint`] has the connections to one node, and [`routes`] the
-//! paths.
+//! Create an [`HttpClient`] from [`HttpSettings`]. [`HttpClient::region`] returns a
+//! [`RegionClient`], which has all operations. They fail with a [`ClientError`].
+//!
+//! The CLI and the node use this crate too. Inside a node, requests go through [`NodeAccess`]. An
+//! [`Endpoint`] has the connections to one node, and [`routes`] the paths.
 
 mod chunks;
 mod consumer_reader;
@@ -45,9 +48,10 @@ pub use hivemind_records::{
     ConsumerConfig, ConsumerScan, ConsumerStatus, Delivery, FailedRecord, NewRecord, ReadStart,
     ReaderSecret, Record, RegionAnswer, RegionCommand, RegionError, RegionQuery, RegionResult,
     Revision, Settlement, StreamConfig, StreamName, StreamNameError, StreamStatus, Subject,
-    SubjectError, SubjectFilter,
+    SubjectError, SubjectFilter, later::SessionId,
 };
-use hivemind_types::time::Timestamp;
+#[doc(inline)]
+pub use hivemind_types::time::Timestamp;
 use hivemind_types::wire::access::PresentedSecret;
 
 pub use self::consumer_reader::ConsumerReader;

@@ -85,7 +85,7 @@ pub use handle::{
 pub use node::{
     CaRotationError, CredentialSecret, DEFAULT_RESTART_GRACE, Error, JoinError, JoinTokenRequest,
     MembershipError, NewCredential, Node, NodeBuilder, NodeStartError, SecretCreationError,
-    advertised_addresses, own_address,
+    ServeError, advertised_addresses, own_address,
 };
 pub use reconciler::ApplyStatus;
 pub use recovery::{RecoveryKey, RecoveryStatement, RecoveryTextError};

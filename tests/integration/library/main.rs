@@ -5,6 +5,7 @@ mod any_server;
 mod both_clients;
 mod cluster;
 mod custom_role_example;
+mod embedder_errors;
 mod embedding;
 mod enroll;
 mod hostile_peers;

@@ -14,17 +14,22 @@ use hivemind_storage::OpenError;
 use hivemind_transport::BindError;
 use thiserror::Error;
 
+use crate::driver::StopReason;
 use crate::enroll::{EnrollError, OtherSiteError, TokenFileError};
 use crate::handle::NodePublishError;
 
 /// Any error, for the `main` function of a program: `fn main() -> Result<(), hivemind_node::Error>`
 /// prints its text. The operator `?` converts all other errors to it.
+///
+/// That conversion rules out an implementation of [`std::error::Error`], but `?` turns this type
+/// into `Box<dyn std::error::Error>`. With `anyhow`, use
+/// [`Node::serve_until_signal`](super::Node::serve_until_signal), whose error is typed.
 pub struct Error(Box<dyn std::error::Error + Send + Sync>);
 
 impl Error {
     /// The original error, if it has this type. For example,
     /// [`Node::run_until_signal`](super::Node::run_until_signal) returns a
-    /// [`StopReason`](crate::StopReason).
+    /// [`StopReason`].
     pub fn downcast_ref<E: std::error::Error + 'static>(&self) -> Option<&E> {
         self.0.downcast_ref()
     }
@@ -33,6 +38,18 @@ impl Error {
 impl<E: std::error::Error + Send + Sync + 'static> From<E> for Error {
     fn from(error: E) -> Self {
         Error(Box::new(error))
+    }
+}
+
+impl From<Error> for Box<dyn std::error::Error + Send + Sync> {
+    fn from(error: Error) -> Self {
+        error.0
+    }
+}
+
+impl From<Error> for Box<dyn std::error::Error> {
+    fn from(error: Error) -> Self {
+        error.0
     }
 }
 
@@ -48,6 +65,18 @@ impl fmt::Debug for Error {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         fmt::Display::fmt(self, f)
     }
+}
+
+/// Why [`Node::serve_until_signal`](super::Node::serve_until_signal) ended without a signal.
+#[derive(Debug, Error)]
+#[non_exhaustive]
+pub enum ServeError {
+    /// The operating system refused to install the signal handlers.
+    #[error("cannot handle SIGTERM and SIGINT: {0}")]
+    Signals(std::io::Error),
+    /// The node cannot continue, for example after an eviction or a disk failure.
+    #[error("{}", Printable(.0))]
+    Stopped(StopReason),
 }
 
 /// Why a node did not start. Stored data is unchanged and nothing runs.

@@ -15,7 +15,7 @@ use thiserror::Error;
 use tokio::signal::unix::{SignalKind, signal};
 use tokio::time::timeout;
 
-use super::{Error, Node, NodeHandle};
+use super::{Error, Node, NodeHandle, ServeError};
 use crate::driver::StopReason;
 use crate::enroll::remove_certificate;
 use crate::event_queue::EventQueue;
@@ -287,11 +287,28 @@ impl Node {
     /// # Errors
     /// The node has stopped by itself. The error contains the [`StopReason`].
     pub async fn run_until_signal(self) -> Result<(), Error> {
-        let mut terminate = signal(SignalKind::terminate())?;
-        let mut interrupt = signal(SignalKind::interrupt())?;
+        // Callers downcast to the inner types.
+        match self.serve_until_signal().await {
+            Ok(()) => Ok(()),
+            Err(ServeError::Signals(error)) => Err(error.into()),
+            Err(ServeError::Stopped(reason)) => Err(reason.into()),
+        }
+    }
+
+    /// Like [`run_until_signal`](Self::run_until_signal), but with a typed error, which `?`
+    /// converts to `anyhow::Error` or to the application's own error type.
+    ///
+    /// # Errors
+    /// [`ServeError`]. The node no longer runs.
+    pub async fn serve_until_signal(self) -> Result<(), ServeError> {
+        let mut terminate = signal(SignalKind::terminate()).map_err(ServeError::Signals)?;
+        let mut interrupt = signal(SignalKind::interrupt()).map_err(ServeError::Signals)?;
         tokio::select! {
-            // The tasks of an ephemeral node prepare its next start.
-            reason = self.stopped() => return Err(if self.is_ephemeral() { self.stop().await } else { reason }.into()),
+            reason = self.stopped() => {
+                // The tasks of an ephemeral node prepare its next start.
+                let reason = if self.is_ephemeral() { self.stop().await } else { reason };
+                return Err(ServeError::Stopped(reason));
+            }
             _ = terminate.recv() => if self.is_ephemeral() {
                 self.leave_for_shutdown().await;
                 self.stop().await;

@@ -30,7 +30,7 @@ use tokio::sync::oneshot;
 pub use advertised_address::{advertised_addresses, own_address};
 pub use builder::NodeBuilder;
 pub use ca_rotation::CaRotationError;
-pub use error::{Error, NodeStartError};
+pub use error::{Error, NodeStartError, ServeError};
 pub use membership::{DEFAULT_RESTART_GRACE, JoinError, MembershipError};
 pub use tokens_and_credentials::{
     CredentialSecret, JoinTokenRequest, NewCredential, SecretCreationError,
