@@ -213,7 +213,7 @@ pub enum CliSubcommand {
     /// is `off`.
     #[command(after_help = "Example:\n  hivemind explain web.service.hive")]
     Explain {
-        /// The DNS name
+        /// The DNS name, or a URL with that name
         name: String,
         /// Ask only the node, and assume that DNS servers and proxies work
         #[arg(long)]
@@ -259,7 +259,7 @@ Example:
         after_help = "Example:\n  hivemind lock backup --wait 10m -- /usr/local/bin/backup --all"
     )]
     Lock(LockArgs),
-    /// Run a command on other hosts
+    /// Run a command on other hosts, or deploy with a rollout
     ///
     /// Prints the output of each host as it arrives, and then a summary. The run continues if the
     /// CLI or its node stops. Each host runs the command at most once, and only if it allows your
@@ -474,7 +474,9 @@ Example:
         #[arg(long)]
         yes: bool,
     },
-    /// Check this host's settings, data directory, certificate, clock, ports, daemon, DNS
+    /// Diagnose this host
+    ///
+    /// Checks its settings, data directory, certificate, clock, ports, daemon and resolver.
     #[command(after_help = "Example:\n  hivemind doctor")]
     Doctor,
     /// Check host files

@@ -13,7 +13,7 @@ use crate::command_tips;
 /// with the next prompt.
 const COMMON: (&str, &str) = (
     "Common commands",
-    "init join token status members problems ui services explain drain resume run kv stream backup",
+    "init join token status members problems doctor ui services explain drain resume run kv backup",
 );
 
 const MORE_HELP: &str = "\
@@ -174,7 +174,9 @@ mod tests {
                     .all(|name| help.contains(&format!("\n  {name} "))),
                 "{help}"
             );
-            assert!(help.contains("hivemind help --all"), "{help}");
+            for word in ["hivemind help --all", "rollout", "doctor"] {
+                assert!(help.contains(word), "{help}");
+            }
         }
     }
 

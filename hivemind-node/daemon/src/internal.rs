@@ -2,3 +2,4 @@
 //! version.
 
 pub use crate::settings_file::interfaces::lasting_addresses;
+pub use crate::unused_host_files::unused_host_files;

@@ -21,6 +21,7 @@ pub mod settings_file;
 mod settings_reload;
 mod signals;
 mod site_notices;
+mod unused_host_files;
 
 use std::path::Path;
 use std::process::ExitCode;
@@ -223,6 +224,7 @@ async fn run_node(
         signal = daemon.handle_signals(signals, &mut requested, node.handle()) => Ok(signal),
         reason = node.handle().stopped() => Err(reason),
         never = backup_timer::report_failures(node.handle(), notifier) => match never {},
+        never = unused_host_files::report(node.handle(), config, &settings) => match never {},
         never = site_notices => match never {},
         // No restart is announced, because the cluster would keep the old address in its answers
         // meanwhile.

@@ -7,6 +7,7 @@ use std::net::SocketAddr;
 use hivemind_core::role::{InstalledRole, RoleDescriptor, RoleSettings, RoleSpec, SettingValue};
 use hivemind_dns_processor::internal::create_beside_consul;
 pub use hivemind_host::file::REGISTERED_SERVICES_FILE;
+pub(crate) use hivemind_host::file_content::is_host_file;
 pub use hivemind_host::{
     HostFileRules, check, check_merged, file_rules, foreign_address, is_own_address,
 };

@@ -174,3 +174,36 @@ fn an_evicted_host_notices_it_although_no_seed_answers() {
     voter.hivemind(&["evict", "web1"]).success();
     assert_eq!(membership(), "fail");
 }
+
+#[test]
+fn unused_service_files_are_reported_with_advice_that_publishes_them() {
+    let host = Host::new();
+    std::fs::create_dir_all(host.path("hosts.d")).unwrap();
+    let service = "[[service]]\nname = 'shop'\nport = 80";
+    std::fs::write(host.path("hosts.d/shop.toml"), service).unwrap();
+    let init = host.init().stderr;
+    let advice = init
+        .lines()
+        .find(|line| line.contains("are unused"))
+        .unwrap();
+    let daemon = host.start_daemon();
+    host.poll(&["problems"], |list: &Value| {
+        list.to_string().contains("unused-host-files")
+    });
+    assert_eq!(
+        host.hivemind(&["doctor"])
+            .success()
+            .matches("are unused")
+            .count(),
+        1
+    );
+
+    daemon.stop();
+    let quoted: Vec<&str> = advice.split('`').skip(1).step_by(2).collect();
+    host.write_settings(&(host.read_settings() + &quoted.join("\n")));
+    let _daemon = host.start_daemon();
+    host.poll(&["services"], |list: &Value| {
+        list.to_string().contains("shop")
+    });
+    assert!(!host.hivemind(&["doctor"]).stdout.contains("are unused"));
+}

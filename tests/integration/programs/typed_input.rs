@@ -184,3 +184,20 @@ fn a_dash_is_a_pipe_and_a_time_without_an_offset_is_explained() {
         );
     }
 }
+
+#[test]
+fn a_url_stands_for_its_name_and_a_severity_may_have_capitals() {
+    let (host, _daemon) = Host::first_voter();
+    let explained: Value = tool(
+        &host,
+        "explain https://shop.example.org:8443/cart?a=1 --offline --json",
+    )
+    .json();
+    assert_eq!(explained["name"], "shop.example.org");
+    tool(
+        &host,
+        "hook create problems pager http://127.0.0.1:1/ --severity CRITICAL",
+    )
+    .success();
+    assert!(tool(&host, "hook list").success().contains("from critical"));
+}

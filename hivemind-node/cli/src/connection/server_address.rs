@@ -135,6 +135,11 @@ impl From<AddressError> for CliError {
 /// Says why there is no connection, and what to do.
 pub(crate) fn explain(address: &ServerAddress, error: &ConnectError) -> CliError {
     let advice = match (error, address) {
+        (ConnectError::Refused(error), _)
+            if rustix::io::Errno::from_io_error(error) == Some(rustix::io::Errno::MFILE) =>
+        {
+            "raise the limit on file descriptors with `ulimit -n`, or with LimitNOFILE in a systemd unit"
+        }
         (ConnectError::Refused(_), _) if lite::in_use().is_some() => {
             "voter1 answers the CLI in hivemind-lite; type `start voter1` there"
         }

@@ -136,7 +136,7 @@ pub struct HookAddArgs {
     #[arg(long, value_name = "FILE")]
     pub secret_file: Option<PathBuf>,
     /// Report only problems of at least this severity [default: warning]
-    #[arg(long, value_parser = ["notice", "warning", "critical"])]
+    #[arg(long, ignore_case = true, value_parser = ["notice", "warning", "critical"])]
     pub severity: Option<String>,
     /// Report only problems that have lasted this long [default: 30s]
     #[arg(long, value_name = "TIME", value_parser = parse_duration)]
@@ -378,7 +378,7 @@ impl HookAddArgs {
         others.extend(
             self.severity
                 .as_ref()
-                .map(|severity| ("severity".to_owned(), json!(severity))),
+                .map(|severity| ("severity".to_owned(), json!(severity.to_lowercase()))),
         );
         others.extend(
             self.delay

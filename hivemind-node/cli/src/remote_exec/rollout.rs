@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use clap::Args;
 use hivemind_api::model::{ListedInstance, ServiceStatus};
-use hivemind_core::duration_text::parse as parse_duration;
+use hivemind_core::duration_text::{self, DurationError};
 use hivemind_core::wire::run::Rollout;
 use hivemind_sections::catalog::names;
 
@@ -75,6 +75,14 @@ impl RolloutArgs {
             .map_or(rollout.min_healthy_ms, milliseconds);
         rollout.allows_outage = self.allow_outage;
         Some(rollout)
+    }
+}
+
+/// Zero needs no unit.
+fn parse_duration(text: &str) -> Result<Duration, DurationError> {
+    match text {
+        "0" => Ok(Duration::ZERO),
+        _ => duration_text::parse(text),
     }
 }
 

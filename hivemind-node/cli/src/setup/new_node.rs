@@ -12,10 +12,13 @@ use std::time::Duration;
 use hivemind_api::model::{Phase, Status, VotingStatus};
 use hivemind_core::role::{CheckStatus, SettingValue};
 use hivemind_core::wire::site::SiteName;
+use hivemind_daemon::internal::unused_host_files;
 use hivemind_daemon::roles::{VOTER_ROLE, is_own_address};
 use hivemind_daemon::settings_file::{
     AddressChoice, Assignment, EffectiveSettings, NodeSettings, SettingsSources, settings_template,
 };
+use rustix::fs::{Access, AtFlags, CWD, accessat};
+use rustix::io::Errno;
 use tokio::time::{sleep, timeout};
 
 use super::installed_service::InstalledService;
@@ -28,6 +31,9 @@ use crate::terminal::printer::Printer;
 
 /// How long to wait for a started service, so that the next command finds it.
 const START_TIMEOUT: Duration = Duration::from_secs(10);
+/// Ends the error for a path to which this user cannot write.
+const NEEDS_ROOT: &str =
+    "; try again with sudo, or choose paths of your own with both --config and --data-dir";
 
 /// A node whose settings are complete, but maybe not written yet.
 pub(crate) struct NewNode {
@@ -72,6 +78,10 @@ impl NewNode {
         }
         let given = EffectiveSettings::of(&draft.sources)?.complete()?;
         let settings = &given.settings;
+        check_permission(&settings.data_dir)?;
+        if is_new && !draft.sources.keeps_options_in_data_dir() {
+            check_permission(&config)?;
+        }
         hivemind_storage::refuse_newer_data(&settings.data_dir).map_err(CliError::refused)?;
         repeated
             .iter()
@@ -272,6 +282,9 @@ impl NewNode {
     /// Runs the daemon in the foreground, starts the installed service, or prints the command that
     /// starts the daemon.
     pub(crate) async fn start(self, foreground: bool, printer: &Printer) -> Result<(), CliError> {
+        if let Some(advice) = unused_host_files(&self.config, self.settings()).await {
+            printer.note(&advice);
+        }
         if foreground {
             stop_signals::leave_to_command();
             return Ok(hivemind_daemon::run(&self.config).await?);
@@ -312,6 +325,22 @@ impl NewNode {
             sleep(Duration::from_millis(100)).await;
         }
     }
+}
+
+/// Fails if only root could write or create `path`. Otherwise the user would learn that after the
+/// cluster is created, or the join token is used. Other errors appear when the path is written.
+fn check_permission(path: &Path) -> Result<(), CliError> {
+    let Some(existing) = path.ancestors().find(|path| path.exists()) else {
+        return Ok(());
+    };
+    let access = accessat(CWD, existing, Access::WRITE_OK, AtFlags::EACCESS);
+    if access == Err(Errno::ACCESS) && !rustix::process::geteuid().is_root() {
+        return Err(CliError::Refused(format!(
+            "cannot write to {}: permission denied{NEEDS_ROOT}",
+            path.display()
+        )));
+    }
+    Ok(())
 }
 
 /// Tells the user about addresses that may be wrong.
@@ -384,11 +413,7 @@ fn create_folder(
     created.map_err(|error| {
         let needs_root =
             error.kind() == ErrorKind::PermissionDenied && !rustix::process::getuid().is_root();
-        let advice = if needs_root {
-            "; try again with sudo, or choose directories of your own with --config and --data-dir"
-        } else {
-            ""
-        };
+        let advice = if needs_root { NEEDS_ROOT } else { "" };
         CliError::Refused(format!("cannot create {}: {error}{advice}", path.display()))
     })
 }

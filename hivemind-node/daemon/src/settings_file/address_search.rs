@@ -146,10 +146,7 @@ impl AddressSearch {
         });
         let successor = successors.min_by_key(|own| own.rank());
         let fresh = routed_as_before.or(successor.map(|own| own.ip)).or(routed);
-        let no_route = || {
-            "this machine has no route to the cluster; set `addresses`, or pass --address"
-                .to_owned()
-        };
+        let no_route = || self.explain_missing_route(own);
         let ip = choose(stored, fresh.ok_or_else(no_route), own)?;
         // An address on another interface is not stored, so the host returns to an interface that
         // was only late.
@@ -160,6 +157,20 @@ impl AddressSearch {
             found.set(ROUTE, ip.to_string());
         }
         Ok(ip)
+    }
+
+    fn explain_missing_route(&self, own: &[OwnAddress]) -> String {
+        let own_family = only_family(own.iter().map(|own| own.ip).filter(|ip| !ip.is_loopback()));
+        let peer_family = only_family(self.peers.iter().map(SocketAddr::ip));
+        match (own_family, peer_family) {
+            (Some(own), Some(peers)) if own != peers => format!(
+                "this machine has no route to the cluster: it uses only {own}, and the voters only \
+                 {peers}. Give it an {peers} address, or list addresses of both families in \
+                 `addresses` on each voter, restart the voters, and create a new join token"
+            ),
+            _ => "this machine has no route to the cluster; set `addresses`, or pass --address"
+                .to_owned(),
+        }
     }
 
     /// The address from which this machine reaches the peers, or else the rest of the world.
@@ -176,6 +187,13 @@ impl AddressSearch {
             peers.is_empty() || peers.iter().any(|peer| peer.is_ipv4() == ip.is_ipv4());
         (has_family_of_peers && self.can_listen_at(ip) && !is_link_local(ip)).then_some(ip)
     }
+}
+
+/// The name of the address family, if there is exactly one.
+fn only_family(addresses: impl Iterator<Item = IpAddr>) -> Option<&'static str> {
+    let mut families = addresses.map(|ip| if ip.is_ipv4() { "IPv4" } else { "IPv6" });
+    let first = families.next()?;
+    families.all(|family| family == first).then_some(first)
 }
 
 /// The key of the address in a network, or on an interface.

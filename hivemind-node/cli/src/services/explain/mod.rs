@@ -15,7 +15,7 @@ use hivemind_core::ids::NodeName;
 use hivemind_daemon::roles::{HOST_ROLE, file_rules};
 use hivemind_sections::catalog::names::{self, ServiceNames};
 use hivemind_sections::dns_names::reversed_address;
-use hivemind_sections::{DnsSection, HttpSection, Section, dns_names};
+use hivemind_sections::{DnsSection, HttpSection, Section, Url, dns_names};
 
 use self::explanation::Explanation;
 use self::published::{
@@ -38,6 +38,7 @@ pub(crate) async fn explain(
     is_offline: bool,
     printer: &Printer,
 ) -> Result<(), CliError> {
+    let name = Url::parse(name).map_or(name, |url| url.host());
     let name = dns_names::parse_absolute(name)
         .map_err(|error| CliError::Usage(format!("not a valid DNS name: {error}")))?;
     let reversed = reversed_address(&name);

@@ -149,10 +149,11 @@ impl Watcher<'_> {
                 () = sleep(RETRY_DELAYS.delay_after(attempts)), if is_failing => attempts += 1,
                 () = sleep_until(report_at.unwrap_or_else(Instant::now)), if report_at.is_some() => {
                     let Some((source, at)) = &mut waiting else { continue };
+                    let message = source.missing(answered.contains(source));
                     if self.args.once {
-                        return Err(CliError::NoAnswer(source.missing()));
+                        return Err(CliError::NoAnswer(message));
                     }
-                    self.report(&source.missing());
+                    self.report(&message);
                     *at = None;
                 }
             }

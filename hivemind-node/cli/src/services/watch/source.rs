@@ -248,13 +248,17 @@ impl Source {
         Ok(())
     }
 
-    /// The message for a source that has not arrived in time.
-    pub(super) fn missing(&self) -> String {
+    /// The message for a source that has not arrived in time. Only a response of the node shows that
+    /// a key does not exist. For a missing application, the long poll just continues.
+    pub(super) fn missing(&self, has_response: bool) -> String {
         match self {
             Source::Application(name) => {
                 format!(
-                    "the application {name} does not exist yet; create it with `hivemind app set`"
+                    "the node has not sent the application {name}; if it does not exist yet, create it with `hivemind app set`"
                 )
+            }
+            Source::Key(key) if !has_response => {
+                format!("cannot read the key {key}: no response from the node yet")
             }
             Source::Key(key) => {
                 format!(
@@ -267,5 +271,17 @@ impl Source {
                 self.item_name()
             ),
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_key_is_only_called_missing_after_a_response() {
+        let key = Source::Key("a".to_owned());
+        assert!(key.missing(true).contains("does not exist"));
+        assert!(!key.missing(false).contains("does not exist"));
     }
 }

@@ -12,6 +12,7 @@ use std::path::Path;
 use hivemind_api::model::Status;
 use hivemind_core::printable::Printable;
 use hivemind_core::role::{Check, CheckStatus};
+use hivemind_daemon::internal::unused_host_files;
 use hivemind_daemon::settings_file::{DEFAULT_CONFIG, EffectiveSettings, NodeSettings};
 use hivemind_runtime::enroll::has_certificate;
 use serde::Serialize;
@@ -131,6 +132,9 @@ async fn run_checks(server: &ServerArgs) -> Vec<CheckResult> {
     checks.extend(network::check_addresses(&settings));
     checks.extend(network::check_mtu(&settings).await);
     checks.extend(check_roles(&settings, status.as_ref()));
+    if let Some(advice) = unused_host_files(&server.config, &settings).await {
+        checks.push(warn("host", advice));
+    }
     checks.extend(daemon::check(&settings, status.as_ref()).await);
     match &status {
         None => {
