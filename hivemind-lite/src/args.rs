@@ -23,7 +23,7 @@ pub const DNS_PREFIX: &str = "dns";
 /// Run a whole hivemind cluster in one process.
 ///
 /// Starts voters, DNS servers and one node per host file on this machine, and answers DNS from the
-/// host files. Then it reads commands from standard input, also those of the tool `hivemind`; type
+/// host files. Then it reads commands from standard input, also those of the CLI `hivemind`; type
 /// `help` for a list.
 #[derive(Clone, Debug, Parser)]
 #[command(name = "hivemind-lite", version = hivemind_daemon::VERSION, args_conflicts_with_subcommands = true, subcommand_negates_reqs = true)]
@@ -54,11 +54,11 @@ pub enum MovedCommand {
 /// The arguments for running a cluster, as typed.
 #[derive(Clone, Debug, Args)]
 pub struct RunArgs {
-    /// Folder of host files. Each *.toml file describes one host; changes are published when a file
+    /// Directory of host files. Each *.toml file describes one host; changes are published when a file
     /// is saved
     #[arg(long, value_name = "DIR", required_unless_present = "check")]
     pub hosts: Option<PathBuf>,
-    /// Zone to answer for; can be repeated. The first is the cluster's own, and hosts can publish
+    /// DNS zone to serve; can be repeated. The first is the cluster's own, and hosts can publish
     /// records in all of them
     #[arg(long = "zone", value_name = "NAME", default_value = DEFAULT_ZONE)]
     pub zones: Vec<String>,
@@ -75,7 +75,7 @@ pub struct RunArgs {
     /// Loopback address of the HTTP API, with or without port; port 0 means any free one
     #[arg(long, value_name = "ADDR", default_value = "127.0.0.1:6553", value_parser = parse_http_address)]
     pub http_listen: SocketAddr,
-    /// Further role for the first voter, or a setting of it, for example hosts_file.path=FILE; can
+    /// Additional role for the first voter, or a setting of it, for example hosts_file.path=FILE; can
     /// be repeated
     #[arg(long = "role", value_name = "ROLE[.SETTING=VALUE]")]
     pub roles: Vec<String>,
@@ -83,11 +83,11 @@ pub struct RunArgs {
     /// loopback address. Port 0 means any free one
     #[arg(long, value_name = "ADDR", num_args = 0..=1, default_missing_value = "127.0.0.1:8080", value_parser = parse_nginx_address)]
     pub nginx: Option<SocketAddr>,
-    /// Keep the cluster in this folder, and resume it at the next start [default: a temporary
-    /// folder]
+    /// Keep the cluster in this directory, and resume it at the next start [default: a temporary
+    /// directory]
     #[arg(long, value_name = "DIR")]
     pub data_dir: Option<PathBuf>,
-    /// Check host files, or all host files in folders, and exit
+    /// Check host files, or all host files in directories, and exit
     #[arg(long, value_name = "FILE", num_args = 1.., conflicts_with_all = ["hosts", "data_dir"])]
     pub check: Vec<PathBuf>,
     /// Log more to standard error; use it twice to log everything
@@ -101,7 +101,7 @@ pub struct RunArgs {
 #[command(about = None, long_about = None)]
 #[non_exhaustive]
 pub struct ExtraArgs {
-    /// Start a living example: hosts with web servers and health checks, keys, a stream, log
+    /// Start a live example: hosts with web servers and health checks, keys, a stream, log
     /// messages and a region
     #[arg(long, conflicts_with_all = ["hosts", "check"], display_order = 0)]
     pub demo: bool,
@@ -112,7 +112,7 @@ pub struct ExtraArgs {
     /// Region in which the voters take part, for `hivemind region create NAME`; can be repeated
     #[arg(long = "region", value_name = "NAME", value_parser = RegionName::new)]
     pub regions: Vec<RegionName>,
-    /// Loopback address for tools that were made for Consul. Default: 127.0.0.1:8500, or any port
+    /// Loopback address of the Consul-compatible API. Default: 127.0.0.1:8500, or any port
     /// if the HTTP API has port 0
     #[arg(long, value_name = "ADDRESS")]
     pub consul_listen: Option<SocketAddr>,
@@ -132,7 +132,7 @@ pub fn parse_command_line() -> (Cli, ExtraArgs) {
 /// The checked arguments for running a cluster.
 #[derive(Clone, Debug)]
 pub struct RunOptions {
-    /// The folder of host files.
+    /// The directory of host files.
     pub hosts: PathBuf,
     /// The rules for host files.
     pub rules: HostFileRules,
@@ -148,7 +148,7 @@ pub struct RunOptions {
     pub roles: AddedRoles,
     /// The address of nginx, if it is to run.
     pub nginx: Option<SocketAddr>,
-    /// The data folder, unless it is a temporary one.
+    /// The data directory, unless it is a temporary one.
     pub data_dir: Option<PathBuf>,
 }
 
@@ -173,7 +173,7 @@ pub enum ArgsError {
     #[error("--role: {0}")]
     Role(String),
     /// `--hosts` is missing.
-    #[error("--hosts is missing; add --hosts DIR with the folder of host files")]
+    #[error("--hosts is missing; add --hosts DIR with the directory of host files")]
     NoHosts,
 }
 

@@ -46,7 +46,7 @@ const TEMPORARY_PREFIX: &str = "hivemind-lite-";
 #[derive(Debug, Error)]
 pub enum DataFolderError {
     /// This user has no write permission.
-    #[error("--data-dir: cannot write to {}: {source}; make it writable for this user, or choose another folder", path.display())]
+    #[error("--data-dir: cannot write to {}: {source}; make it writable for this user, or choose another directory", path.display())]
     NotWritable {
         /// The file or folder.
         path: PathBuf,
@@ -54,13 +54,13 @@ pub enum DataFolderError {
         source: io::Error,
     },
     /// The path, or a parent of it, is a file.
-    #[error("--data-dir: {} is not a folder; choose another path", path.display())]
+    #[error("--data-dir: {} is not a directory; choose another path", path.display())]
     NotADirectory {
         /// The path of the file.
         path: PathBuf,
     },
     /// The folder contains files of another program.
-    #[error("--data-dir: {} contains {found:?}, which is not from hivemind-lite; choose an empty folder or a new one", path.display())]
+    #[error("--data-dir: {} contains {found:?}, which is not from hivemind-lite; choose an empty directory or a new one", path.display())]
     ForeignFolder {
         /// The path of the folder.
         path: PathBuf,
@@ -68,7 +68,7 @@ pub enum DataFolderError {
         found: String,
     },
     /// Another process uses the folder.
-    #[error("--data-dir: {} is in use{}; stop that process, or choose another folder", path.display(), by_process(*process))]
+    #[error("--data-dir: {} is in use{}; stop that process, or choose another directory", path.display(), by_process(*process))]
     InUse {
         /// The path of the folder.
         path: PathBuf,
@@ -78,7 +78,7 @@ pub enum DataFolderError {
     /// The format file is damaged, or from another version.
     #[error(
         "--data-dir: {} is damaged or from another version of hivemind-lite; use that version, restore the file from a backup, \
-         or choose another folder", path.display()
+         or choose another directory", path.display()
     )]
     Format {
         /// The path of the format file.
@@ -89,7 +89,7 @@ pub enum DataFolderError {
     Ca(#[from] CertificateFileError),
     /// The folder contains a cluster, but its certificate authority is missing.
     #[error(
-        "--data-dir: the certificate authority of the cluster in {} is missing; restore {} from a backup, or choose another folder \
+        "--data-dir: the certificate authority of the cluster in {} is missing; restore {} from a backup, or choose another directory \
          for a new cluster", path.display(), path.join(CA_FOLDER).display()
     )]
     MissingCa {
@@ -99,7 +99,7 @@ pub enum DataFolderError {
     /// The folder contains nodes, but nothing shows whether their cluster was bootstrapped.
     #[error(
         "--data-dir: {} contains {node} and perhaps other nodes, but the file {} is missing; create an empty file with this name to \
-         resume the cluster, or choose another folder for a new one", path.display(), path.join(BOOTSTRAPPED_FILE).display()
+         resume the cluster, or choose another directory for a new one", path.display(), path.join(BOOTSTRAPPED_FILE).display()
     )]
     NotBootstrapped {
         /// The path of the folder.
@@ -125,7 +125,7 @@ pub enum DataFolderError {
         unused: Vec<String>,
     },
     /// Any other error of the file system.
-    #[error("--data-dir: {}: {source}; correct that, or choose another folder", path.display())]
+    #[error("--data-dir: {}: {source}; correct that, or choose another directory", path.display())]
     Io {
         /// The file or folder.
         path: PathBuf,
@@ -411,7 +411,7 @@ fn refuse_newer_data(folder: &Path) -> Result<(), DataFolderError> {
         return Err(refused(
             format,
             format!(
-                "the folder has format {found}; start the newer version of hivemind-lite that created it"
+                "the directory has format {found}; start the newer version of hivemind-lite that created it"
             ),
         ));
     }

@@ -1,6 +1,7 @@
 //! `--demo`: a small shop. Its hosts have web servers and health checks, and it keeps writing
 //! orders and log messages.
 
+use std::collections::BTreeMap;
 use std::fmt::Write as _;
 use std::net::SocketAddr;
 use std::path::PathBuf;
@@ -11,13 +12,14 @@ use std::time::Duration;
 use hivemind_client::{ClientError, RegionClient};
 use hivemind_core::regions::{NewRecord, Settlement, StreamName, Subject};
 use hivemind_core::wire::region::RegionName;
+use hivemind_runtime::runs::{Call, Commands};
 use tokio::net::UnixDatagram;
 use tokio::time::{sleep, timeout};
 
 use crate::args::RunOptions;
 use crate::cli_folder::CliFolder;
 use crate::cluster::Cluster;
-use crate::example_server::ExampleServer;
+use crate::example_server::{ExampleServer, Page};
 use crate::output::TerminalOutput;
 
 /// Each host with its service, and the last byte of its address.
@@ -87,6 +89,21 @@ impl Demo {
         self.tool.demo_files()
     }
 
+    /// The commands of each host: the usual ones, and the method `deploy` for its server.
+    pub(crate) fn commands(&self) -> BTreeMap<&'static str, Commands> {
+        let mut by_host = BTreeMap::new();
+        for ((host, ..), server) in HOSTS.into_iter().zip(&self.servers) {
+            let page = Arc::clone(&server.page);
+            let handler = move |call| deploy(Arc::clone(&page), call);
+            let commands = self
+                .tool
+                .commands()
+                .method("deploy", "Deploy a release", handler);
+            by_host.insert(host, commands);
+        }
+        by_host
+    }
+
     /// Creates the keys, the stream and the region. The error is the last message of the CLI.
     pub(crate) async fn fill(&self) -> Result<(), String> {
         let mut message = String::new();
@@ -124,12 +141,14 @@ impl Demo {
         };
         format!(
             "the host files are in {}\n\n\
-             1. In another terminal, look up the web servers. Let one fail, and look again:\n  {lookup}\n  curl -X POST http://{}/fail\n\
-             2. Here, crash a host. After a few seconds, see what the cluster knows, also in the console at http://{}/\n  kill web2\n  hivemind services\n\
-             3. Here, see the orders, and run a command on the hosts:\n  hivemind stream show orders\n  hivemind run --on 'db*' -- date\n",
+             1. Here, roll out a release. Watch it in the web console at http://{console}/#/runs\n  hivemind run --rollout web --method deploy --drain-time 0 -- v2\n\
+             2. Roll out a broken release, which stops at the first host. Then roll back:\n  hivemind run --rollout web --method deploy --drain-time 0 --healthy-timeout 3s -- broken\n  hivemind run --rollout web --method deploy --drain-time 0 --replace -- v2\n\
+             3. In another terminal, look up the web servers. Make one fail, and look again:\n  {lookup}\n  curl -X POST http://{web1}/fail\n\
+             4. Here, crash a host. After a few seconds, see what the cluster knows:\n  kill web2\n  hivemind services\n\
+             5. See the orders, and run a command on the hosts:\n  hivemind stream show orders\n  hivemind run --on 'db*' -- date\n",
             self.host_files().display(),
-            self.servers[0].address,
-            cluster.http_address()
+            web1 = self.servers[0].address,
+            console = cluster.http_address()
         )
     }
 
@@ -158,6 +177,17 @@ impl Demo {
             sleep(ORDER_INTERVAL).await;
         }
     }
+}
+
+/// The method `deploy`. It also succeeds for a broken release: only the health check notices that.
+async fn deploy(page: Arc<Page>, call: Call) -> i32 {
+    let [release] = &call.arguments[..] else {
+        call.print("pass one release, such as v2 or broken\n").await;
+        return 2;
+    };
+    page.deploy(release);
+    call.print(format!("deployed {release}\n")).await;
+    0
 }
 
 async fn order_and_bill(region: &RegionClient, number: u64) -> Result<(), ClientError> {

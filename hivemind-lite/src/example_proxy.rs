@@ -55,7 +55,7 @@ impl ExampleProxy {
             .and_then(|listener| listener.local_addr())
             .map_err(not_free)?;
         let folder = tempfile::tempdir().map_err(|error| {
-            ExampleProxyError(format!("cannot create a temporary folder: {error}"))
+            ExampleProxyError(format!("cannot create a temporary directory: {error}"))
         })?;
         let debian = Path::new("/usr/sbin/nginx");
         let program = if debian.exists() {

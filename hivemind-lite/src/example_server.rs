@@ -1,12 +1,12 @@
 //! A small web server that stands for a service of a host. `POST /fail` makes it answer with
-//! errors, until `POST /recover`.
+//! errors, until `POST /recover` or the next deployment.
 
 use std::borrow::Borrow;
 use std::future::pending;
 use std::io;
 use std::net::SocketAddr;
-use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
 use tokio::io::{AsyncBufReadExt as _, AsyncWriteExt as _, BufReader};
@@ -22,6 +22,7 @@ const IDLE_TIMEOUT: Duration = Duration::from_secs(60);
 /// A running server, which names its host. Dropping it ends it.
 pub(crate) struct ExampleServer {
     pub(crate) address: SocketAddr,
+    pub(crate) page: Arc<Page>,
     _task: JoinSet<()>,
 }
 
@@ -36,17 +37,19 @@ impl ExampleServer {
         listener.set_nonblocking(true)?;
         let address = listener.local_addr()?;
         let listener = TcpListener::from_std(listener)?;
-        let body = format!("Hello from {host} at {address}\n");
+        let page = Page::new(format!("Hello from {host} at {address}\n"));
+        let served = Arc::clone(&page);
         let mut supervisor = output.supervisor(format!("serves the example page of {host}"));
         let mut task = JoinSet::new();
         task.spawn(async move {
             while supervisor
-                .must_restart(serve(&listener, body.clone()), pending::<()>())
+                .must_restart(serve_page(&listener, &served), pending::<()>())
                 .await
             {}
         });
         Ok(ExampleServer {
             address,
+            page,
             _task: task,
         })
     }
@@ -54,14 +57,14 @@ impl ExampleServer {
 
 /// Answers all requests with `body`, until it cannot accept a connection.
 pub async fn serve(listener: impl Borrow<TcpListener>, body: String) {
-    let page = Arc::new(Page {
-        body,
-        is_failing: AtomicBool::new(false),
-    });
+    serve_page(listener.borrow(), &Page::new(body)).await;
+}
+
+async fn serve_page(listener: &TcpListener, page: &Arc<Page>) {
     let mut connections = JoinSet::new();
-    while let Ok((stream, _)) = listener.borrow().accept().await {
+    while let Ok((stream, _)) = listener.accept().await {
         while connections.try_join_next().is_some() {}
-        let page = Arc::clone(&page);
+        let page = Arc::clone(page);
         // Not supervised: one connection.
         connections.spawn(async move {
             // The client closed the connection.
@@ -70,12 +73,36 @@ pub async fn serve(listener: impl Borrow<TcpListener>, body: String) {
     }
 }
 
-struct Page {
-    body: String,
+/// What a server responds.
+pub(crate) struct Page {
+    greeting: String,
+    release: Mutex<Option<String>>,
     is_failing: AtomicBool,
 }
 
 impl Page {
+    fn new(greeting: String) -> Arc<Self> {
+        Arc::new(Page {
+            greeting,
+            release: Mutex::default(),
+            is_failing: AtomicBool::new(false),
+        })
+    }
+
+    /// Switches to another release. The release `broken` fails all requests.
+    pub(crate) fn deploy(&self, release: &str) {
+        *self.release.lock().unwrap_or_else(PoisonError::into_inner) = Some(release.to_owned());
+        self.is_failing
+            .store(release == "broken", Ordering::Relaxed);
+    }
+
+    fn body(&self) -> String {
+        match &*self.release.lock().unwrap_or_else(PoisonError::into_inner) {
+            Some(release) => format!("{}Release {release}\n", self.greeting),
+            None => self.greeting.clone(),
+        }
+    }
+
     /// `head` is the request line with the headers.
     fn response(&self, head: &str) -> String {
         let response = |status: &str, kind: &str, body: &str| {
@@ -103,7 +130,7 @@ impl Page {
             )
         } else if head.contains("text/html") {
             // A request for an icon would use up the turn of every second server behind a proxy.
-            let text = self.body.replace('&', "&amp;").replace('<', "&lt;");
+            let text = self.body().replace('&', "&amp;").replace('<', "&lt;");
             response(
                 "200 OK",
                 "html",
@@ -112,7 +139,7 @@ impl Page {
                 ),
             )
         } else {
-            response("200 OK", "plain", &self.body)
+            response("200 OK", "plain", &self.body())
         }
     }
 }

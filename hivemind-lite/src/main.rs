@@ -38,7 +38,7 @@ fn lite() -> ExitCode {
         Some(MovedCommand::Sim { arguments }) => {
             let error = hivemind_storage::legacy::simulator_command(&arguments).exec();
             eprintln!(
-                "cannot start the program hivemind-sim: {error}; build it with `cargo build --release -p hivemind-sim`"
+                "cannot start hivemind-sim: {error}; build it with `cargo build --release -p hivemind-sim`"
             );
             ExitCode::from(run::USAGE_ERROR)
         }

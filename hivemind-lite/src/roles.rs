@@ -15,6 +15,7 @@ pub use hivemind_dns_processor::zone::{
 pub use hivemind_host::file::{
     HostDefinition, HostFile, HostFileRules, ZoneError, parse as parse_host_file,
 };
+pub(crate) use hivemind_host::internal::role_for_supplied_host;
 pub use hivemind_host::watch::WatchError;
 pub use hivemind_host::{
     FolderChange, FolderUpdate, FolderWatch, HostChecker, HostRole, check as check_host_files,

@@ -128,11 +128,7 @@ pub async fn run_program(
         }
     };
     let tool = tool
-        .inspect_err(|error| {
-            output.notice(&format!(
-                "the commands of the tool do not work here: {error}"
-            ))
-        })
+        .inspect_err(|error| output.notice(&format!("CLI commands do not work here: {error}")))
         .ok();
     let regions = extra
         .regions
@@ -153,7 +149,7 @@ pub async fn run_program(
     );
     let reserved = reserve(wanted).inspect_err(|error| {
         output.notice(&format!(
-            "no API for Consul's tools at {wanted}: {error}; see --consul-listen"
+            "cannot serve the Consul API at {wanted}: {error}; see --consul-listen"
         ))
     });
     let consul = reserved
@@ -165,6 +161,7 @@ pub async fn run_program(
             options,
             Extras {
                 tool,
+                commands: demo.as_ref().map(Demo::commands).unwrap_or_default(),
                 regions,
                 consul,
                 has_sites: extra.sites,
@@ -334,11 +331,11 @@ impl Start<'_> {
             );
         }
         if let Some(address) = cluster.consul_address() {
-            text += &format!("voter1 serves tools for Consul at {address}\n");
+            text += &format!("voter1 serves the Consul API at {address}\n");
         }
         for (site, nodes) in cluster.sites() {
             text += &format!(
-                "the site {site} has {}; `isolate {site}` cuts its link\n",
+                "the site {site} has {}; `isolate {site}` partitions it\n",
                 display::short_list(&nodes)
             );
         }
@@ -414,6 +411,6 @@ async fn publish_changes(
     }
     cluster
         .output()
-        .error("cannot watch the folder of host files any more; restart hivemind-lite to publish further changes");
+        .error("cannot watch the directory of host files any more; restart hivemind-lite to publish further changes");
     std::future::pending().await
 }

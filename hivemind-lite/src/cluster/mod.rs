@@ -2,7 +2,6 @@
 //! updates them.
 
 mod actions;
-mod host_publisher;
 mod http_address;
 mod network;
 mod recent_events;

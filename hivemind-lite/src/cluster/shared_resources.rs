@@ -10,6 +10,7 @@ use hivemind_core::settings::Settings;
 use hivemind_core::wire::region::RegionName;
 use hivemind_core::wire::site::Location;
 use hivemind_pki::CertificateAuthority;
+use hivemind_runtime::runs::Commands;
 use hivemind_transport::HandshakeLimit;
 use tokio::sync::watch;
 
@@ -37,6 +38,8 @@ pub(super) type FileErrors = BTreeMap<PathBuf, Vec<String>>;
 #[derive(Default)]
 pub(crate) struct Extras {
     pub(crate) tool: Option<Arc<CliFolder>>,
+    /// The commands of the hosts that have methods of their own, by host name.
+    pub(crate) commands: BTreeMap<&'static str, Commands>,
     /// The regions in which the voters take part.
     pub(crate) regions: BTreeSet<RegionName>,
     /// Where the first voter has the role `consul_api`.

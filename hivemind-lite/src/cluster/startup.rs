@@ -81,7 +81,7 @@ impl Cluster {
         let unused_voters = data_folder.unused_voters(options.voters)?;
         if !unused_voters.is_empty() {
             output.notice(&format!(
-                "not starting {}: the data folder has more voters than --voters; they still count for the quorum until they leave",
+                "not starting {}: the data directory has more voters than --voters; they still count for the quorum until they leave",
                 unused_voters.join(", ")
             ));
         }

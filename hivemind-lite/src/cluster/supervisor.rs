@@ -4,24 +4,21 @@ use std::net::{Ipv4Addr, SocketAddr};
 use std::sync::Arc;
 use std::time::Duration;
 
-use hivemind_core::ids::{NodeId, Seq};
+use hivemind_core::ids::NodeId;
 use hivemind_core::machine::HaltReason;
 use hivemind_core::problem::ProblemKind;
+use hivemind_core::role::InstalledRole;
 use hivemind_core::wire::command::{Command, Outcome};
 use hivemind_core::wire::event::LeaveReason;
-use hivemind_runtime::{
-    FeedItem, Node, NodeBuilder, NodeHandle, NodePublishError, NodeStartError, StopReason,
-};
-use hivemind_server::web_hook_settings;
+use hivemind_runtime::{FeedItem, Node, NodeBuilder, NodeHandle, NodeStartError, StopReason};
+use hivemind_server::{Anonymous, HttpListener, HttpServer, HttpSettings, web_hook_settings};
 use hivemind_services::syslog::{SourceAddress, Syslog, SyslogSource, SyslogTable};
 use hivemind_services::web_hooks::WebHookTask;
 use hivemind_supervisor::TaskTracker;
 use hivemind_transport::TransportSettings;
 use tokio::sync::{Notify, mpsc, watch};
-use tokio::task::JoinError;
 use tokio::time::{Instant, sleep};
 
-use super::host_publisher::HostPublisher;
 use super::network::Port;
 use super::served_zone::{ReportingApplier, ServedZone, SharedDnsServer};
 use super::shared_resources::{FileErrors, SharedResources};
@@ -32,8 +29,8 @@ use crate::args::voter_name;
 use crate::cli_folder::CliFolder;
 use crate::display::{INVALID_HOST_FILE, NodeState, NodeType};
 use crate::roles::{
-    DnsProcessor, DnsServer, HostDefinition, HostRole, Observer, consul_api_at,
-    role_for_one_machine,
+    DnsProcessor, DnsServer, HostDefinition, Observer, consul_api_at, role_for_one_machine,
+    role_for_supplied_host,
 };
 
 /// How often a host tries to start again after a failure that may pass, such as a full disk.
@@ -47,17 +44,17 @@ pub(super) struct Supervisor {
     served_zone: watch::Sender<ServedZone>,
     dns_server: SharedDnsServer,
     node: Option<Node>,
-    /// On running voters, and on the node with the HTTP server.
+    /// On running voters and DNS servers.
     web_hooks: Option<WebHookTask>,
-    /// On the node with the HTTP server.
+    /// On running DNS servers. A rollout asks it whether a drain has arrived.
+    member_api: Option<HttpServer>,
+    /// On the first voter.
     syslog: Option<Syslog>,
     /// The host file, if it is valid.
-    desired: Option<HostDefinition>,
+    desired: watch::Sender<Option<HostDefinition>>,
     /// Whether the host file has been invalid since the start of the process. Then the host keeps
     /// what it published before.
     keeps_last_valid: bool,
-    /// While the node runs, and has a valid host file.
-    publisher: Option<HostPublisher>,
     /// The membership that ended last on request.
     left: Option<NodeId>,
     /// Whether the last failure may pass.
@@ -81,10 +78,10 @@ impl Supervisor {
             dns_server,
             node: None,
             web_hooks: None,
+            member_api: None,
             syslog: None,
-            desired: None,
+            desired: watch::Sender::default(),
             keeps_last_valid: false,
-            publisher: None,
             left: None,
             may_retry: false,
         }
@@ -111,13 +108,6 @@ impl Supervisor {
 
     async fn serve(&mut self, requests: &mut mpsc::Receiver<SupervisorRequest>) {
         loop {
-            if self.publisher.is_none() {
-                self.publisher = self
-                    .node
-                    .as_ref()
-                    .zip(self.desired.clone())
-                    .map(|(node, host)| HostPublisher::start(node.handle().clone(), host));
-            }
             let handle = self.node.as_ref().map(|node| node.handle().clone());
             let stopped = async {
                 match &handle {
@@ -138,7 +128,6 @@ impl Supervisor {
                     Some(request) => self.handle(request).await,
                 },
                 reason = stopped => self.on_unexpected_stop(reason).await,
-                Some(result) = async { Some(self.publisher.as_mut()?.next().await) } => self.on_published(result),
                 // `status` shows the error if it fails again.
                 () = sleep(RETRY_INTERVAL), if is_failed_host && self.may_retry => drop(self.start().await),
             }
@@ -158,15 +147,12 @@ impl Supervisor {
                 reply.send(self.leave(membership, NodeState::Left).await)
             }
             SupervisorRequest::Remove { membership, reply } => {
-                self.desired = None;
+                self.desired.send_replace(None);
                 self.keeps_last_valid = false;
                 reply.send(self.remove(membership).await)
             }
             SupervisorRequest::Publish(host) => {
-                if let Some(publisher) = &mut self.publisher {
-                    publisher.set((*host).clone());
-                }
-                self.desired = Some(*host);
+                self.desired.send_replace(Some(*host));
                 let node_state = self.state.borrow().node_state.clone();
                 match node_state {
                     NodeState::Running => {}
@@ -200,7 +186,7 @@ impl Supervisor {
             return Err(SupervisorError::AlreadyRunning(name));
         }
         if self.definition.node_type == NodeType::Host
-            && self.desired.is_none()
+            && self.desired.borrow().is_none()
             && !self.keeps_last_valid
         {
             return Err(SupervisorError::NoHostFile(name));
@@ -240,7 +226,7 @@ impl Supervisor {
             .set_address(name, self.definition.node_type, node.local_addr());
         let handle = node.handle().clone();
         let tasks = TaskTracker::new();
-        if self.serves_http() || self.definition.node_type == NodeType::Voter {
+        if self.definition.node_type != NodeType::Host {
             let web_hooks = WebHookTask::start(
                 handle.clone(),
                 web_hook_settings(self.shared.http_address.settings()),
@@ -268,6 +254,15 @@ impl Supervisor {
                     |(node, errors)| Box::pin(raise_file_errors(node, errors)),
                 );
             }
+            if self.definition.node_type == NodeType::Dns {
+                // Members connect through QUIC tunnels, so the TCP port stays unused.
+                let listener = HttpListener::bind(HttpSettings {
+                    listen: any_port,
+                    anonymous: Anonymous::None,
+                    ..HttpSettings::default()
+                })?;
+                self.member_api = Some(listener.serve(handle.clone(), web_hooks.deliveries()));
+            }
             self.web_hooks = Some(web_hooks);
         }
         permit.release_after_join(handle.clone());
@@ -280,7 +275,7 @@ impl Supervisor {
         );
         self.node = Some(node);
         self.apply_isolation();
-        let last_valid = (self.keeps_last_valid && self.desired.is_none())
+        let last_valid = (self.keeps_last_valid && self.desired.borrow().is_none())
             .then(|| (handle.status().machine.own_seq, Instant::now()));
         self.update_state(|state| {
             state.node_state = NodeState::Running;
@@ -290,7 +285,7 @@ impl Supervisor {
         Ok(())
     }
 
-    /// Whether this node has the HTTP server. Only the first voter does.
+    /// Whether this node serves HTTP to the user. Only the first voter does.
     fn serves_http(&self) -> bool {
         self.definition.name == voter_name(1)
     }
@@ -323,7 +318,8 @@ impl Supervisor {
                 .behind_nat(location.is_behind_nat);
         }
         if let Some(tool) = &shared.extras.tool {
-            builder = builder.commands(tool.commands());
+            let of_demo = shared.extras.commands.get(name.as_str()).cloned();
+            builder = builder.commands(of_demo.unwrap_or_else(|| tool.commands()));
             if self.serves_http() {
                 // `hivemind service` changes the services of the node to which it talks.
                 builder = builder.role(role_for_one_machine(
@@ -345,7 +341,7 @@ impl Supervisor {
                 .fold(builder.role(Observer), NodeBuilder::role);
         }
         match (node_type, dns) {
-            (NodeType::Host, _) => builder = builder.role(HostRole),
+            (NodeType::Host, _) => builder = builder.role(self.host_role()),
             (NodeType::Dns, Some(address)) => {
                 let role = DnsProcessor::new(shared.zones.clone());
                 let mut dns_server = self.dns_server.lock();
@@ -438,19 +434,21 @@ impl Supervisor {
             }
             Outcome::Refused(refusal) => Err(error(refusal.to_string())),
             Outcome::OutcomeUnknown => Err(error(
-                "the leader did not answer in time; `members` shows if it left later".to_owned(),
+                "the leader did not respond in time; `members` shows if it left later".to_owned(),
             )),
         }
     }
 
     async fn stop_node(&mut self, mode: StopMode, node_state: NodeState) {
-        self.publisher = None;
         self.update_state(|state| {
             state.node_state = node_state;
             state.handle = None;
         });
         if self.serves_http() {
             self.shared.http_address.close().await;
+        }
+        if let Some(server) = self.member_api.take() {
+            server.stop().await;
         }
         if let Some(web_hooks) = self.web_hooks.take() {
             web_hooks.stop().await;
@@ -494,21 +492,19 @@ impl Supervisor {
             .await;
     }
 
-    fn on_published(&mut self, result: Result<Result<Seq, NodePublishError>, JoinError>) {
-        let name = &self.definition.name;
-        match result {
-            Ok(Ok(seq)) => {
-                tracing::info!(node = %name, %seq, "published");
-                self.update_state(|state| state.published = Some((seq, Instant::now())));
-            }
-            // The stop of the node is reported elsewhere.
-            Ok(Err(NodePublishError::Stopped)) => {}
-            Ok(Err(error)) => self.shared.output.error(&format!("{name}: {error}")),
-            Err(error) => self
-                .shared
-                .output
-                .error(&format!("{name}: the task that publishes failed: {error}")),
-        }
+    /// The role `host`, which follows the host file.
+    fn host_role(&self) -> InstalledRole {
+        let state = self.state.clone();
+        let changed = self.shared.changed.clone();
+        let on_published = move |seq| {
+            state.send_modify(|state| state.published = Some((seq, Instant::now())));
+            changed.send_replace(());
+        };
+        role_for_supplied_host(
+            self.desired.subscribe(),
+            self.shared.rules.clone(),
+            on_published,
+        )
     }
 
     fn update_state(&self, update: impl FnOnce(&mut SupervisorState)) {

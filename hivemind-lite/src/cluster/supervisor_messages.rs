@@ -31,7 +31,9 @@ pub(crate) enum SupervisorError {
     #[error("{0} is already running")]
     AlreadyRunning(NodeName),
     /// The host has no valid host file.
-    #[error("{0} has no valid host file; add one to the folder of host files, and the host starts")]
+    #[error(
+        "{0} has no valid host file; add one to the directory of host files, and the host starts"
+    )]
     NoHostFile(NodeName),
     /// The DNS address of the node cannot be bound.
     #[error("--dns-listen: {0}")]

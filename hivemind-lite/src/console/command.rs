@@ -13,7 +13,7 @@ use hivemind_sections::spelling::closest_match;
     disable_help_flag = true,
     disable_help_subcommand = true,
     styles = Styles::plain(),
-    help_template = "Commands:\n  hivemind Run the tool, as in a shell. Most of its commands need no `hivemind` before them: kv list\n{subcommands}"
+    help_template = "Commands:\n  hivemind Run the CLI, as in a shell. Most of its commands need no `hivemind` before them: kv list\n{subcommands}"
 )]
 struct Line {
     #[command(subcommand)]

@@ -87,7 +87,7 @@ impl Session<'_> {
         let output = self.cluster.output();
         let Some(tool) = self.cluster.tool() else {
             return output.error(&format!(
-                "the tool has no socket here; run it in a terminal, with --endpoint http://{}",
+                "the CLI has no socket here; run it in a terminal, with --endpoint http://{}",
                 self.cluster.http_address()
             ));
         };
@@ -100,7 +100,7 @@ impl Session<'_> {
             shell.stdin(Stdio::null()).status().await
         };
         if let Err(error) = ended {
-            output.error(&format!("cannot start /bin/sh for the tool: {error}"));
+            output.error(&format!("cannot start /bin/sh for the CLI: {error}"));
         }
     }
 }

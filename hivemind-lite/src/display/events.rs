@@ -113,10 +113,7 @@ fn describe(event: &Event, name: impl Fn(NodeId) -> String) -> String {
             until.0
         ),
         Event::Restarted { node } => format!("{} is back after its restart", name(*node)),
-        Event::RestartOverdue { node } => format!(
-            "{} does not answer, or did not return from its restart in time",
-            name(*node)
-        ),
+        Event::RestartOverdue { node } => format!("{} is down", name(*node)),
         Event::AddressesChanged {
             node, addresses, ..
         } => {
@@ -128,8 +125,8 @@ fn describe(event: &Event, name: impl Fn(NodeId) -> String) -> String {
         }
         Event::CredentialsChanged(CredentialChange::Created { id, credential }) => {
             let right = credential.right.map_or_else(
-                || "no right".to_owned(),
-                |right| format!("the right `{right}`"),
+                || "no permission".to_owned(),
+                |right| format!("the permission `{right}`"),
             );
             format!(
                 "credential {id} ({}) was created with {right} and {}",

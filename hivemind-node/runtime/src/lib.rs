@@ -156,6 +156,7 @@ pub mod internal {
     pub use crate::rpc::error::RpcError;
     pub use crate::rpc::member_checks::find_working_member;
     pub use crate::rpc::tunnel::try_open_tunnel;
+    pub use crate::runs::rollout::forbid_reboots;
     pub use crate::runs::upload::Upload;
     pub use hivemind_storage::internal::{DiskBudget, DiskUse};
 

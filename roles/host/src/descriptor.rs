@@ -6,6 +6,7 @@ use std::sync::Arc;
 
 use hivemind_sections::ServiceRegistry;
 use hivemind_supervisor::ProblemSources;
+use hivemind_types::ids::Seq;
 use hivemind_types::role::{
     Apply, Check, CheckStatus, InstalledRole, Role as _, RoleContext, RoleDescriptor, RoleHandle,
     RoleSettings, Setting, SettingError, SettingValue,
@@ -13,10 +14,10 @@ use hivemind_types::role::{
 use tokio::sync::{mpsc, oneshot, watch};
 use tokio::task::JoinHandle;
 
-use crate::file::HostFileRules;
+use crate::file::{HostDefinition, HostFileRules};
 use crate::folder_change::FolderUpdate;
 use crate::merged_files::MergedHost;
-use crate::publisher::{self, HostSettings, Publisher};
+use crate::publisher::{self, HostSettings, HostSource, Publisher};
 use crate::role::{CheckedHostRole, ClusterFacts, HostRole};
 use crate::services::{RegisteredFile, read_last_valid};
 use crate::watch::{FolderWatch, WatchError};
@@ -56,7 +57,7 @@ fn create(settings: &RoleSettings) -> Result<InstalledRole, SettingError> {
     let folder = settings.get("folder", SettingValue::path)?;
     let allow_programs = settings.get("allow_exec", SettingValue::boolean)?;
     Ok(install(HostSettings {
-        folder,
+        source: HostSource::Directory(folder),
         rules: file_rules(settings)?,
         allow_programs,
         is_one_machine: false,
@@ -67,7 +68,27 @@ fn create(settings: &RoleSettings) -> Result<InstalledRole, SettingError> {
 /// and nothing before it has any content.
 pub fn role_for_one_machine(folder: PathBuf, rules: HostFileRules) -> InstalledRole {
     install(HostSettings {
-        folder,
+        source: HostSource::Directory(folder),
+        rules,
+        allow_programs: false,
+        is_one_machine: true,
+    })
+}
+
+/// The role for a host of `hivemind-lite`, which reads all host files itself. While `host` is `None`,
+/// the last valid version stays. `on_published` gets the version of each new config.
+///
+/// The node must have no HTTP API: services cannot be registered by name, and TTL checks are ignored.
+pub fn role_for_supplied_host(
+    host: watch::Receiver<Option<HostDefinition>>,
+    rules: HostFileRules,
+    on_published: impl Fn(Seq) + Send + Sync + 'static,
+) -> InstalledRole {
+    install(HostSettings {
+        source: HostSource::Supplied {
+            host,
+            on_published: Arc::new(on_published),
+        },
         rules,
         allow_programs: false,
         is_one_machine: true,
@@ -179,13 +200,16 @@ impl Apply<Option<ClusterFacts>> for HostFolder {
         if let Some(facts) = *facts {
             self.facts.send_replace(facts);
         }
+        let HostSource::Directory(directory) = &self.settings.source else {
+            return Ok(());
+        };
         match self
             .inotify_error
             .as_ref()
             .and_then(|watch| watch.borrow().borrow().clone())
         {
             Some(reason) => Err(WatchError::NoInotify {
-                folder: self.settings.folder.clone(),
+                folder: directory.clone(),
                 reason,
             }),
             None => Ok(()),
@@ -207,8 +231,11 @@ impl Apply<Option<ClusterFacts>> for HostFolder {
     }
 
     fn check(&self, _is_running: bool) -> Vec<Check> {
-        let folder = self.settings.folder.display();
-        vec![match std::fs::read_dir(&self.settings.folder) {
+        let HostSource::Directory(directory) = &self.settings.source else {
+            return Vec::new();
+        };
+        let folder = directory.display();
+        vec![match std::fs::read_dir(directory) {
             Ok(_) => Check {
                 status: CheckStatus::Ok,
                 message: format!("{folder} is readable; `hivemind check` checks its files"),
@@ -255,7 +282,10 @@ impl RoleTask {
         if let Some(last_valid) = &last_valid {
             host.continue_with(last_valid.clone());
         }
-        let (watch, mut first) = FolderWatch::start_host(&self.settings.folder, host).await?;
+        let (watch, mut first) = match &self.settings.source {
+            HostSource::Directory(directory) => FolderWatch::start_host(directory, host).await?,
+            HostSource::Supplied { host, .. } => FolderWatch::of_supplied(host.clone()),
+        };
         // It counts if the files have no new content that the host can publish.
         first.changed.extend(last_valid);
         self.inotify_error.send_replace(watch.inotify_error());

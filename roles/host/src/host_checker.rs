@@ -1,7 +1,6 @@
-//! Runs the health checks of a host for a program that reads the host files itself, such as
-//! `hivemind-lite`.
+//! Runs the health checks of a host for an application that reads the host files itself.
 
-use hivemind_sections::catalog::{HostServices, Probe};
+use hivemind_sections::catalog::HostServices;
 use hivemind_supervisor::ProblemSources;
 use hivemind_types::role::ProblemReporter;
 use hivemind_types::wire::host_config::Section;
@@ -40,18 +39,9 @@ impl HostChecker {
 
     /// Continues with a new version of the host file. Unchanged checks keep their results.
     pub fn update(&mut self, host: HostDefinition) {
-        let HostDefinition {
-            file,
-            mut services,
-            near_routes,
-            route_options,
-        } = host;
-        services
-            .checks
-            .retain(|(_, check)| check.probe != Probe::Report);
-        self.checks.address = file.host.addresses.first().copied();
-        self.checks.set(&services, &Reports::new());
-        let host = HostDefinition::new(file, services, near_routes, route_options);
+        let host = host.without_ttl_checks();
+        self.checks.address = host.file.host.addresses.first().copied();
+        self.checks.set(&host.services, &Reports::new());
         self.is_new |= host != self.host;
         self.host = host;
     }

@@ -12,6 +12,9 @@ mod health_checks;
 #[cfg(feature = "io")]
 mod host_checker;
 pub mod host_set;
+#[cfg(feature = "io")]
+#[doc(hidden)]
+pub mod internal;
 pub mod merged_files;
 #[cfg(feature = "io")]
 mod own_addresses;

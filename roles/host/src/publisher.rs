@@ -3,6 +3,7 @@
 
 use std::collections::BTreeMap;
 use std::path::PathBuf;
+use std::sync::Arc;
 use std::time::Duration;
 
 use hivemind_sections::catalog::{ChangeRequest, ChangeResponse, HostServices, ServiceEntry};
@@ -33,9 +34,21 @@ const BATCH: usize = 16;
 /// How often the host looks at problems that can end without an event.
 const RECHECK_INTERVAL: Duration = Duration::from_secs(5);
 
+/// Where the definition of the host comes from.
+#[derive(Clone)]
+pub(crate) enum HostSource {
+    /// All host files in this directory.
+    Directory(PathBuf),
+    /// See [`role_for_supplied_host`](crate::internal::role_for_supplied_host).
+    Supplied {
+        host: watch::Receiver<Option<HostDefinition>>,
+        on_published: Arc<dyn Fn(Seq) + Send + Sync>,
+    },
+}
+
 #[derive(Clone)]
 pub(crate) struct HostSettings {
-    pub(crate) folder: PathBuf,
+    pub(crate) source: HostSource,
     pub(crate) rules: HostFileRules,
     /// Whether clients of the HTTP API may add health checks that run programs.
     pub(crate) allow_programs: bool,
@@ -296,8 +309,10 @@ impl<'a> Publisher<'a> {
 
     async fn set_host(&mut self, host: &HostDefinition) -> Result<(), SectionError> {
         let mut addresses = host.file.host.addresses.clone();
+        // A supplied file describes an imaginary machine, and is published as it is.
+        let is_supplied = matches!(self.settings.source, HostSource::Supplied { .. });
         // If the files name no address, the host has those at which other nodes reach it.
-        if addresses.is_empty() {
+        if addresses.is_empty() && !is_supplied {
             addresses.extend(
                 self.node
                     .addresses
@@ -310,7 +325,7 @@ impl<'a> Publisher<'a> {
             .await?;
         let has_content =
             self.host.is_some() || host.file != HostFile::empty(self.node.name.clone());
-        self.has_new_content = has_content || !self.settings.is_one_machine;
+        self.has_new_content = has_content || is_supplied || !self.settings.is_one_machine;
         self.host.insert(host.clone()).file.host.addresses = addresses;
         Ok(())
     }
@@ -339,6 +354,11 @@ impl<'a> Publisher<'a> {
                 std::mem::take(&mut self.has_new_content),
             )
             .await;
+            if let HostSource::Supplied { on_published, .. } = &self.settings.source
+                && let Ok(seq) = self.outcome
+            {
+                on_published(seq);
+            }
             self.ports.set(&services, &host.file.host.addresses);
             self.published = Some(services);
         }

@@ -21,8 +21,28 @@ fn wait_for(lite: &mut Lite, command: &str, text: &str) {
     lite.wait_for_output(command, |output| output.contains(text).then_some(()));
 }
 
+/// Types the three printed rollouts.
+fn roll_out_and_back(lite: &mut Lite) {
+    let mut roll_out = |option: &str, status: u8, deployed: usize, in_rotation: &[&str]| {
+        let start =
+            format!("  hivemind run --rollout web --method deploy --drain-time 0 {option} ");
+        // Waiting for a second passing check would only make the test slower.
+        let command =
+            format!("{start}{}", lite.printed(&start)).replace(" -- ", " --min-healthy 0 -- ");
+        let output = lite.output_of(&format!("{command} 2>&1; echo status $?"));
+        assert!(output.contains(&format!("\nstatus {status}\n")), "{output}");
+        assert_eq!(output.matches("| deployed ").count(), deployed, "{output}");
+        assert!(!output.contains("warning"), "{output}");
+        resolve_until(lite.dns("dns1"), "web.service.hive A", in_rotation);
+    };
+    let all = ["127.0.1.1", "127.0.1.2", "127.0.1.3"];
+    roll_out("--", 0, 3, &all);
+    roll_out("--healthy-timeout", 1, 1, &all[1..]);
+    roll_out("--replace", 0, 3, &all);
+}
+
 #[test]
-fn the_three_things_to_try_work() {
+fn the_printed_things_to_try_work() {
     let mut lite = Lite::start(&["--demo"]);
     let dns = lite.dns("dns1");
     let resolve = |hosts: &[&str]| resolve_until(dns, "web.service.hive A", hosts);
@@ -32,6 +52,7 @@ fn the_three_things_to_try_work() {
     );
     resolve(&["127.0.1.1", "127.0.1.2", "127.0.1.3"]);
     let web1 = lite.printed("  curl -X POST http://").replace("/fail", "");
+    roll_out_and_back(&mut lite);
     post(&web1, "/fail");
     resolve(&["127.0.1.2", "127.0.1.3"]);
     wait_for(
@@ -46,7 +67,7 @@ fn the_three_things_to_try_work() {
         "kill",
         "hivemind services",
         "hivemind stream",
-        "hivemind run",
+        "hivemind run --on",
     ]
     .map(|start| start.to_owned() + &lite.printed(&format!("  {start}")));
     lite.type_and_expect(&kill, "killed web2");

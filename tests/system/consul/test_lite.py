@@ -38,7 +38,7 @@ def test_a_registered_service_gets_requests_from_nginx(sandbox, tmp_path):
     front, back = free_port(), free_port()
     sandbox.spawn("shop", sys.executable, "-m", "http.server", "--bind", "127.0.0.7", back, cwd=tmp_path)
     with start_lite(sandbox, tmp_path, f"--nginx=127.0.0.1:{front}") as log:
-        port = int(until(lambda: re.search(r"tools for Consul at 127.0.0.1:(\d+)\n", log.read_text()))[1])
+        port = int(until(lambda: re.search(r"the Consul API at 127.0.0.1:(\d+)\n", log.read_text()))[1])
         service = {"Name": "My_Shop", "Address": "127.0.0.7", "Port": back}
         until(lambda: send(port, "PUT", "/v1/agent/service/register", service).status == 200)
         until(lambda: "web1.toml" in send(front, "GET", "/hosts/", headers={"Host": "localhost"}).text)

@@ -13,7 +13,7 @@ pub mod input;
 pub(crate) mod local_files;
 mod output_store;
 mod published_labels;
-mod rollout;
+pub(crate) mod rollout;
 mod root_service;
 mod signing_key;
 mod transfers;

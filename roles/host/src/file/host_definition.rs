@@ -56,6 +56,22 @@ impl HostDefinition {
         ]
     }
 
+    /// For a host without an HTTP API, to which no service can report its health.
+    #[cfg(feature = "io")]
+    pub(crate) fn without_ttl_checks(mut self) -> Self {
+        use hivemind_sections::catalog::Probe;
+
+        self.services
+            .checks
+            .retain(|(_, check)| check.probe != Probe::Report);
+        HostDefinition::new(
+            self.file,
+            self.services,
+            self.near_routes,
+            self.route_options,
+        )
+    }
+
     fn routes(&self) -> HttpRoutes {
         let mut routes = HttpRoutes::new(self.file.http.clone(), self.near_routes.clone());
         routes.options.clone_from(&self.route_options);

@@ -8,6 +8,7 @@
 
 mod pending_changes;
 pub(crate) mod scan;
+mod supplied;
 mod symlinks;
 
 use std::collections::VecDeque;

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use hivemind_atomic_file as atomic_file;
@@ -17,6 +18,16 @@ const FILE: &str = "reboot-1";
 /// This directory exists if systemd has booted the machine; see sd_booted(3).
 const SYSTEMD: &str = "/run/systemd/system";
 const SYSTEMCTL_TIMEOUT: Duration = Duration::from_mins(2);
+
+static IS_FORBIDDEN: AtomicBool = AtomicBool::new(false);
+const FORBIDDEN: &str =
+    "hivemind-lite never reboots your machine; use `kill` and `start` at its prompt";
+
+/// Makes all nodes of this process reject reboots, whatever their keys allow. The hosts of
+/// `hivemind-lite` share the user's machine.
+pub fn forbid_reboots() {
+    IS_FORBIDDEN.store(true, Ordering::SeqCst);
+}
 
 /// What a turn must know after the boot. It is saved when the command has succeeded.
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -52,6 +63,9 @@ pub(in crate::runs) struct Systemd {
 impl Systemd {
     /// Fails if this process could not reboot the machine, or could not tell that it has.
     pub(in crate::runs) fn find(directory: &Path) -> Result<Self, String> {
+        if IS_FORBIDDEN.load(Ordering::SeqCst) {
+            return Err(FORBIDDEN.to_owned());
+        }
         if !Uid::effective().is_root() {
             return Err(
                 "commands do not run as root on this host, so they cannot reboot it; move \
@@ -120,6 +134,13 @@ impl Boot for Systemd {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_process_that_forbids_reboots_has_no_machine_to_reboot() {
+        forbid_reboots();
+        let error = Systemd::find(Path::new("unused")).err();
+        assert_eq!(error.as_deref(), Some(FORBIDDEN));
+    }
 
     #[test]
     fn the_encoding_of_a_boot_record_is_as_released() {

@@ -33,6 +33,7 @@ mod tests;
 mod turn;
 
 pub(super) use boot::Systemd;
+pub use boot::forbid_reboots;
 pub(super) use link::DaemonLink;
 pub(super) use own_host::answer_reboots;
 pub(super) use own_service::answer_rollouts;
