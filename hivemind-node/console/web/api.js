@@ -44,6 +44,10 @@ export async function redeem(secret) {
 /** The path of a resource. No part can lead to another one. @param {string[]} parts @param {Query} [query] */
 export const v1 = (parts, query) => withQuery(`api/v1/${parts.map(encodeURIComponent).join("/")}`, query);
 
+/** @param {RequestInit} options */
+const noResponse = ({ method }) =>
+  new ApiError(0, method ? "The node did not answer, so the change may have been made or not." : "The node does not answer.");
+
 /** @param {string} path @param {RequestInit} options @returns {Promise<Response>} */
 export async function send(path, options) {
   const headers = new Headers(options.headers);
@@ -51,10 +55,7 @@ export async function send(path, options) {
   if (credential) headers.set("authorization", `Bearer ${credential}`);
   if (pass()) headers.set(PASS, pass() ?? "");
   const response = await fetch(path, { ...options, headers, cache: "no-store" }).catch(() => {
-    throw new ApiError(
-      0,
-      options.method ? "The node did not answer, so the change may have been made or not." : "The node does not answer.",
-    );
+    throw noResponse(options);
   });
   if (response.ok) return response;
   const problem = await response.json().catch(() => ({}));
@@ -64,6 +65,14 @@ export async function send(path, options) {
   throw new ApiError(response.status, problem.detail ?? `The node has answered with the status ${response.status}.`);
 }
 
+/** A timeout can also interrupt the body. @template T @param {string} path @param {RequestInit} options @returns {Promise<T>} */
+async function fetchJson(path, options) {
+  const response = await send(path, options);
+  return response.json().catch(() => {
+    throw noResponse(options);
+  });
+}
+
 /** @template T @param {string} path @param {AbortSignal} signal @returns {Promise<T>} */
 export async function get(path, signal, timeout = TIMEOUT_MS) {
   const request = new AbortController();
@@ -71,7 +80,7 @@ export async function get(path, signal, timeout = TIMEOUT_MS) {
   const timer = setTimeout(end, signal.aborted ? 0 : timeout);
   signal.addEventListener("abort", end);
   try {
-    return await (await send(path, { signal: request.signal })).json();
+    return await fetchJson(path, { signal: request.signal });
   } finally {
     clearTimeout(timer);
     signal.removeEventListener("abort", end);
@@ -94,5 +103,5 @@ export async function getAll(name, signal, query, field = name) {
 /** @template T @param {string} path @param {object} body @returns {Promise<T>} */
 export async function post(path, body = {}) {
   const headers = { "content-type": "application/json" };
-  return (await send(path, { method: "POST", headers, body: JSON.stringify(body), signal: AbortSignal.timeout(TIMEOUT_MS) })).json();
+  return fetchJson(path, { method: "POST", headers, body: JSON.stringify(body), signal: AbortSignal.timeout(TIMEOUT_MS) });
 }

@@ -61,7 +61,7 @@ story("killed hosts and their services stay, and turn red without a reload", "#/
   await see(page, "This host is down");
   await see(page.locator(".failure"), "web2 is down");
   await see(page.locator(".failure"), "is down with its host");
-  assert.doesNotMatch(await page.locator(".entries").innerText(), /is gone/);
+  assert.doesNotMatch(await page.locator(".entries").innerText(), /is gone|does not answer|is absent|restart/);
   await see(page.locator("dl"), addresses[0]);
   await see(page.locator("dl"), /^\d+\.\d+\.\d+$/);
   await see(page.locator("dl .chip"), "host");
@@ -249,6 +249,22 @@ story("the output of a run arrives, and the run can be cancelled", "#/runs", asy
   await see(page.locator(".output"), "second");
   await confirm(page, page, "Cancel run");
   await see(row(page, "db1"), "cancelled");
+});
+
+story("a broken rollout and its rollback are shown", "#/runs", async (page) => {
+  const rollout = "run --rollout web --on web1 --method deploy --drain-time 0 --min-healthy 0".split(" ");
+  await assert.rejects(tool(...rollout, "--healthy-timeout", "1s", "--", "broken"));
+  await tool(...rollout, "--replace", "--", "v2");
+  await see(row(page, "deploy broken"), "failed");
+  await see(row(page, "deploy v2"), "done");
+});
+
+story("a timeout in the middle of a response is explained", "#/logs", async (page) => {
+  await page.evaluate(() => {
+    Response.prototype.json = () => Promise.reject(AbortSignal.abort().reason);
+    location.hash = "#/runs";
+  });
+  await see(page, "The node does not answer");
 });
 
 story("a drain says why an instance is left out, and who has asked for it", "", async (page) => {

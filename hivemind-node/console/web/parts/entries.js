@@ -7,6 +7,9 @@ import { follow } from "../live.js";
 import { href } from "../router.js";
 import { advice, card, empty, hint, pending, time } from "../widgets.js";
 
+/** Signs of a host's failure within this time belong to one crash. */
+const CRASH_MS = 60_000;
+
 /** @param {AbortSignal} signal @param {Query & {limit: number}} query @param {(entry: Entry) => void} [onEntry] */
 export function liveTimeline(signal, query, onEntry) {
   /** @type {{page?: Timeline, refusal?: string}} */
@@ -58,12 +61,24 @@ const row = (/** @type {Entry} */ entry) =>
     h("span.note", {}, person(entry.author)),
   );
 
+/** Whether another row shows the same crash. A host is first suspected, then declared down, and also becomes a problem.
+ * @param {Entry} entry @param {Entry[]} entries The newest first. */
+function repeatsCrash(entry, entries) {
+  if (!entry.failure) return false;
+  const nearby = entries.filter(
+    ({ kind, host, time_ms }) => kind === "member" && host === entry.host && Math.abs(time_ms - entry.time_ms) < CRASH_MS,
+  );
+  if (entry.kind === "member") return nearby.findLast(({ id }) => id > entry.id)?.failure;
+  return entry.text.endsWith(`[host/${entry.host}/down]`) && nearby.some(({ failure }) => failure);
+}
+
 /** @param {Timeline} page */
 export function entryList({ entries, missing, next }) {
   const nothing = next
     ? "The newest changes have no such entry. Older ones may."
     : "Nothing has changed in this time. Joins, health, drains and writes appear here as they happen.";
-  return [h("div", {}, missing.map(hint)), entries.length ? h("ol.entries", {}, entries.map(row)) : empty(nothing)];
+  const rows = entries.filter((entry) => !repeatsCrash(entry, entries)).map(row);
+  return [h("div", {}, missing.map(hint)), rows.length ? h("ol.entries", {}, rows) : empty(nothing)];
 }
 
 /** A card with the last entries. @param {AbortSignal} signal @param {string} title @param {Query} filter @param {(entry: Entry) => void} [onEntry] */

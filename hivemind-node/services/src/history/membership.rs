@@ -152,10 +152,16 @@ impl Follower<'_> {
                 logged.event_and_detail(),
                 Ok((_, Some(EventDetail::CutOff)))
             );
+        let was_down = matches!(event, Event::RestartOverdue { .. })
+            && matches!(
+                logged.event_and_detail(),
+                Ok((_, Some(EventDetail::TiesReleased)))
+            );
         let is_state_machine = matches!(event, Event::RegionChanged { group, .. } | Event::RegionDeleted { group, .. } if group.is_state_machine());
         let mut whereabouts = Whereabouts {
             site: site.map(str::to_owned),
             is_cut_off,
+            was_down,
             leader_of: None,
             time_away: None,
             is_state_machine,

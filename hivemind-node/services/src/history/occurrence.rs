@@ -58,6 +58,8 @@ pub(super) struct Whereabouts {
     pub(super) site: Option<String>,
     /// Whether the event marks it as cut off.
     pub(super) is_cut_off: bool,
+    /// Whether the member was already down, and the event only ends its sessions.
+    pub(super) was_down: bool,
     /// The region for whose leader the event chooses the site. Such an event has no member.
     pub(super) leader_of: Option<String>,
     /// The time away that the event gives to the site. Such an event has no member either.

@@ -61,6 +61,8 @@ pub(crate) fn describe(occurrence: &Occurrence, witness: Option<&str>) -> Option
         }
     };
     Some(match &occurrence.fact {
+        // The failure already has an entry.
+        Fact::Committed { whereabouts, .. } if whereabouts.was_down => return None,
         Fact::Committed {
             event, whereabouts, ..
         } => with_site(of_event(&occurrence.to_event()?)?, event, whereabouts),
@@ -252,11 +254,7 @@ pub fn of_event(logged: &LoggedEvent) -> Option<TimelineEntry> {
         Event::Restarted { member } => about(member, "member", "is back from its restart"),
         Event::RestartOverdue { member } => TimelineEntry {
             failure: true,
-            ..about(
-                member,
-                "member",
-                "does not answer, or did not return from its restart in time",
-            )
+            ..about(member, "member", "is down")
         },
         Event::AddressesChanged { member, .. } => about(member, "member", "has new addresses"),
         Event::MemberUpdated { member, .. } => about(
@@ -371,6 +369,7 @@ mod tests {
     use hivemind_core::problem::ProblemKind;
 
     use super::*;
+    use crate::history::cursor::Cursor;
 
     fn assert_names_hosts(symptom: &Symptom, hosts: &[&str]) {
         let report = |host: &&str| SymptomReport {
@@ -401,6 +400,28 @@ mod tests {
                 assert!(text.contains(host) && !text.contains("this "), "{text}");
             }
         }
+    }
+
+    #[test]
+    fn a_crash_is_not_called_a_restart_and_the_end_of_its_sessions_adds_no_entry() {
+        let text = |was_down| {
+            let member = MemberRef {
+                id: "n1.2".to_owned(),
+                name: Some("web2".to_owned()),
+            };
+            let fact = Fact::Committed {
+                position: Cursor::parse("1.0-7").unwrap(),
+                event: Event::RestartOverdue { member },
+                whereabouts: Whereabouts {
+                    was_down,
+                    ..Whereabouts::default()
+                },
+            };
+            let time = Timestamp(1);
+            describe(&Occurrence { time, fact }, None).map(|entry| entry.text)
+        };
+        assert_eq!(text(false).as_deref(), Some("web2 is down"));
+        assert_eq!(text(true), None);
     }
 
     #[test]
