@@ -485,6 +485,12 @@ impl<C: Clone, T, R> GroupClient<C, T, R> {
         None
     }
 
+    /// The tag and the index of a read that the leader has confirmed.
+    pub(crate) fn confirmed_read(&self, id: ProposalId) -> Option<(&R, Index)> {
+        let read = self.reads.get(&id.counter)?;
+        Some((&read.tag, read.index?))
+    }
+
     /// Removes and returns the reads for which a copy of the state with this position is up to
     /// date.
     pub(crate) fn take_readable(&mut self, position: Index) -> Vec<R> {

@@ -108,7 +108,9 @@ pub(crate) fn storage_problems(net: &Network, name: &str) -> Vec<String> {
 #[test]
 fn large_writes_wait_for_a_slow_flush_while_small_ones_pass() {
     let mut net = cluster(&["v1"]);
-    let put = |net: &mut Network, key: &str, bytes: usize| put_within(net, ("v1", GLOBAL), key, vec![1; bytes].into(), seconds(1));
+    let put = |net: &mut Network, key: &str, bytes: usize| {
+        put_within(net, ("v1", GLOBAL), key, vec![1; bytes].into(), seconds(1))
+    };
     // From now on, no job ends.
     net.uses_files = false;
     assert!(put(&mut net, "flushed", 20_000));
@@ -122,7 +124,13 @@ fn large_writes_wait_for_a_slow_flush_while_small_ones_pass() {
     net.uses_files = true;
     net.run(seconds(1));
     let replies = Vec::from_iter(net.nodes["v1"].replies.values());
-    assert!(matches!(replies[..], [Reply::GroupOutcome(GroupOutcome::Applied { .. })]), "{replies:?}");
+    assert!(
+        matches!(
+            replies[..],
+            [Reply::GroupOutcome(GroupOutcome::Applied { .. })]
+        ),
+        "{replies:?}"
+    );
 }
 
 #[test]

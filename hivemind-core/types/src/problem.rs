@@ -118,7 +118,8 @@ pub enum ProblemKind {
     /// Remedy: Check the receiver. `hivemind hook list` shows the state of each webhook.
     WebHook,
     /// The node cannot write its cache or the Raft log of its regions, or has corrupt or missing
-    /// files. Or replicas or their results differ, or the last scheduled backup failed.
+    /// files. Or replicas or their results differ, or the last scheduled backup failed. Or a disk is
+    /// slow, or the history has forked, because the voters were reverted to snapshots.
     ///
     /// Remedy: Check the disk, and run the repair command if the message names one. For a backup,
     /// read the log of `hivemind-backup.service`.

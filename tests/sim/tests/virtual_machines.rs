@@ -63,7 +63,7 @@ fn start_put(world: &mut World, slot: Slot, key: &str) -> Result<RequestId, Viol
         stream: table(),
         records: vec![NewRecord::new(
             Subject::new(key).expect("valid"),
-            "value".into(),
+            key.to_owned().into(),
         )],
         author: "test".into(),
         batch: None,
@@ -171,7 +171,7 @@ fn reverted_voters(seed: u64, bug: Option<InjectedBug>) -> Result<(), Violation>
             world.run_for(Duration::from_secs(4))?;
         }
     }
-    // Then only its cache has the proof.
+    // The host then has the lost event only from its cache.
     if seed & 2 != 0 {
         world.write_back_caches();
         world.kill_with_intact_spare(HOST);
@@ -180,13 +180,18 @@ fn reverted_voters(seed: u64, bug: Option<InjectedBug>) -> Result<(), Violation>
     world.start(HOST)?;
     // The hosts are then not ahead, but have other events.
     if seed & 4 != 0 {
+        world.run_for(Duration::from_secs(1))?;
         for voter in VOTERS {
             add_event(&mut world, voter)?;
         }
     }
     world.run_for(Duration::from_secs(30))?;
     world.check_fork_is_reported(world.leader().expect("the voters agree"))?;
-    world.check_fork_is_reported(HOST)
+    // A host that ignores the voters cannot ask them for problems, so it must know by itself.
+    if seed & 3 == 1 {
+        world.check_fork_is_reported(HOST)?;
+    }
+    Ok(())
 }
 
 #[test]
@@ -210,7 +215,7 @@ fn slow_disks(seed: u64, bug: Option<InjectedBug>) -> Result<(), Violation> {
     }
     for number in 0..15 {
         let slot = Slot(number % 5);
-        if !put(&mut world, slot, "key")? || term(&world) != Some(before) {
+        if !put(&mut world, slot, &format!("key{number}"))? || term(&world) != Some(before) {
             let details = "equally slow disks have cost a write or an election";
             return Err(world.context(slot).violation(Invariant::L3, details));
         }

@@ -124,7 +124,7 @@ impl Batching {
         self.crowd.as_ref().is_some_and(|crowd| {
             let others = crowd.returning.saturating_add(self.unanswered);
             // The halves need not be equal, or the smaller one would always wait for the other.
-            self.waiting >= MIN_HALF && self.waiting >= others / 2
+            self.waiting >= MIN_HALF && self.waiting >= others / 4 * 3
         })
     }
 
@@ -204,7 +204,10 @@ mod tests {
             (50, RETURN_TIME * 3),
             (1_000, ANSWER_TIME),
         ] {
-            let mut batching = in_step(callers);
+            let mut batching = Batching {
+                unanswered: callers,
+                ..Batching::default()
+            };
             answer(&mut batching);
             batching.on_call();
             assert_eq!(batching.end(NOW), NOW + wait, "{callers} callers");
@@ -212,12 +215,30 @@ mod tests {
     }
 
     #[test]
+    fn a_large_crowd_keeps_two_batches_in_flight() {
+        let mut batching = Batching {
+            unanswered: 64,
+            ..Batching::default()
+        };
+        answer(&mut batching);
+        let mut in_flight = call(&mut batching, 64);
+        for _ in 0..20 {
+            assert_eq!(in_flight.len(), 2, "{in_flight:?}");
+            let answered = in_flight.remove(0);
+            for _ in 0..answered {
+                batching.on_answer(NOW);
+            }
+            in_flight.extend(call(&mut batching, answered));
+        }
+    }
+
+    #[test]
     fn calls_that_follow_no_answer_end_the_waiting() {
-        let mut batching = in_step(16);
+        let mut batching = in_step(CROWD);
         for _ in 0..ATTEMPTS {
-            assert!(call(&mut batching, 16).is_empty());
+            assert!(call(&mut batching, 2).is_empty());
             let answered = answer(&mut batching);
-            assert_eq!(call(&mut batching, answered), [answered + 16]);
+            assert_eq!(call(&mut batching, answered), [answered + 2]);
         }
         answer(&mut batching);
         assert_eq!(call(&mut batching, 1), [1]);
@@ -225,7 +246,7 @@ mod tests {
 
     #[test]
     fn a_caller_that_stays_alone_waits_only_once_for_the_others() {
-        let mut batching = in_step(64);
+        let mut batching = in_step(MIN_HALF);
         answer(&mut batching);
         assert!(call(&mut batching, 1).is_empty());
         batching.on_sent(batching.end(NOW));

@@ -5,8 +5,11 @@
 //!
 //! 1. It notes a peer with a position that its own log lacks.
 //! 2. If that lasts, it asks for the checkpoint, and verifies that a voter has signed it.
-//! 3. It makes a linearizable read. Voters sign only committed events, so its log must have the
-//!    position afterwards. If not, the fork is proven, and it tells the peer.
+//! 3. It makes a linearizable read. Voters sign only committed events, so the result must include
+//!    the position. If not, the fork is proven, and it tells the peer.
+//!
+//! The event log of a voter also takes signed events from peers, so it may have fetched the lost
+//! ones. It then differs from the voter's control plane, and step 3 decides that too.
 //!
 //! These steps come before the checks of membership and of restarts, on which the two histories
 //! disagree. They only lead to a problem. The voter repeats them while a peer differs.
@@ -19,7 +22,7 @@ use hivemind_types::internal::Symptom;
 use crate::context::{Context, Recipient};
 use crate::events::EventLog;
 use crate::frame::{Channel, Header};
-use crate::ids::{Index, PublicKey, RequestId};
+use crate::ids::{Index, Position, PublicKey, RequestId};
 use crate::injected_bug::InjectedBug;
 use crate::node_message::{ForkMessage, NodeMessage};
 use crate::time::Time;
@@ -35,7 +38,7 @@ const MAX_CLAIMS: usize = 16;
 /// The problem ends if no proof has come for this time.
 const PROOF_TTL: Duration = Duration::from_mins(5);
 
-/// The position of a peer, which the log of this voter lacks.
+/// A position that may be no part of the committed history.
 #[derive(Debug)]
 struct Claim {
     index: Index,
@@ -55,7 +58,12 @@ enum Stage {
 
 #[derive(Debug, Default)]
 pub(crate) struct ForkMonitor {
-    claims: BTreeMap<PublicKey, Claim>,
+    /// By peer. `None` is this voter itself.
+    claims: BTreeMap<Option<PublicKey>, Claim>,
+    /// Since when the event log and the control plane of this voter have different positions.
+    differs_since: Option<Time>,
+    /// The last committed event, according to the running read.
+    read_index: Option<Index>,
     /// Only one read runs at a time, so that the end of an earlier one confirms no later claim.
     is_reading: bool,
     proven_at: Option<Time>,
@@ -75,9 +83,8 @@ impl ForkMonitor {
             && self.claims.len() < MAX_CLAIMS
             && state.is_voter(ctx.node)
             && state.has_feature(V0_1_4)
-            && !ctx.settings.has_bug(InjectedBug::ForkIgnored)
         {
-            self.claims.entry(peer).or_insert(Claim {
+            self.claims.entry(Some(peer)).or_insert(Claim {
                 index: header.index,
                 chain: header.chain,
                 stage: Stage::Noted(ctx.now.time),
@@ -103,7 +110,7 @@ impl ForkMonitor {
                 }
             }
             ForkMessage::Checkpoint(checkpoint) => {
-                if let Some(claim) = self.claims.get_mut(&peer)
+                if let Some(claim) = self.claims.get_mut(&Some(peer))
                     && matches!(claim.stage, Stage::Asked(_))
                     && log.is_authentic(&checkpoint, ctx)
                 {
@@ -124,22 +131,43 @@ impl ForkMonitor {
         }
     }
 
+    /// Compares the event log with `applied`, the position of this voter's control plane.
+    pub(crate) fn compare(&mut self, log: &EventLog, applied: Position, now: Time) {
+        let known = log.position();
+        if known == applied {
+            self.differs_since = None;
+        } else if now.since(*self.differs_since.get_or_insert(now)) >= STEP_TIME {
+            self.differs_since = None;
+            let later = if known.index > applied.index {
+                known
+            } else {
+                applied
+            };
+            self.claims.entry(None).or_insert(Claim {
+                index: later.index,
+                chain: Header::chain_prefix(&later),
+                stage: Stage::Signed,
+            });
+        }
+    }
+
     /// Takes the steps that are due. Returns whether the caller must start the read [`FORK_READ`].
     pub(crate) fn tick(&mut self, log: &EventLog, ctx: &mut Context<'_>) -> bool {
         let now = ctx.now.time;
         let mut starts_read = false;
-        self.claims.retain(|_, claim| {
-            let is_unanswered =
-                matches!(claim.stage, Stage::Asked(at) if now.since(at) >= STEP_TIME);
-            log.lacks(claim.index, claim.chain) && !is_unanswered
+        self.claims.retain(|_, claim| match claim.stage {
+            _ if ctx.settings.has_bug(InjectedBug::ForkIgnored) => false,
+            Stage::Noted(_) => log.lacks(claim.index, claim.chain),
+            Stage::Asked(at) => now.since(at) < STEP_TIME,
+            Stage::Signed | Stage::Reading => true,
         });
         for (peer, claim) in &mut self.claims {
-            match claim.stage {
-                Stage::Noted(at) if now.since(at) >= STEP_TIME => {
+            match (claim.stage, peer) {
+                (Stage::Noted(at), Some(peer)) if now.since(at) >= STEP_TIME => {
                     claim.stage = Stage::Asked(now);
                     send(*peer, ForkMessage::CheckpointWanted, ctx);
                 }
-                Stage::Signed if !self.is_reading => {
+                (Stage::Signed, _) if !self.is_reading => {
                     claim.stage = Stage::Reading;
                     starts_read = true;
                 }
@@ -150,17 +178,26 @@ impl ForkMonitor {
         starts_read
     }
 
+    pub(crate) fn on_read_index(&mut self, index: Index) {
+        self.read_index = Some(index);
+    }
+
     /// The read has ended. If it has succeeded, `confirmed` is the log, with all committed events.
     pub(crate) fn finish_read(&mut self, confirmed: Option<&EventLog>, ctx: &mut Context<'_>) {
         debug_assert!(self.is_reading, "each read ends once");
         self.is_reading = false;
+        let confirmed = confirmed.zip(self.read_index.take());
         for (peer, claim) in self
             .claims
             .extract_if(.., |_, claim| claim.stage == Stage::Reading)
         {
-            if confirmed.is_some_and(|log| log.lacks(claim.index, claim.chain)) {
+            if confirmed.is_some_and(|(log, last)| {
+                claim.index > last || log.lacks(claim.index, claim.chain)
+            }) {
                 self.proven_at = Some(ctx.now.time);
-                send(peer, ForkMessage::Proven, ctx);
+                if let Some(peer) = peer {
+                    send(peer, ForkMessage::Proven, ctx);
+                }
             }
         }
     }

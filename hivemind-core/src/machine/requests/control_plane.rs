@@ -279,6 +279,8 @@ impl Machine {
                 .on_read_index(id, index, must_give_up, &mut context!(self))
         {
             self.finish_read(request, None);
+        } else if let Some((&FORK_READ, index)) = self.requests.confirmed_read(id) {
+            self.forks.on_read_index(index);
         }
     }
 
@@ -294,9 +296,13 @@ impl Machine {
 
     /// Continues the proof of a fork, which needs such a read.
     pub(crate) fn check_forks(&mut self) {
-        if let Some(log) = &self.event_log
-            && self.forks.tick(log, &mut context!(self))
-        {
+        let (Some(log), Some(control)) = (&self.event_log, &self.control) else {
+            return;
+        };
+        if let Some(state) = control.cluster_state() {
+            self.forks.compare(log, state.position(), self.now.time);
+        }
+        if self.forks.tick(log, &mut context!(self)) {
             self.requests.read(FORK_READ, &mut context!(self));
             self.send_requests();
         }

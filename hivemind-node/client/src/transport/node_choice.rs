@@ -83,34 +83,39 @@ impl Drop for OpenCall<'_> {
 
 #[cfg(test)]
 mod tests {
-use std::time::Duration;
+    use std::time::Duration;
 
-use http::Method;
-use tokio::net::TcpListener;
-use tokio::time::timeout;
+    use http::Method;
+    use tokio::net::TcpListener;
+    use tokio::time::timeout;
 
-use crate::{ApiRequest, HttpClient, HttpSettings};
+    use crate::{ApiRequest, HttpClient, HttpSettings};
 
-#[tokio::test]
-async fn cancelled_calls_move_the_client_on_but_cancelled_long_polls_do_not() {
-    // Like paused nodes, they accept connections, and never respond.
-    let first = TcpListener::bind("127.0.0.1:0").await.unwrap();
-    let second = TcpListener::bind("127.0.0.1:0").await.unwrap();
-    let endpoints = [&first, &second].map(|node| format!("http://{}", node.local_addr().unwrap()));
-    let client = HttpClient::new(&HttpSettings { endpoints: endpoints.into(), ..HttpSettings::default() }).unwrap();
-    let read = ApiRequest::new(Method::GET, "/api/v1/kv/colour".to_owned());
-    let mut long_poll = read.clone();
-    long_poll.wait = Duration::from_secs(5);
+    #[tokio::test]
+    async fn cancelled_calls_move_the_client_on_but_cancelled_long_polls_do_not() {
+        // Like paused nodes, they accept connections, and never respond.
+        let first = TcpListener::bind("127.0.0.1:0").await.unwrap();
+        let second = TcpListener::bind("127.0.0.1:0").await.unwrap();
+        let endpoints =
+            [&first, &second].map(|node| format!("http://{}", node.local_addr().unwrap()));
+        let client = HttpClient::new(&HttpSettings {
+            endpoints: endpoints.into(),
+            ..HttpSettings::default()
+        })
+        .unwrap();
+        let read = ApiRequest::new(Method::GET, "/api/v1/kv/colour".to_owned());
+        let mut long_poll = read.clone();
+        long_poll.wait = Duration::from_secs(5);
 
-    for (request, reaches_first) in [(&long_poll, true), (&read, true), (&read, false)] {
-        let mut call = Box::pin(client.call::<()>(request));
-        let (is_first, _connection) = tokio::select! {
-            connection = first.accept() => (true, connection),
-            connection = second.accept() => (false, connection),
-            result = &mut call => panic!("{result:?}"),
-        };
-        assert_eq!(is_first, reaches_first);
-        timeout(Duration::from_millis(600), call).await.unwrap_err();
+        for (request, reaches_first) in [(&long_poll, true), (&read, true), (&read, false)] {
+            let mut call = Box::pin(client.call::<()>(request));
+            let (is_first, _connection) = tokio::select! {
+                connection = first.accept() => (true, connection),
+                connection = second.accept() => (false, connection),
+                result = &mut call => panic!("{result:?}"),
+            };
+            assert_eq!(is_first, reaches_first);
+            timeout(Duration::from_millis(600), call).await.unwrap_err();
+        }
     }
-}
 }
