@@ -18,6 +18,7 @@ pub use crate::own_instances::{
 pub use crate::retry_policy::{AttemptError, RetryPolicy, Verdict};
 pub use crate::sending::{DatedReply, Link, Pending, Requests, require_features};
 pub use crate::transport::node_client::{ApiResponse, NodeClient, SendError};
+pub use crate::unique_id::unique_id;
 pub use crate::waiter::{Waiter, has_wait_queues};
 
 /// The label of the credential that the import makes of Consul's anonymous token. It has no rights,

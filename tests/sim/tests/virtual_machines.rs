@@ -10,7 +10,7 @@ use hivemind_core::regions::{
     DEFAULT_TABLE, GLOBAL, NewRecord, RegionCommand, RegionResult, Revision, StreamName, Subject,
 };
 use hivemind_core::settings::Settings;
-use hivemind_core::wire::command::Outcome;
+use hivemind_core::wire::command::{Command, Outcome};
 use hivemind_sim::checkers::{Invariant, RegionReply, RegionRequest, Violation};
 use hivemind_sim::fault_profile::FaultProfile;
 use hivemind_sim::network::Slot;
@@ -20,6 +20,7 @@ use hivemind_types::testing::seeds::seeds;
 
 const VOTERS: [Slot; 3] = [Slot(0), Slot(1), Slot(2)];
 const HOST: Slot = Slot(3);
+const OTHER_HOST: Slot = Slot(4);
 
 type Story = fn(u64, Option<InjectedBug>) -> Result<(), Violation>;
 
@@ -108,7 +109,21 @@ fn times_stored(world: &World, key: &str) -> usize {
 }
 
 fn add_event(world: &mut World, slot: Slot) -> Result<(), Violation> {
-    world.renew_own_addresses(slot)?.expect("the node runs");
+    // After a fork, a node that starts gets no view, so this takes that of a host which runs on.
+    let state = &world
+        .node(OTHER_HOST)
+        .view()
+        .expect("it runs")
+        .cluster_state;
+    let member = state
+        .member_by_name(&world.node(slot).name)
+        .expect("it has joined");
+    let command = Command::UpdateAddresses {
+        node: member.node,
+        seq: member.address_seq + 1,
+        addresses: member.addresses.clone(),
+    };
+    world.propose(slot, command)?.expect("the node runs");
     world.run_for(Duration::from_secs(1))
 }
 

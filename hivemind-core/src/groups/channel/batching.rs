@@ -7,7 +7,8 @@
 //! They are fastest in one batch, so they wait for each other. A node tries that when it has many
 //! calls, and stops as soon as its callers turn out to be independent.
 //!
-//! A large crowd goes in two halves. The node then serves one while the voters replicate the other.
+//! A large crowd that is slow to return, as over HTTP, goes in two halves. The node then serves one
+//! while the voters replicate the other.
 
 use std::time::Duration;
 
@@ -132,7 +133,6 @@ impl Batching {
     pub(super) fn end(&self, first_call: Time) -> Time {
         let answered_by = self.sent_at + ANSWER_TIME;
         let end = match &self.crowd {
-            Some(_) if self.has_half_of_crowd() => Time::ZERO,
             Some(crowd) => {
                 let for_callers = (crowd.returning > 0).then_some(crowd.returned_by);
                 let for_answers = (self.unanswered > 0).then_some(answered_by);
@@ -146,7 +146,12 @@ impl Batching {
             }
             None => answered_by,
         };
-        end.min(first_call + MAX_WAIT)
+        let max_wait = if self.has_half_of_crowd() {
+            RETURN_TIME
+        } else {
+            MAX_WAIT
+        };
+        end.min(first_call + max_wait)
     }
 }
 
@@ -204,10 +209,7 @@ mod tests {
             (50, RETURN_TIME * 3),
             (1_000, ANSWER_TIME),
         ] {
-            let mut batching = Batching {
-                unanswered: callers,
-                ..Batching::default()
-            };
+            let mut batching = in_step(callers);
             answer(&mut batching);
             batching.on_call();
             assert_eq!(batching.end(NOW), NOW + wait, "{callers} callers");
@@ -215,30 +217,27 @@ mod tests {
     }
 
     #[test]
-    fn a_large_crowd_keeps_two_batches_in_flight() {
-        let mut batching = Batching {
-            unanswered: 64,
-            ..Batching::default()
-        };
+    fn half_of_a_large_crowd_waits_only_briefly_for_the_other() {
+        let mut batching = in_step(64);
         answer(&mut batching);
-        let mut in_flight = call(&mut batching, 64);
-        for _ in 0..20 {
-            assert_eq!(in_flight.len(), 2, "{in_flight:?}");
-            let answered = in_flight.remove(0);
-            for _ in 0..answered {
+        for _ in 0..4 * ATTEMPTS {
+            assert!(call(&mut batching, 32).is_empty());
+            assert_eq!(batching.end(NOW), NOW + RETURN_TIME);
+            let other_half = batching.unanswered;
+            batching.on_sent(NOW);
+            for _ in 0..other_half {
                 batching.on_answer(NOW);
             }
-            in_flight.extend(call(&mut batching, answered));
         }
     }
 
     #[test]
     fn calls_that_follow_no_answer_end_the_waiting() {
-        let mut batching = in_step(CROWD);
+        let mut batching = in_step(16);
         for _ in 0..ATTEMPTS {
-            assert!(call(&mut batching, 2).is_empty());
+            assert!(call(&mut batching, 16).is_empty());
             let answered = answer(&mut batching);
-            assert_eq!(call(&mut batching, answered), [answered + 2]);
+            assert_eq!(call(&mut batching, answered), [answered + 16]);
         }
         answer(&mut batching);
         assert_eq!(call(&mut batching, 1), [1]);
@@ -246,7 +245,7 @@ mod tests {
 
     #[test]
     fn a_caller_that_stays_alone_waits_only_once_for_the_others() {
-        let mut batching = in_step(MIN_HALF);
+        let mut batching = in_step(64);
         answer(&mut batching);
         assert!(call(&mut batching, 1).is_empty());
         batching.on_sent(batching.end(NOW));
