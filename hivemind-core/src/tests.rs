@@ -52,6 +52,7 @@ fn the_encoding_of_frames_is_as_released() {
         .with_added_variant("Message::Ship", crate::wire::feature::V0_1_3)
         .with_added_variant("Message::Symptoms", crate::wire::feature::V0_1_3)
         .with_added_variant("Message::Suspects", crate::wire::feature::V0_1_4)
+        .with_added_variant("Message::Fork", crate::wire::feature::V0_1_4)
         .with::<GroupOutcome>("GroupOutcome")
         .with::<ClusterSnapshot>("ClusterSnapshot")
         .with::<RegionQuery>("RegionQuery")

@@ -154,7 +154,7 @@ fn text_of<'a>(path: &str, files: &'a [File]) -> &'a str {
         .map_or("", |file| &file.text)
 }
 
-/// Whether a link such as `docs/reference/http.md#errors` leads to a directory, or to a file and
+/// Whether a link such as `docs/guides/http-api.md#errors` leads to a directory, or to a file and
 /// one of its headings.
 fn is_target(link: &str, files: &[File]) -> bool {
     let (path, anchor) = link

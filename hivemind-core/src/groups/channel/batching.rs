@@ -57,6 +57,8 @@ pub(super) struct Batching {
 struct Crowd {
     /// The number of callers that have got an answer, and have not called again.
     returning: u32,
+    /// Since when there have been such callers.
+    returning_since: Time,
     /// After this time, they are not expected any more.
     returned_by: Time,
     /// The number of calls that have followed no answer.
@@ -97,9 +99,9 @@ impl Batching {
         if failures < ATTEMPTS {
             self.crowd = Some(Crowd {
                 returning,
-                returned_by: crowd.returned_by,
                 unexpected: 0,
                 failures,
+                ..crowd
             });
         } else {
             self.next_probe = now + PROBE_INTERVAL;
@@ -115,17 +117,21 @@ impl Batching {
         self.batches_since_answer = 0;
         self.calls_since_answer = 0;
         if let Some(crowd) = &mut self.crowd {
+            if crowd.returning == 0 {
+                crowd.returning_since = now;
+            }
             crowd.returning += 1;
             crowd.returned_by =
                 now + (RETURN_TIME_PER_CALLER * crowd.returning).clamp(RETURN_TIME, ANSWER_TIME);
         }
     }
 
+    /// Whether about half of a crowd waits, while others are still returning.
     fn has_half_of_crowd(&self) -> bool {
         self.crowd.as_ref().is_some_and(|crowd| {
             let others = crowd.returning.saturating_add(self.unanswered);
             // The halves need not be equal, or the smaller one would always wait for the other.
-            self.waiting >= MIN_HALF && self.waiting >= others / 4 * 3
+            crowd.returning > 0 && self.waiting >= MIN_HALF && self.waiting >= others / 4 * 3
         })
     }
 
@@ -133,6 +139,7 @@ impl Batching {
     pub(super) fn end(&self, first_call: Time) -> Time {
         let answered_by = self.sent_at + ANSWER_TIME;
         let end = match &self.crowd {
+            Some(crowd) if self.has_half_of_crowd() => crowd.returning_since + RETURN_TIME,
             Some(crowd) => {
                 let for_callers = (crowd.returning > 0).then_some(crowd.returned_by);
                 let for_answers = (self.unanswered > 0).then_some(answered_by);
@@ -146,12 +153,7 @@ impl Batching {
             }
             None => answered_by,
         };
-        let max_wait = if self.has_half_of_crowd() {
-            RETURN_TIME
-        } else {
-            MAX_WAIT
-        };
-        end.min(first_call + max_wait)
+        end.min(first_call + MAX_WAIT)
     }
 }
 
@@ -221,7 +223,7 @@ mod tests {
         let mut batching = in_step(64);
         answer(&mut batching);
         for _ in 0..4 * ATTEMPTS {
-            assert!(call(&mut batching, 32).is_empty());
+            assert!(call(&mut batching, 30).is_empty());
             assert_eq!(batching.end(NOW), NOW + RETURN_TIME);
             let other_half = batching.unanswered;
             batching.on_sent(NOW);

@@ -22,14 +22,11 @@ use hivemind_types::internal::Symptom;
 use crate::context::{Context, Recipient};
 use crate::events::EventLog;
 use crate::frame::{Channel, Header};
-use crate::ids::{Index, Position, PublicKey, RequestId};
+use crate::ids::{Index, Position, PublicKey};
 use crate::injected_bug::InjectedBug;
 use crate::node_message::{ForkMessage, NodeMessage};
 use crate::time::Time;
 use crate::wire::feature::V0_1_4;
-
-/// The id of the linearizable read of step 3.
-pub(crate) const FORK_READ: RequestId = RequestId(u64::MAX - 1);
 
 /// The time for each step. A voter that is only behind usually catches up within it.
 const STEP_TIME: Duration = Duration::from_secs(3);
@@ -151,7 +148,7 @@ impl ForkMonitor {
         }
     }
 
-    /// Takes the steps that are due. Returns whether the caller must start the read [`FORK_READ`].
+    /// Takes the steps that are due. Returns whether the caller must start the read of step 3.
     pub(crate) fn tick(&mut self, log: &EventLog, ctx: &mut Context<'_>) -> bool {
         let now = ctx.now.time;
         let mut starts_read = false;

@@ -4,7 +4,6 @@ use crate::control_outcome::{ControlOutcome, ControlRefusal};
 use crate::events::EventLog;
 use crate::frame::Channel;
 use crate::ids::{GroupId, Index, NodeId, Position, ProposalId, PublicKey, RequestId};
-use crate::machine::health::fork_monitor::FORK_READ;
 use crate::machine::{Machine, Phase, Reply};
 use crate::message::GroupMessage;
 use crate::node_message::{ControlGroupMessage, NodeMessage};
@@ -12,6 +11,9 @@ use crate::raft::client::{Attempts, DueRequest, GroupClient, ProposalStatus, Req
 use crate::role::RoleEvent;
 use crate::wire::control_operation::ControlOperation;
 use crate::wire::event::LeaveReason;
+
+/// The id of the linearizable read that proves a fork.
+const FORK_READ: RequestId = RequestId(u64::MAX - 1);
 
 /// Where a proposal comes from. Its outcome goes there.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

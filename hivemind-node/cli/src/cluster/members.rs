@@ -25,7 +25,7 @@ use super::host_versions::HostVersions;
 use super::role_list::{
     EPHEMERAL, REGIONS, SITE, describe_roles, region_of, regions_in, roles_in, table_with_regions,
 };
-use crate::cluster::monitoring::problems::warn_of_fork;
+use crate::cluster::fork_warning::warn_of_fork;
 use crate::connection::client::ApiClient;
 use crate::connection::pagination::{ServiceDetails, fetch_all, fetch_failed};
 use crate::ensure::{EnsureArgs, Plan};

@@ -5,6 +5,7 @@ pub(crate) mod ca;
 pub(crate) mod drain_wait;
 pub(crate) mod drain_warnings;
 pub(crate) mod features;
+mod fork_warning;
 mod host_versions;
 pub(crate) mod lock_out;
 pub(crate) mod members;

@@ -103,7 +103,7 @@ mod tests {
             ..HttpSettings::default()
         })
         .unwrap();
-        let read = ApiRequest::new(Method::GET, "/api/v1/kv/colour".to_owned());
+        let read = ApiRequest::new(Method::GET, "/".to_owned());
         let mut long_poll = read.clone();
         long_poll.wait = Duration::from_secs(5);
 

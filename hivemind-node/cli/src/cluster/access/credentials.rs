@@ -18,7 +18,7 @@ use http::Method;
 use super::credential_text::{credential_table, in_plain_words, right_name};
 use super::id_prefix::{Purpose, find_by_prefix};
 use super::secret_file::{SecretFile, has_secret, is_output_overwritten, read_secret};
-use crate::cluster::monitoring::problems::warn_of_fork;
+use crate::cluster::fork_warning::warn_of_fork;
 use crate::connection::client::ApiClient;
 use crate::ensure::{EnsureArgs, Plan, unconfirmed_note};
 use crate::error::CliError;

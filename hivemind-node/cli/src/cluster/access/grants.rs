@@ -4,7 +4,7 @@ use clap::Subcommand;
 use hivemind_api::model::{GrantsSetting, SwitchedGrants};
 
 use super::credentials::note_unconfirmed;
-use crate::cluster::monitoring::problems::warn_of_fork;
+use crate::cluster::fork_warning::warn_of_fork;
 use crate::connection::client::ApiClient;
 use crate::ensure::{EnsureArgs, Plan};
 use crate::error::CliError;

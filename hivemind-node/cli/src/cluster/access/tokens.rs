@@ -23,7 +23,7 @@ use hivemind_daemon::settings_file::format_duration;
 use hivemind_sections::spelling::closest_match;
 
 use super::id_prefix::{Purpose, find_by_prefix, short_id};
-use crate::cluster::monitoring::problems::warn_of_fork;
+use crate::cluster::fork_warning::warn_of_fork;
 use crate::cluster::role_list::{
     EPHEMERAL, REGIONS, SITE, region_of, regions_in, roles_in, table_with_regions,
 };

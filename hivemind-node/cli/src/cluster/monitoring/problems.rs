@@ -6,7 +6,6 @@ use hivemind_api::model::{
     DiagnosedProblems, IdentifiedProblem, MemberHistory, ProblemCause, Services, Status,
 };
 use hivemind_api::text_table::table;
-use hivemind_core::internal::FORK_PROBLEM;
 
 use crate::connection::client::ApiClient;
 use crate::error::CliError;
@@ -14,23 +13,6 @@ use crate::terminal::printer::Printer;
 
 /// The number of effects, and of reporters, that a problem shows without `--all`.
 const MAX_SHOWN: usize = 5;
-
-/// After a revocation, warns if some hosts will not learn of it. The exit status stays, because the
-/// voters have committed it.
-pub(crate) async fn warn_of_fork(client: &ApiClient, printer: &Printer) {
-    // A caller that has revoked its own credential cannot ask any more.
-    let Ok(problems) = client.get::<DiagnosedProblems>("/api/v1/problems").await else {
-        return;
-    };
-    if problems
-        .causes
-        .iter()
-        .flatten()
-        .any(|cause| cause.id == FORK_PROBLEM)
-    {
-        printer.note("warning: the history has forked, so some hosts ignore this change; `hivemind problems` says what to do");
-    }
-}
 
 pub(crate) async fn problems(
     client: &ApiClient,
