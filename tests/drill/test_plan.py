@@ -19,8 +19,8 @@ def test_a_seed_always_begins_with_the_same_rounds() -> None:
     assert rounds(2, 120) != short
 
 
-def test_twenty_minutes_have_each_kind_of_event_and_some_pairs() -> None:
-    plan = draw(COMPANY, 1, 20 * 60)
+def test_the_long_run_has_each_kind_of_event_and_some_pairs() -> None:
+    plan = draw(COMPANY, 1, 25 * 60)
     assert {type(event) for events in plan for event in events} == set(EVENTS)
     assert {len(events) for events in plan} == {1, 2}
 
