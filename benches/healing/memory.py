@@ -60,7 +60,8 @@ def bulk_load(megabytes: int) -> Figures:
         for write in writes:
             write.result()
         peak = voter.program.megabytes("VmHWM")
-        yield f"a sole voter takes {megabytes:,} MB in {time.monotonic() - start:.0f} s, with {peak:.0f} MB of memory", peak <= BULK_LIMIT_MB
+        seconds = time.monotonic() - start
+        yield f"a sole voter takes {megabytes:,} MB in {seconds:.0f} s, with {peak:.0f} MB of memory", peak <= BULK_LIMIT_MB
         yield f"the slowest renewal of a session meanwhile: {slowest:.2f} s", slowest < 3
 
         voter.kill()

@@ -4,7 +4,7 @@ from reader import Reader
 
 VOTERS = ["eu1", "eu2", "eu3"]
 CACHED_COLOUR = "curl -fsS 'localhost:6553/api/v1/kv/colour?consistency=local'"
-USE_CREDENTIAL = "hivemind --credential-file /run/shared/app --server http://localhost:6553 members"
+USE_CREDENTIAL = "hivemind --credential-file /run/shared/app --endpoint http://localhost:6553 members"
 
 
 def test_a_restore_ends_the_fork_after_a_revert_of_all_voters() -> None:
@@ -20,6 +20,7 @@ def test_a_restore_ends_the_fork_after_a_revert_of_all_voters() -> None:
 
         reader.cluster(*VOTERS, hosts=["web1"])
         reader.sh("eu1", "hivemind credential create app --right read | head -n 1 > /run/shared/app")
+        reader.wait("web1", USE_CREDENTIAL)
         while_voters_are_off("cp -a /var/lib/hivemind /var/lib/snapshot")
         reader.sh("eu1", "hivemind credential create later --right read && hivemind kv set colour lost")
         reader.wait("web1", CACHED_COLOUR, "lost")
@@ -27,7 +28,6 @@ def test_a_restore_ends_the_fork_after_a_revert_of_all_voters() -> None:
 
         reader.follow(until="systemctl stop")
         reader.type("eu1$ hivemind credential delete app\nrevoked … warning: the history has forked…")
-        reader.sh("web1", USE_CREDENTIAL)
         reader.follow(until="member delete")
         reader.wait_for_daemon("eu1")
         reader.follow()
