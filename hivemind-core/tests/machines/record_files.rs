@@ -4,12 +4,16 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use hivemind_core::groups::{Access, ReplicatedData as _};
-use hivemind_core::ids::GroupId;
+use hivemind_core::ids::{GroupId, RequestId};
 use hivemind_core::machine::{MachineInput, Reply, files_named_by};
 use hivemind_core::message::GroupOutcome;
 use hivemind_core::problem::ProblemKind;
-use hivemind_core::regions::{GLOBAL, Region, RegionQuery, Revision, StreamName};
+use hivemind_core::regions::{
+    DEFAULT_TABLE, GLOBAL, NewRecord, Region, RegionCommand, RegionQuery, Revision, StreamName,
+    Subject,
+};
 use hivemind_core::storage::{FileId, FileReader, Files as _};
+use hivemind_core::wire::codec;
 
 use crate::damaged_copies::VOTERS;
 use crate::network::{Network, NodeKind, seconds};
@@ -115,21 +119,34 @@ fn large_writes_wait_for_a_slow_flush_while_small_ones_pass() {
     net.uses_files = false;
     assert!(put(&mut net, "flushed", 20_000));
     net.run(seconds(1));
-    assert!(!put(&mut net, "waiting", 20_000));
+    let record = NewRecord::new(Subject::new("waiting").unwrap(), vec![1; 20_000].into());
+    let command = RegionCommand::Write {
+        stream: StreamName::new(DEFAULT_TABLE).unwrap(),
+        records: vec![record],
+        author: "v1".into(),
+        batch: None,
+    };
+    let request = RequestId(1);
+    net.handle(
+        "v1",
+        MachineInput::ProposePatiently {
+            request,
+            group: GLOBAL,
+            command: codec::encode(&command).into(),
+        },
+    );
+    net.run(seconds(1));
     assert!(put(&mut net, "small", 100));
 
     // The wait is longer than the timeout of a write.
-    net.node_mut("v1").replies.clear();
     net.run(seconds(15));
+    assert!(!net.nodes["v1"].replies.contains_key(&request));
     net.uses_files = true;
     net.run(seconds(1));
-    let replies = Vec::from_iter(net.nodes["v1"].replies.values());
+    let reply = &net.nodes["v1"].replies[&request];
     assert!(
-        matches!(
-            replies[..],
-            [Reply::GroupOutcome(GroupOutcome::Applied { .. })]
-        ),
-        "{replies:?}"
+        matches!(reply, Reply::GroupOutcome(GroupOutcome::Applied { .. })),
+        "{reply:?}"
     );
 }
 

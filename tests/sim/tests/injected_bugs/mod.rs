@@ -43,7 +43,7 @@ const KNOWN_SEEDS: &[(InjectedBug, u64)] = &[
     (InjectedBug::ReplacedVoterDeletesCopy, 1),
     (InjectedBug::ShortVoterStopsWrites, 1),
     (InjectedBug::SingleReporterSuffices, 3),
-    (InjectedBug::StuckDiskLeads, 1),
+    (InjectedBug::StuckDiskLeads, 9),
     (InjectedBug::VerdictIgnored, 2),
 ];
 
