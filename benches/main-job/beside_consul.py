@@ -65,13 +65,18 @@ class BothSystems(DataCenter):
         with host.entered():
             send(CONSUL_HTTP, "PUT", "/v1/agent/service/register", body).json()
 
-    def resolve(self, system: str, service: str) -> set[str]:
+    def resolve(self, system: str, service: str, agent: Node | None = None) -> set[str]:
         if system == "hivemind":
             return self.served(service)
-        with self.dns.entered():
+        with (agent or self.dns).entered():
             reply = lookup(CONSUL_DNS, f"{service}.service.consul")
         assert reply.status in ("NOERROR", "NXDOMAIN"), reply
         return {record.data for record in reply.answers}
+
+    def consul_leader(self) -> Node:
+        with self.founder.entered():
+            address = send(CONSUL_HTTP, "GET", "/v1/status/leader").json()
+        return next(voter for voter in self.voters if address.startswith(f"{voter.address}:"))
 
     def lacks(self, system: str, service: str, address: str) -> bool:
         return address not in self.resolve(system, service)
@@ -86,19 +91,26 @@ def compared(what: str, samples: list[dict[str, float]], limit: float = float("i
 
 
 def change() -> Figures:
-    def sample(add: Callable[[str, Node, str], None], name: str) -> dict[str, float]:
+    """Each agent of Consul reads from one random server, and a follower learns of a commit late. So this asks all servers equally often."""
+
+    def sample(add: Callable[[str, Node, str], None], name: str, server: Node) -> dict[str, float]:
         times: dict[str, float] = {}
         host = random.choice(both.hosts)
         for system in SYSTEMS:
             time.sleep(0.2)
             start = time.monotonic()
             add(system, host, name)
-            times |= seconds_until({system: partial(both.resolve, system, name)}, start, pause=0.002)
+            times |= seconds_until({system: partial(both.resolve, system, name, server)}, start, pause=0.002)
         return times
 
     with BothSystems() as both:
-        yield compared("a registration", [sample(both.register, f"request{number}") for number in range(SAMPLES)], 0.6)
-        yield compared("a new file", [sample(both.publish, f"file{number}") for number in range(SAMPLES)], 0.6)
+        for what, add in (("a registration", both.register), ("a new file", both.publish)):
+            samples = {
+                server: [sample(add, f"{add.__name__}-{server.name}-{number}", server) for number in range(SAMPLES)]
+                for server in both.voters
+            }
+            yield compared(what, [times for of_server in samples.values() for times in of_server], 0.6)
+            yield compared(f"{what}, with only the leader of Consul", samples[both.consul_leader()])
 
 
 def crash() -> Figures:
