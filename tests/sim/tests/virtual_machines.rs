@@ -109,7 +109,7 @@ fn times_stored(world: &World, key: &str) -> usize {
 }
 
 fn add_event(world: &mut World, slot: Slot) -> Result<(), Violation> {
-    // After a fork, a node that starts gets no view, so this takes that of a host which runs on.
+    // After a fork, a restarted node gets no view. The other host still has one.
     let state = &world
         .node(OTHER_HOST)
         .view()

@@ -133,7 +133,7 @@ impl HttpClient {
     ) -> Result<ApiResponse, ClientError> {
         let can_move =
             self.servers.len() > 1 && (request.method == Method::GET || self.is_one_sender());
-        // A long poll is silent by design, so its cancellation is no sign of failure.
+        // A long poll is silent by design, so its cancellation is not a failure.
         let _open = (self.servers.len() > 1 && request.wait.is_zero())
             .then(|| self.preferred.begin_call(number, self.after(number)));
         let result = tokio::select! {
