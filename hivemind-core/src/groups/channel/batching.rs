@@ -6,9 +6,6 @@
 //! The exception is a crowd of callers *in step*: each calls again as soon as it has its answer.
 //! They are fastest in one batch, so they wait for each other. A node tries that when it has many
 //! calls, and stops as soon as its callers turn out to be independent.
-//!
-//! A large crowd that is slow to return, as over HTTP, goes in two halves. The node then serves one
-//! while the voters replicate the other.
 
 use std::time::Duration;
 
@@ -21,8 +18,6 @@ const EARLY_BATCHES: u32 = 3;
 const ANSWER_TIME: Duration = Duration::from_millis(4);
 /// The smallest number of callers that wait for each other. One in this many may be out of step.
 const CROWD: u32 = 8;
-/// The smallest half of a crowd that is worth a round of its own.
-const MIN_HALF: u32 = 16;
 /// Callers in step call again within this time.
 const RETURN_TIME: Duration = Duration::from_millis(1);
 /// Many callers need this time each, because they take turns. That is about what an HTTP request
@@ -57,8 +52,6 @@ pub(super) struct Batching {
 struct Crowd {
     /// The number of callers that have got an answer, and have not called again.
     returning: u32,
-    /// Since when there have been such callers.
-    returning_since: Time,
     /// After this time, they are not expected any more.
     returned_by: Time,
     /// The number of calls that have followed no answer.
@@ -78,7 +71,6 @@ impl Batching {
     }
 
     pub(super) fn on_sent(&mut self, now: Time) {
-        let is_half = self.has_half_of_crowd();
         let calls = std::mem::take(&mut self.waiting);
         // Those calls take a slow link, or have failed.
         if now >= self.sent_at + ANSWER_TIME {
@@ -91,17 +83,12 @@ impl Batching {
         let Some(crowd) = self.crowd.take() else {
             return;
         };
-        // The callers of the other half are not missing.
-        let returning = if is_half { crowd.returning } else { 0 };
-        let missing = crowd.returning - returning;
-        let is_in_step = calls >= CROWD && missing.max(crowd.unexpected) <= calls / CROWD;
+        let is_in_step = calls >= CROWD && crowd.returning.max(crowd.unexpected) <= calls / CROWD;
         let failures = if is_in_step { 0 } else { crowd.failures + 1 };
         if failures < ATTEMPTS {
             self.crowd = Some(Crowd {
-                returning,
-                unexpected: 0,
                 failures,
-                ..crowd
+                ..Crowd::default()
             });
         } else {
             self.next_probe = now + PROBE_INTERVAL;
@@ -117,29 +104,16 @@ impl Batching {
         self.batches_since_answer = 0;
         self.calls_since_answer = 0;
         if let Some(crowd) = &mut self.crowd {
-            if crowd.returning == 0 {
-                crowd.returning_since = now;
-            }
             crowd.returning += 1;
             crowd.returned_by =
                 now + (RETURN_TIME_PER_CALLER * crowd.returning).clamp(RETURN_TIME, ANSWER_TIME);
         }
     }
 
-    /// Whether about half of a crowd waits, while others are still returning.
-    fn has_half_of_crowd(&self) -> bool {
-        self.crowd.as_ref().is_some_and(|crowd| {
-            let others = crowd.returning.saturating_add(self.unanswered);
-            // The halves need not be equal, or the smaller one would always wait for the other.
-            crowd.returning > 0 && self.waiting >= MIN_HALF && self.waiting >= others / 4 * 3
-        })
-    }
-
     /// When to send the calls that wait, unless more happens. The first one came at `first_call`.
     pub(super) fn end(&self, first_call: Time) -> Time {
         let answered_by = self.sent_at + ANSWER_TIME;
         let end = match &self.crowd {
-            Some(crowd) if self.has_half_of_crowd() => crowd.returning_since + RETURN_TIME,
             Some(crowd) => {
                 let for_callers = (crowd.returning > 0).then_some(crowd.returned_by);
                 let for_answers = (self.unanswered > 0).then_some(answered_by);
@@ -215,21 +189,6 @@ mod tests {
             answer(&mut batching);
             batching.on_call();
             assert_eq!(batching.end(NOW), NOW + wait, "{callers} callers");
-        }
-    }
-
-    #[test]
-    fn half_of_a_large_crowd_waits_only_briefly_for_the_other() {
-        let mut batching = in_step(64);
-        answer(&mut batching);
-        for _ in 0..4 * ATTEMPTS {
-            assert!(call(&mut batching, 30).is_empty());
-            assert_eq!(batching.end(NOW), NOW + RETURN_TIME);
-            let other_half = batching.unanswered;
-            batching.on_sent(NOW);
-            for _ in 0..other_half {
-                batching.on_answer(NOW);
-            }
         }
     }
 
