@@ -234,9 +234,11 @@ pub(crate) fn usable_entries(
 ) -> Result<UsableEntries, RecoverError> {
     let mut entries: Vec<Entry> = Vec::with_capacity(stored.len());
     for record in stored {
-        let entry = Entry::parse_from_bytes(&record.bytes).map_err(|_| RecoverError::Entry {
-            index: record.index,
-        })?;
+        // The entry shares the stored bytes, because a copy would double the memory of a long log.
+        let entry =
+            Entry::parse_from_carllerche_bytes(&record.bytes).map_err(|_| RecoverError::Entry {
+                index: record.index,
+            })?;
         if (entry.index, entry.term) != (record.index, record.term)
             || entry.index == 0
             || entry.term == 0
