@@ -86,6 +86,9 @@ pub struct EventLog {
     dissemination: Dissemination,
     rate_limit: PullRateLimit,
     outputs: VecDeque<EventLogOutput>,
+    /// Whether the own control plane has contradicted an applied event, so its next ones may not
+    /// fit the state.
+    has_forked: bool,
 }
 
 impl EventLog {
@@ -100,6 +103,7 @@ impl EventLog {
             dissemination: Dissemination::default(),
             rate_limit: PullRateLimit::default(),
             outputs: VecDeque::new(),
+            has_forked: false,
         }
     }
 
@@ -185,6 +189,7 @@ impl EventLog {
         let before = self.position();
         // Voters have signed another event with the same index before. One of them has lost data.
         if events.iter().any(|logged| self.tail.contradicts(logged)) {
+            self.has_forked = true;
             ctx.report(Report::Fork { with: ctx.node });
         }
         let mut former_members = Vec::new();
@@ -199,7 +204,7 @@ impl EventLog {
                 Err(error) => {
                     let is_unknown = matches!(error, ApplyEventError::Unknown { .. });
                     debug_assert!(
-                        is_unknown,
+                        is_unknown || self.has_forked,
                         "an event of this node's control plane cannot be applied: {error}"
                     );
                     return self.on_inapplicable_event(&error);
