@@ -2,7 +2,8 @@
 //!
 //! Each round sends the oldest events, with one command for each run of the same caller and stream.
 //! The commands travel together, and each requires the event before it. So a round takes one round
-//! trip, and keeps the order.
+//! trip, and keeps the order. A new backlog takes one more, to
+//! [check its ids](Store::unchecked_ids).
 //!
 //! A round is as large as one [`Piece`], and a larger event takes several. The region tells how
 //! much it has, so neither a cut of the link nor a restart wastes more than the chunks under way.
@@ -136,17 +137,7 @@ impl Sender {
         if entries.is_empty() {
             return Ok(());
         }
-        let written = if self.needs_chunks(&entries[0]) {
-            entries.truncate(1);
-            self.write_chunks(&entries[0]).await
-        } else {
-            entries.truncate(count_within(
-                entries.iter().map(bytes_in_command),
-                self.chunk_bytes(),
-            ));
-            self.write(&entries).await
-        };
-        match written {
+        match self.deliver(&mut entries).await {
             Ok(0) => Ok(()),
             Ok(count) => self.confirm(entries, count).await,
             Err(error @ (ClientError::NoSuchRegion { .. } | ClientError::NoRecords { .. })) => {
@@ -165,6 +156,58 @@ impl Sender {
             }
             Err(error) => Err(error),
         }
+    }
+
+    /// Shortens `entries` to one round, and sends it. Returns how many of them the region has.
+    async fn deliver(&mut self, entries: &mut Vec<Entry>) -> Result<usize, ClientError> {
+        self.check_ids(entries).await?;
+        if entries.is_empty() {
+            return Ok(0);
+        }
+        if self.needs_chunks(&entries[0]) {
+            entries.truncate(1);
+            return self.write_chunks(&entries[0]).await;
+        }
+        entries.truncate(count_within(
+            entries.iter().map(bytes_in_command),
+            self.chunk_bytes(),
+        ));
+        self.write(entries).await
+    }
+
+    /// Ends `entries` before an id that the region knows although it was never sent. Such an event
+    /// may be from before or after a revert of the host, so an operator must decide about it.
+    async fn check_ids(&self, entries: &mut Vec<Entry>) -> Result<(), ClientError> {
+        let ids = self.queue.run(|store| Ok(store.unchecked_ids())).await?;
+        let Some(first) = entries.iter().position(|entry| ids.contains(&entry.id)) else {
+            return Ok(());
+        };
+        let known = self.count_written_from(&entries[first]).await?;
+        if known == 0 {
+            let mark = move |store: &mut Store| {
+                store.mark_checked(ids);
+                Ok(())
+            };
+            return self.queue.run(mark).await;
+        }
+        let mut uncertain = entries.split_off(first);
+        uncertain.truncate(known);
+        // Only the oldest events can leave the queue.
+        if entries.is_empty() {
+            self.queue
+                .run(move |store| store.set_aside_reverted(uncertain))
+                .await?;
+        }
+        Ok(())
+    }
+
+    /// Asks the region how many consecutive ids it has, from that of this event on.
+    async fn count_written_from(&self, entry: &Entry) -> Result<usize, ClientError> {
+        let question = GroupRequest {
+            body: encode(self.empty_batch(entry)).into(),
+            credential: None,
+        };
+        arrived(propose(&self.node, &self.queue, question).await?).await
     }
 
     fn chunk_bytes(&self) -> u64 {
@@ -306,19 +349,7 @@ impl Sender {
     async fn handle_refusal(&mut self, run: Vec<Entry>, error: Refusal) -> Result<(), ClientError> {
         // An earlier attempt may have succeeded without an answer, before the caller lost its
         // rights.
-        let question = encode(self.empty_batch(&run[0]));
-        let count = arrived(
-            propose(
-                &self.node,
-                &self.queue,
-                GroupRequest {
-                    body: question.into(),
-                    credential: None,
-                },
-            )
-            .await?,
-        )
-        .await?;
+        let count = self.count_written_from(&run[0]).await?;
         if count > 0 {
             return self.confirm(run, count).await;
         }
@@ -441,4 +472,88 @@ async fn reply_to(
 ) -> Result<Result<Reply, Refusal>, ClientError> {
     let result = result_of(call.await.unwrap_or(GroupOutcome::Unknown))?;
     wire::decode_result(&result).ok_or(ClientError::OutcomeUnknown)
+}
+
+#[cfg(test)]
+mod tests {
+    use hivemind_client::later::{QueueLength, QueuedEvent};
+    use hivemind_client::{Consistency, ReadStart};
+    use hivemind_core::regions::{RegionQuery, StreamName, Subject, SubjectFilter};
+    use hivemind_core::time::Timestamp;
+
+    use super::super::EventQueue;
+    use super::super::store::{Fate, NewEvents};
+    use super::*;
+    use crate::testing::TestCluster;
+
+    async fn add(sender: &Sender, text: &'static str) {
+        let client = sender.node.region(RegionName::GLOBAL);
+        let event = QueuedEvent::new(Subject::new("a").unwrap(), text.into(), Timestamp(1));
+        let new = NewEvents {
+            stream: StreamName::new("log").unwrap(),
+            caller: EventQueue::of(&sender.node).caller_of(&client).unwrap(),
+            digest: None,
+            events: vec![event],
+        };
+        let added = sender.queue.run(|store| store.add(new, 1 << 20)).await;
+        assert_eq!(added, Ok(Ok(())));
+    }
+
+    async fn drain(sender: &mut Sender) -> QueueLength {
+        for _ in 0..5 {
+            sender.send_round().await.unwrap();
+        }
+        sender.queue.run(|store| Ok(store.length())).await.unwrap()
+    }
+
+    #[tokio::test]
+    async fn a_reverted_host_loses_no_event_whose_id_it_has_used_before() {
+        let cluster = TestCluster::start(1).await.unwrap();
+        let node = cluster.node("node1").unwrap();
+        let client = node.region(RegionName::GLOBAL);
+        client
+            .create_stream("log", StreamConfig::events())
+            .await
+            .unwrap();
+        let folder = tempfile::tempdir().unwrap();
+        let queue = Arc::new(RegionQueue::new(
+            RegionName::GLOBAL.into(),
+            folder.path().into(),
+            node.disk_budget.clone(),
+            tokio::sync::watch::Sender::default(),
+            node.problems.clone(),
+        ));
+        let mut sender = Sender::new(node, Arc::clone(&queue));
+        add(&sender, "before").await;
+
+        // Between the snapshot and the revert, the host delivers this event and another one.
+        let before = queue.run(|store| store.oldest(1)).await.unwrap().remove(0);
+        // A new region needs a moment to enable its features.
+        while sender.count_written_from(&before).await == Err(ClientError::Unsupported) {
+            sleep(Duration::from_millis(10)).await;
+        }
+        let mut forgotten = before.clone();
+        forgotten.id += 1;
+        forgotten.event.body = "forgotten".into();
+        assert_eq!(sender.write(&[before, forgotten]).await, Ok(2));
+
+        add(&sender, "same id").await;
+        add(&sender, "new id").await;
+        assert_eq!(drain(&mut sender).await, QueueLength::new(0, 1));
+        let retry = |store: &mut Store| store.review(|item| Fate::Waits(item.entry.unwrap()));
+        assert_eq!(queue.run(retry).await, Ok(1));
+        assert_eq!(drain(&mut sender).await, QueueLength::new(0, 0));
+
+        let query = RegionQuery::Records {
+            stream: StreamName::new("log").unwrap(),
+            filter: SubjectFilter::all(),
+            from: ReadStart::Oldest,
+            limit: 10,
+            wait: false,
+        };
+        let page = client.records(&query, Consistency::Latest).await.unwrap();
+        let bodies = Vec::from_iter(page.records.iter().map(|record| record.body.clone()));
+        assert_eq!(bodies, ["before", "forgotten", "new id", "same id"]);
+        cluster.stop().await;
+    }
 }

@@ -6,6 +6,7 @@
 
 use std::collections::BTreeSet;
 use std::io;
+use std::ops::Range;
 use std::path::Path;
 
 use hivemind_client::internal::unique_id;
@@ -28,6 +29,8 @@ const STEP_BYTES: usize = 1 << 20;
 const EVENT_OVERHEAD: usize = 256;
 /// Replaces the reason of a refusal on a disk that is almost full.
 const SHORT_REASON: &str = "refused";
+const REVERTED_REASON: &str =
+    "this host was reverted to a snapshot; retry the event unless the stream already has it";
 
 /// The events of one request.
 pub(super) struct NewEvents {
@@ -63,7 +66,8 @@ pub(super) struct Store {
     finished: CheckedOutbox<RequestProgress>,
     /// The numbers of queued events of the last requests.
     requests: BoundedMap<u128, u32, MAX_REQUESTS>,
-    next_id: u128,
+    /// See [`Store::unchecked_ids`]. Its end is the id of the next event.
+    unchecked_ids: Range<u128>,
     /// Whether a move of events may have been interrupted.
     may_have_duplicates: bool,
     budget: DiskBudget,
@@ -73,11 +77,11 @@ pub(super) struct Store {
     pub(super) shortage: Option<Shortage>,
 }
 
-/// Begins a range of ids. The region skips ids that it knows, and a host that was reverted to a
-/// snapshot would use some twice. So ids are consecutive only where that saves a command: among the
+/// An empty range at a random id. Ids are consecutive only where that saves a command: among the
 /// waiting events of one process.
-fn first_id() -> u128 {
-    unique_id() >> 8
+fn new_range() -> Range<u128> {
+    let first = unique_id() >> 8;
+    first..first
 }
 
 impl Store {
@@ -88,7 +92,7 @@ impl Store {
             listing: None,
             finished: CheckedOutbox::open(folder.join("requests"), budget)?,
             requests: BoundedMap::default(),
-            next_id: first_id(),
+            unchecked_ids: new_range(),
             may_have_duplicates: true,
             budget: budget.clone(),
             shares: None,
@@ -126,13 +130,14 @@ impl Store {
         let known = digest
             .and_then(|digest| self.requests.get(&digest).copied())
             .unwrap_or_default();
-        if self.waiting.count() == 0 {
-            self.next_id = first_id();
+        let begins_backlog = self.waiting.count() == 0;
+        if begins_backlog {
+            self.unchecked_ids = new_range();
         }
         let mut entries = Vec::new();
         for (event, events) in events.into_iter().zip(1..).skip(known as usize) {
             let request = digest.map(|digest| RequestProgress { digest, events });
-            let id = self.next_id + entries.len() as u128;
+            let id = self.unchecked_ids.end + entries.len() as u128;
             entries.push(Entry {
                 id,
                 stream: stream.clone(),
@@ -153,7 +158,10 @@ impl Store {
             return Ok(Err(shortage));
         }
         // Also after an error, because the disk may have some of them.
-        self.next_id += entries.len() as u128;
+        self.unchecked_ids.end += entries.len() as u128;
+        if begins_backlog {
+            self.mark_checked(self.unchecked_ids());
+        }
         self.waiting.add(&entries)?;
         if let Some(shares) = &mut self.shares {
             entries.iter().for_each(|entry| shares.add(entry));
@@ -164,6 +172,28 @@ impl Store {
             self.requests.insert(digest, events);
         }
         Ok(Ok(()))
+    }
+
+    /// The ids that continue a backlog, and were never sent. If the host was reverted to a snapshot
+    /// with its memory, the region may know them from other events, and would skip these.
+    pub(super) fn unchecked_ids(&self) -> Range<u128> {
+        self.unchecked_ids.clone()
+    }
+
+    /// The region lacks these ids, which [`Store::unchecked_ids`] has returned.
+    pub(super) fn mark_checked(&mut self, ids: Range<u128>) {
+        if self.unchecked_ids.start == ids.start {
+            self.unchecked_ids.start = ids.end;
+        }
+    }
+
+    /// Like [`Store::refuse`], for unchecked events whose ids the region knows. They get new ids,
+    /// so that a retry writes them.
+    pub(super) fn set_aside_reverted(&mut self, mut entries: Vec<Entry>) -> io::Result<()> {
+        for (entry, id) in entries.iter_mut().zip(new_range().start..) {
+            entry.id = id;
+        }
+        self.refuse(&entries, REVERTED_REASON)
     }
 
     fn bytes(&self) -> u64 {
