@@ -54,7 +54,7 @@ impl Rollout {
 
     /// A rollout of whole hosts, one at a time. Each drains all its services, runs the command, and
     /// reboots. Its checks then have five minutes to pass. For a reboot without a command, use
-    /// [`RunSpec::program`] without arguments.
+    /// [`RunSpec::program`](super::run::RunSpec::program) without arguments.
     pub fn reboot() -> Self {
         Rollout {
             reboots: true,
