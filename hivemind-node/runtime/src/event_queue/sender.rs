@@ -201,7 +201,7 @@ impl Sender {
         Ok(())
     }
 
-    /// Asks the region how many consecutive ids it has, from that of this event on.
+    /// Asks the region how many consecutive ids it has, starting at this event's id.
     async fn count_written_from(&self, entry: &Entry) -> Result<usize, ClientError> {
         let question = GroupRequest {
             body: encode(self.empty_batch(entry)).into(),
