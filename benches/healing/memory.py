@@ -6,7 +6,7 @@ import os
 import statistics
 import time
 import uuid
-from concurrent.futures import ThreadPoolExecutor, wait
+from concurrent.futures import Future, ThreadPoolExecutor, wait
 from typing import Any
 
 from filling import fill_megabytes, value
@@ -15,6 +15,8 @@ from harness.report import Figures
 
 LIMIT_MB = 150
 BULK_LIMIT_MB = 300
+#: In MB. The sizes differ, so that the crashes leave logs of different lengths.
+BULK_BURSTS = range(100, 156, 7)
 BULK_WRITERS = 32
 BULK_BYTES = 400_000
 KEY_BYTES = 4_096
@@ -42,16 +44,20 @@ def large_region(megabytes: int) -> Figures:
 
 
 def bulk_load(megabytes: int) -> Figures:
-    """Writers outrun the disk of a sole voter, while a session must stay alive. Then the voter crashes."""
+    """Writers outrun the disk of a sole voter, while a session must stay alive. Then the voter crashes between further bursts."""
     body = os.urandom(BULK_BYTES)
     with Cluster() as cluster, ThreadPoolExecutor(BULK_WRITERS) as pool:
         voter = Node(cluster, "v1")
         cluster.bootstrap([voter])
         voter.hivemind("stream", "create", "bulk")
         session = change(voter, "POST", "/api/v1/sessions?ttl=10s", {"name": "bystander"})["id"]
+
+        def append(size_mb: int) -> list[Future[Any]]:
+            count = size_mb * 10**6 // BULK_BYTES
+            return [pool.submit(voter.request, "POST", "/api/v1/streams/bulk/records/item", body) for _ in range(count)]
+
         start = time.monotonic()
-        count = megabytes * 10**6 // BULK_BYTES
-        writes = [pool.submit(voter.request, "POST", "/api/v1/streams/bulk/records/item", body) for _ in range(count)]
+        writes = append(megabytes)
         slowest = 0.0
         while wait(writes[-1:], 0.2).not_done:
             began = time.monotonic()
@@ -64,11 +70,15 @@ def bulk_load(megabytes: int) -> Figures:
         yield f"a sole voter takes {megabytes:,} MB in {seconds:.0f} s, with {peak:.0f} MB of memory", peak <= BULK_LIMIT_MB
         yield f"the slowest renewal of a session meanwhile: {slowest:.2f} s", slowest < 3
 
-        voter.kill()
-        voter.start()
-        voter.catch_up()
-        peak = voter.program.megabytes("VmHWM")
-        yield f"its restart after a crash: {peak:.0f} MB", peak <= BULK_LIMIT_MB
+        peak = 0
+        for burst in BULK_BURSTS:
+            voter.kill()
+            voter.start()
+            voter.catch_up()
+            for write in append(burst):
+                write.result()
+            peak = max(peak, voter.program.megabytes("VmHWM"))
+        yield f"{len(BULK_BURSTS)} restarts after a crash, each with further writes: at most {peak:.0f} MB", peak <= BULK_LIMIT_MB
 
 
 def long_keys(count: int) -> Figures:

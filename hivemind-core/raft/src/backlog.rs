@@ -22,13 +22,14 @@ use hivemind_types::time::Time;
 use crate::StateMachine;
 use crate::group_core::GroupCore;
 use crate::log::log_entry::EntryContent;
+use crate::snapshots::Snapshots;
 
 /// A stalled replica has its log in memory. It takes no further entries while that has this size,
 /// in bytes.
 const MAX_STALLED_BYTES: usize = 256 << 20;
-/// A follower takes no entries while its [backlog](crate::LocalStorage::flush_backlog) exceeds this.
+/// A follower takes no entries while its [backlog](Snapshots::disk_backlog) exceeds this.
 /// The leader delays writers sooner, so this concerns only a disk that is slower than the leader's.
-const MAX_FLUSH_BACKLOG: u64 = 8;
+const MAX_DISK_BACKLOG: u64 = 8;
 
 /// A checkpoint lasts for at most this many ticks. After each new one, the state copies every part
 /// that it changes.
@@ -212,9 +213,8 @@ impl<S: StateMachine> Backlog<S> {
         self.awaits_state = awaits_state;
     }
 
-    pub(crate) fn is_log_full(&self, core: &GroupCore<S>) -> bool {
-        let flush_backlog = core.state.as_ref().map_or(0, S::flush_backlog);
-        flush_backlog > MAX_FLUSH_BACKLOG
+    pub(crate) fn is_log_full(&self, core: &GroupCore<S>, snapshots: &Snapshots<S>) -> bool {
+        snapshots.disk_backlog(core) > MAX_DISK_BACKLOG
             || (self.is_stalled() && core.raft.entry_bytes() >= MAX_STALLED_BYTES)
     }
 

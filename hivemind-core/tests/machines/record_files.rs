@@ -109,6 +109,50 @@ pub(crate) fn storage_problems(net: &Network, name: &str) -> Vec<String> {
         .collect()
 }
 
+fn begin_put(net: &mut Network, request: RequestId, bytes: usize) {
+    let key = Subject::new(&format!("request{}", request.0)).expect("a valid key");
+    let command = RegionCommand::Write {
+        stream: StreamName::new(DEFAULT_TABLE).expect("a valid name"),
+        records: vec![NewRecord::new(key, vec![1; bytes].into())],
+        author: "v1".into(),
+        batch: None,
+    };
+    net.handle(
+        "v1",
+        MachineInput::ProposePatiently {
+            request,
+            group: GLOBAL,
+            command: codec::encode(&command).into(),
+        },
+    );
+}
+
+#[test]
+fn a_manifest_waits_for_the_flush_of_a_burst_also_after_a_crash() {
+    let mut net = cluster(&["v1"]);
+    let stored = |net: &Network| {
+        let log = net.disk("v1").recover().raft_logs.remove(&GLOBAL);
+        log.unwrap().snapshot.unwrap()
+    };
+    let before = stored(&net).index;
+    // No job ends before the crash.
+    net.uses_files = false;
+    for number in 1..=36 {
+        begin_put(&mut net, RequestId(number), 500_000);
+    }
+    net.run(seconds(1));
+    assert_eq!(stored(&net).index, before);
+
+    net.kill("v1");
+    net.uses_files = true;
+    net.restart("v1");
+    for _ in 0..100 {
+        net.run(Duration::from_millis(20));
+        assert!(stored(&net).bytes.len() < 500_000);
+    }
+    assert!(stored(&net).index > before);
+}
+
 #[test]
 fn large_writes_wait_for_a_slow_flush_while_small_ones_pass() {
     let mut net = cluster(&["v1"]);
@@ -119,22 +163,8 @@ fn large_writes_wait_for_a_slow_flush_while_small_ones_pass() {
     net.uses_files = false;
     assert!(put(&mut net, "flushed", 20_000));
     net.run(seconds(1));
-    let record = NewRecord::new(Subject::new("waiting").unwrap(), vec![1; 20_000].into());
-    let command = RegionCommand::Write {
-        stream: StreamName::new(DEFAULT_TABLE).unwrap(),
-        records: vec![record],
-        author: "v1".into(),
-        batch: None,
-    };
     let request = RequestId(1);
-    net.handle(
-        "v1",
-        MachineInput::ProposePatiently {
-            request,
-            group: GLOBAL,
-            command: codec::encode(&command).into(),
-        },
-    );
+    begin_put(&mut net, request, 20_000);
     net.run(seconds(1));
     assert!(put(&mut net, "small", 100));
 

@@ -108,7 +108,9 @@ impl<S: StateMachine> RaftGroup<S> {
                 .raft
                 .forget_leader("this node was removed from the group");
         }
-        if self.backlog.is_log_full(&self.core) && message_validation::has_entries(bytes) {
+        if self.backlog.is_log_full(&self.core, &self.snapshots)
+            && message_validation::has_entries(bytes)
+        {
             return Ok(());
         }
         match self.core.raft.step(from, bytes)? {

@@ -215,7 +215,7 @@ impl<S: StateMachine> RaftGroup<S> {
             return;
         }
         let mut batch = Append::default();
-        let backlog = self.flush_backlog();
+        let backlog = self.disk_backlog();
         let mut delayed = Vec::new();
         while (!self.core.raft.is_leader()
             || self.core.raft.uncommitted_bytes() < MAX_UNCOMMITTED_BYTES)
@@ -247,17 +247,18 @@ impl<S: StateMachine> RaftGroup<S> {
     }
 
     /// A former leader delays nothing, so that its proposals can go to the next one.
-    fn flush_backlog(&self) -> u64 {
-        match &self.core.state {
-            Some(state) if self.core.raft.is_leader() => state.flush_backlog(),
-            _ => 0,
+    fn disk_backlog(&self) -> u64 {
+        if self.core.raft.is_leader() {
+            self.snapshots.disk_backlog(&self.core)
+        } else {
+            0
         }
     }
 
-    /// Whether proposals wait until the leader has written the data in its memory to files.
+    /// Whether proposals wait until the leader has written its records or its manifest to files.
     pub(super) fn awaits_flush(&self) -> bool {
         let strictest = self.held().map(S::max_flush_backlog).min();
-        strictest.is_some_and(|limit| self.flush_backlog() > limit)
+        strictest.is_some_and(|limit| self.disk_backlog() > limit)
     }
 
     /// Appends a proposal to the log as the leader.

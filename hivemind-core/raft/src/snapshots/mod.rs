@@ -44,6 +44,10 @@ const USUAL_MANIFEST_BYTES: usize = 4 << 20;
 const GAIN_FACTOR: usize = 4;
 /// The limit of that in bytes, because a restart applies the whole log.
 const MAX_EXTRA_GAIN: usize = 32 << 20;
+/// Entries beyond this size count as [backlog](Snapshots::disk_backlog), for the same reason.
+const USUAL_LOG_BYTES: usize = 32 << 20;
+/// A manifest copies the records in memory, so it waits for a flush with a larger backlog.
+const MAX_COPIED_BACKLOG: u64 = 1;
 /// A large snapshot stays in memory for this time after a follower needed it, so that an
 /// interrupted transfer can continue.
 const SNAPSHOT_RETENTION: Duration = Duration::from_secs(30);
@@ -145,6 +149,22 @@ impl<S: StateMachine> Snapshots<S> {
         self.jobs.keeps_short_log = keeps_log;
     }
 
+    /// How far the running flush or manifest is behind the writers, in the units of
+    /// [`flush_backlog`](crate::LocalStorage::flush_backlog). 0 if neither is running.
+    pub(crate) fn disk_backlog(&self, core: &GroupCore<S>) -> u64 {
+        let Some(state) = core.state.as_ref().filter(|_| !S::RUNS_PROGRAM) else {
+            return 0;
+        };
+        let flush_backlog = state.flush_backlog();
+        if flush_backlog == 0 && self.jobs.index().is_none() {
+            return 0;
+        }
+        let entry_bytes = core.raft.entry_bytes();
+        let snapshot_bytes = core.raft.state_bytes() - entry_bytes;
+        let excess = entry_bytes.saturating_sub(USUAL_LOG_BYTES.max(snapshot_bytes));
+        flush_backlog.max((excess / MAX_ENTRY_BYTES) as u64)
+    }
+
     /// A job that the owner must run.
     pub fn take_job(&mut self) -> Option<Job> {
         self.jobs.unstarted.take()
@@ -179,7 +199,7 @@ pub(crate) struct SnapshotHandler<'a, S: StateMachine> {
 
 impl<S: StateMachine> SnapshotHandler<'_, S> {
     /// Starts a snapshot if the log is long enough, or if a follower needs a newer one.
-    pub(crate) fn start_snapshot_if_due(&mut self, ctx: &S::Context<'_>) {
+    pub(crate) fn start_snapshot_if_due(&mut self, ctx: &mut S::Context<'_>) {
         // A restart must not begin with a state that differs from those of the others.
         if self.backlog.has_diverged() {
             return;
@@ -215,7 +235,22 @@ impl<S: StateMachine> SnapshotHandler<'_, S> {
         if !is_new || !is_due || is_postponed || self.snapshots.builder.is_some() {
             return;
         }
-        self.start_snapshot(behind, ctx);
+        if is_needed || !self.must_flush_first(ctx) {
+            self.start_snapshot(behind, ctx);
+        }
+    }
+
+    /// Whether a manifest would copy many records that are on their way to files.
+    fn must_flush_first(&mut self, ctx: &mut S::Context<'_>) -> bool {
+        if S::RUNS_PROGRAM || self.core.raft.entry_bytes() < MAX_ENTRY_BYTES {
+            return false;
+        }
+        let backlog = |core: &GroupCore<S>| core.state.as_ref().map_or(0, S::flush_backlog);
+        // A restart applies the whole log before a tick can start the flush.
+        if backlog(self.core) == 0 && self.transfer.catch_up().is_none() {
+            self.maintain_files(ctx);
+        }
+        backlog(self.core) > MAX_COPIED_BACKLOG
     }
 
     /// `behind` is the number of applied entries since the last snapshot.

@@ -79,6 +79,7 @@ pub trait StateMachine: LocalStorage<CatchUp: CatchUp<Self>> + Clone + Send + 's
     ) -> Option<Self::Outcome>;
 
     /// The leader holds a command back while the [backlog](LocalStorage::flush_backlog) exceeds this.
+    /// A long log that waits for its snapshot counts as backlog too.
     fn max_flush_backlog(_command: &Self::Command) -> u64 {
         u64::MAX
     }

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use hivemind_raft::map_message;
+use hivemind_raft::{Job, map_message};
 use imbl::OrdMap;
 
 use super::*;
@@ -162,24 +162,57 @@ fn a_leader_whose_clock_jumps_during_a_transfer_begins_its_term_again_afterwards
     assert_eq!(voters[0].0.status().position, Some(before.next()));
 }
 
-#[test]
-fn a_snapshot_that_does_not_end_is_a_problem_until_it_does() {
-    let mut voters = leader_and_follower();
-    let (follower, test) = &mut voters[1];
-    follower
-        .group
-        .as_mut()
-        .unwrap()
-        .snapshots_mut()
-        .request_snapshot();
-    follower.process(true, &mut test.ctx());
-    let job = follower.take_outputs().into_iter().find_map(|output| {
+fn begin_snapshot((replica, test): &mut Voter) -> Job {
+    let group = replica.group.as_mut().expect("the replica runs");
+    group.snapshots_mut().request_snapshot();
+    replica.process(true, &mut test.ctx());
+    let job = replica.take_outputs().into_iter().find_map(|output| {
         if let ReplicaOutput::Job(job) = output {
             Some(job)
         } else {
             None
         }
     });
+    job.expect("a job encodes the snapshot")
+}
+
+#[test]
+fn large_writes_wait_for_a_slow_snapshot_while_small_ones_pass() {
+    let mut voters = leader_and_follower();
+    let job = begin_snapshot(&mut voters[0]);
+    let position = |voters: &[Voter]| voters[0].0.status().position;
+    let mut is_applied = |counter, bytes| {
+        let before = position(&voters);
+        let (leader, test) = &mut voters[0];
+        let id = ProposalId {
+            node: test.node,
+            boot: test.ctx().boot,
+            counter,
+        };
+        let proposal = Proposal {
+            id,
+            time: test.now.wall,
+            command: vec![u8::MAX; bytes].into(),
+        };
+        let group = leader.group.as_mut().unwrap();
+        group.append_with_next_write(proposal, test.now.time + Duration::from_secs(10));
+        tick(&mut voters);
+        position(&voters) > before
+    };
+    let accepted = (1..200).take_while(|counter| is_applied(*counter, 512 << 10));
+    assert_eq!(accepted.count(), 96, "the log ends at 48 MiB");
+    assert!(is_applied(200, 100));
+
+    let before = position(&voters);
+    job(&|_| ());
+    tick(&mut voters);
+    assert!(position(&voters) > before);
+}
+
+#[test]
+fn a_snapshot_that_does_not_end_is_a_problem_until_it_does() {
+    let mut voters = leader_and_follower();
+    let job = begin_snapshot(&mut voters[1]);
     let mut has_problem_after = |minutes| {
         for (_, test) in &mut voters {
             test.now.time = test.now.time + Duration::from_mins(minutes);
@@ -190,6 +223,6 @@ fn a_snapshot_that_does_not_end_is_a_problem_until_it_does() {
     };
     assert!(!has_problem_after(4));
     assert!(has_problem_after(1));
-    job.expect("a job encodes the snapshot")(&|_| ());
+    job(&|_| ());
     assert!(!has_problem_after(0));
 }
