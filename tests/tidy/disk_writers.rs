@@ -54,6 +54,7 @@ const WRITERS: &[(&str, Decision)] = &[
     ("pki/src/ca_files.rs", Small),
     ("runtime/src/enroll/certificate_file.rs", Small),
     ("runtime/src/announcements/maintenance.rs", Small),
+    ("runtime/src/event_queue/ids.rs", Small),
     ("runtime/src/event_queue/store.rs", Asks),
     ("runtime/src/runs/local_files.rs", Asks),
     (

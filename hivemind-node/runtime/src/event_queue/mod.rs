@@ -3,6 +3,7 @@
 
 mod credential_reports;
 pub(crate) mod entry;
+mod ids;
 mod length_reports;
 mod listing;
 mod region_queue;

@@ -122,7 +122,7 @@ impl RegionQueue {
         let mut problems = Vec::new();
         if length.set_aside > 0 {
             problems.push(format!(
-                "queued events for the region {region} are set aside, because they were refused or are damaged. On this host, \
+                "queued events for the region {region} are set aside, because they were refused, are damaged or may be duplicates. On this host, \
                  `hivemind queue show` says why; remove the cause and run `hivemind queue retry`, or run `hivemind queue drop`"
             ));
         }

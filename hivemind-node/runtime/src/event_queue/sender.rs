@@ -3,7 +3,7 @@
 //! Each round sends the oldest events, with one command for each run of the same caller and stream.
 //! The commands travel together, and each requires the event before it. So a round takes one round
 //! trip, and keeps the order. A new backlog takes one more, to
-//! [check its ids](Store::unchecked_ids).
+//! [check its ids](super::ids).
 //!
 //! A round is as large as one [`Piece`], and a larger event takes several. The region tells how
 //! much it has, so neither a cut of the link nor a restart wastes more than the chunks under way.
@@ -178,16 +178,17 @@ impl Sender {
     /// Ends `entries` before an id that the region knows although it was never sent. Such an event
     /// may be from before or after a revert of the host, so an operator must decide about it.
     async fn check_ids(&self, entries: &mut Vec<Entry>) -> Result<(), ClientError> {
-        let ids = self.queue.run(|store| Ok(store.unchecked_ids())).await?;
-        let Some(first) = entries.iter().position(|entry| ids.contains(&entry.id)) else {
+        let all = Vec::from_iter(entries.iter().map(|entry| entry.id));
+        let find = move |store: &mut Store| {
+            let mut numbered = all.into_iter().enumerate();
+            Ok(numbered.find_map(|(at, id)| Some((at, store.ids.unchecked_from(id)?))))
+        };
+        let Some((first, ids)) = self.queue.run(find).await? else {
             return Ok(());
         };
         let known = self.count_written_from(&entries[first]).await?;
         if known == 0 {
-            let mark = move |store: &mut Store| {
-                store.mark_checked(ids);
-                Ok(())
-            };
+            let mark = move |store: &mut Store| store.ids.mark_checked(&ids);
             return self.queue.run(mark).await;
         }
         let mut uncertain = entries.split_off(first);
@@ -508,6 +509,15 @@ mod tests {
 
     #[tokio::test]
     async fn a_reverted_host_loses_no_event_whose_id_it_has_used_before() {
+        check_revert(false).await;
+    }
+
+    #[tokio::test]
+    async fn a_restart_after_the_revert_loses_no_event_either() {
+        check_revert(true).await;
+    }
+
+    async fn check_revert(restarts: bool) {
         let cluster = TestCluster::start(1).await.unwrap();
         let node = cluster.node("node1").unwrap();
         let client = node.region(RegionName::GLOBAL);
@@ -539,6 +549,12 @@ mod tests {
 
         add(&sender, "same id").await;
         add(&sender, "new id").await;
+        if restarts {
+            let (path, budget) = (folder.path().to_owned(), node.disk_budget.clone());
+            let reopen =
+                move |store: &mut Store| Store::open(&path, &budget).map(|new| *store = new);
+            queue.run(reopen).await.unwrap();
+        }
         assert_eq!(drain(&mut sender).await, QueueLength::new(0, 1));
         let retry = |store: &mut Store| store.review(|item| Fate::Waits(item.entry.unwrap()));
         assert_eq!(queue.run(retry).await, Ok(1));

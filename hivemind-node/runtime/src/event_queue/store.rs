@@ -6,10 +6,8 @@
 
 use std::collections::BTreeSet;
 use std::io;
-use std::ops::Range;
 use std::path::Path;
 
-use hivemind_client::internal::unique_id;
 use hivemind_client::later::{QueueLength, QueuedEvent};
 use hivemind_core::regions::StreamName;
 use hivemind_core::wire::access::CredentialId;
@@ -17,6 +15,7 @@ use hivemind_storage::internal::{DiskBudget, DiskUse};
 use hivemind_types::bounded_map::BoundedMap;
 
 use super::entry::{Caller, Entry, RequestProgress, SetAside};
+use super::ids::{Ids, first_id};
 use super::listing::{Listing, Page, Selection};
 use super::shares::Shares;
 use crate::outbox::CheckedOutbox;
@@ -66,8 +65,7 @@ pub(super) struct Store {
     finished: CheckedOutbox<RequestProgress>,
     /// The numbers of queued events of the last requests.
     requests: BoundedMap<u128, u32, MAX_REQUESTS>,
-    /// See [`Store::unchecked_ids`]. Its end is the id of the next event.
-    unchecked_ids: Range<u128>,
+    pub(super) ids: Ids,
     /// Whether a move of events may have been interrupted.
     may_have_duplicates: bool,
     budget: DiskBudget,
@@ -75,13 +73,6 @@ pub(super) struct Store {
     shares: Option<Shares>,
     /// Set if events were refused for lack of free space since some have last left.
     pub(super) shortage: Option<Shortage>,
-}
-
-/// An empty range at a random id. Ids are consecutive only where that saves a command: among the
-/// waiting events of one process.
-fn new_range() -> Range<u128> {
-    let first = unique_id() >> 8;
-    first..first
 }
 
 impl Store {
@@ -92,7 +83,7 @@ impl Store {
             listing: None,
             finished: CheckedOutbox::open(folder.join("requests"), budget)?,
             requests: BoundedMap::default(),
-            unchecked_ids: new_range(),
+            ids: Ids::open(folder)?,
             may_have_duplicates: true,
             budget: budget.clone(),
             shares: None,
@@ -130,14 +121,14 @@ impl Store {
         let known = digest
             .and_then(|digest| self.requests.get(&digest).copied())
             .unwrap_or_default();
-        let begins_backlog = self.waiting.count() == 0;
-        if begins_backlog {
-            self.unchecked_ids = new_range();
+        if self.waiting.count() == 0 {
+            self.ids.begin_backlog();
         }
+        let first = self.ids.peek();
         let mut entries = Vec::new();
         for (event, events) in events.into_iter().zip(1..).skip(known as usize) {
             let request = digest.map(|digest| RequestProgress { digest, events });
-            let id = self.unchecked_ids.end + entries.len() as u128;
+            let id = first + entries.len() as u128;
             entries.push(Entry {
                 id,
                 stream: stream.clone(),
@@ -146,22 +137,20 @@ impl Store {
                 event,
             });
         }
-        if !entries.is_empty()
-            && let Some(shortage) = self.shortage_for(
-                &caller,
-                entries.iter().map(CheckedOutbox::size_of).sum(),
-                max_bytes,
-            )?
-        {
+        if entries.is_empty() {
+            return Ok(Ok(()));
+        }
+        if let Some(shortage) = self.shortage_for(
+            &caller,
+            entries.iter().map(CheckedOutbox::size_of).sum(),
+            max_bytes,
+        )? {
             // No delivery would end the problem of an empty queue.
             self.shortage = (self.bytes() > 0).then_some(shortage);
             return Ok(Err(shortage));
         }
         // Also after an error, because the disk may have some of them.
-        self.unchecked_ids.end += entries.len() as u128;
-        if begins_backlog {
-            self.mark_checked(self.unchecked_ids());
-        }
+        self.ids.take(first..first + entries.len() as u128)?;
         self.waiting.add(&entries)?;
         if let Some(shares) = &mut self.shares {
             entries.iter().for_each(|entry| shares.add(entry));
@@ -174,23 +163,10 @@ impl Store {
         Ok(Ok(()))
     }
 
-    /// The ids that continue a backlog, and were never sent. If the host was reverted to a snapshot
-    /// with its memory, the region may know them from other events, and would skip these.
-    pub(super) fn unchecked_ids(&self) -> Range<u128> {
-        self.unchecked_ids.clone()
-    }
-
-    /// The region lacks these ids, which [`Store::unchecked_ids`] has returned.
-    pub(super) fn mark_checked(&mut self, ids: Range<u128>) {
-        if self.unchecked_ids.start == ids.start {
-            self.unchecked_ids.start = ids.end;
-        }
-    }
-
     /// Like [`Store::refuse`], for unchecked events whose ids the region knows. They get new ids,
     /// so that a retry writes them.
     pub(super) fn set_aside_reverted(&mut self, mut entries: Vec<Entry>) -> io::Result<()> {
-        for (entry, id) in entries.iter_mut().zip(new_range().start..) {
+        for (entry, id) in entries.iter_mut().zip(first_id()..) {
             entry.id = id;
         }
         self.refuse(&entries, REVERTED_REASON)

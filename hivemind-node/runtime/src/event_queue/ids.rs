@@ -1,0 +1,148 @@
+//! Gives ids to queued events, and remembers which of them the sender must check.
+//!
+//! Consecutive ids save commands, so a request continues the ids of the waiting events. But a host
+//! that is reverted with its memory continues them a second time, and the region would skip the new
+//! events as duplicates. So such ids are *unchecked* until the region has said that it lacks them.
+
+use std::fs::OpenOptions;
+use std::io::{self, Write as _};
+use std::ops::Range;
+use std::os::unix::fs::OpenOptionsExt as _;
+use std::path::{Path, PathBuf};
+
+use hivemind_atomic_file as atomic_file;
+use hivemind_client::internal::unique_id;
+
+/// Each line has the start and the end of a range, in hexadecimal digits.
+const FILE: &str = "unchecked-ids";
+/// A range includes all ids that can follow, so that further events need no write of the file.
+const RANGE_LENGTH: u128 = 1 << 64;
+
+/// A random id, which leaves room for those that follow it.
+pub(super) fn first_id() -> u128 {
+    unique_id() >> 8
+}
+
+/// All methods block.
+#[derive(Debug)]
+pub(super) struct Ids {
+    folder: PathBuf,
+    /// `None`: the next request begins at a random id.
+    next: Option<u128>,
+    /// At most one range for each process that has added to the backlog.
+    unchecked: Vec<Range<u128>>,
+}
+
+impl Ids {
+    pub(super) fn open(folder: &Path) -> io::Result<Self> {
+        let bytes = atomic_file::read(&folder.join(FILE))?.unwrap_or_default();
+        let text = String::from_utf8_lossy(&bytes);
+        Ok(Ids {
+            folder: folder.to_owned(),
+            next: None,
+            unchecked: text.lines().filter_map(parse_range).collect(),
+        })
+    }
+
+    /// Call this only while no event waits.
+    pub(super) fn begin_backlog(&mut self) {
+        self.next = None;
+        self.unchecked.clear();
+    }
+
+    /// The first id for the next request.
+    pub(super) fn peek(&self) -> u128 {
+        self.next.unwrap_or_else(first_id)
+    }
+
+    /// Uses up the ids of a request. Call this before its events are stored.
+    pub(super) fn take(&mut self, ids: Range<u128>) -> io::Result<()> {
+        if self.next.is_some() && self.unchecked_from(ids.start).is_none() {
+            let mut ranges = self.unchecked.clone();
+            ranges.push(ids.start..ids.start + RANGE_LENGTH);
+            self.save(ranges)?;
+        }
+        self.next = Some(ids.end);
+        Ok(())
+    }
+
+    /// If `id` is unchecked: the ids that the region lacks if it lacks this one. Later requests
+    /// are not included, because a revert can come before them.
+    pub(super) fn unchecked_from(&self, id: u128) -> Option<Range<u128>> {
+        let range = self.unchecked.iter().find(|range| range.contains(&id))?;
+        let next = self.next.filter(|next| range.contains(next));
+        Some(id..next.unwrap_or(range.end))
+    }
+
+    /// Takes a result of [`Ids::unchecked_from`], before these events are sent.
+    pub(super) fn mark_checked(&mut self, ids: &Range<u128>) -> io::Result<()> {
+        let mut ranges = self.unchecked.clone();
+        for range in ranges.iter_mut().filter(|range| range.contains(&ids.start)) {
+            range.start = ids.end;
+        }
+        ranges.retain(|range| !range.is_empty());
+        self.save(ranges)
+    }
+
+    /// The file is overwritten in its place, so that a full disk can still be emptied.
+    fn save(&mut self, ranges: Vec<Range<u128>>) -> io::Result<()> {
+        let text: String = ranges.iter().map(format_range).collect();
+        let mut file = OpenOptions::new()
+            .write(true)
+            .create(true)
+            .truncate(false)
+            .mode(0o600)
+            .open(self.folder.join(FILE))?;
+        let former_length = file.metadata()?.len();
+        if former_length == 0 {
+            atomic_file::sync_folder(&self.folder)?;
+        }
+        // Empty lines replace the rest, because a crash could keep a truncation without the write.
+        let mut bytes = text.into_bytes();
+        bytes.resize(bytes.len().max(former_length as usize), b'\n');
+        file.write_all(&bytes)?;
+        file.sync_data()?;
+        self.unchecked = ranges;
+        Ok(())
+    }
+}
+
+fn format_range(range: &Range<u128>) -> String {
+    format!("{:032x} {:032x}\n", range.start, range.end)
+}
+
+fn parse_range(line: &str) -> Option<Range<u128>> {
+    let (start, end) = line.split_once(' ')?;
+    Some(u128::from_str_radix(start, 16).ok()?..u128::from_str_radix(end, 16).ok()?)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn take_one(ids: &mut Ids) -> u128 {
+        let id = ids.peek();
+        ids.take(id..id + 1).unwrap();
+        id
+    }
+
+    #[test]
+    fn a_restart_keeps_which_ids_are_checked() {
+        let folder = tempfile::tempdir().unwrap();
+        let open = || Ids::open(folder.path()).unwrap();
+        let mut ids = open();
+        let mut taken = vec![take_one(&mut ids), take_one(&mut ids)];
+        let asked = ids.unchecked_from(taken[1]).unwrap();
+        taken.push(take_one(&mut ids));
+        ids.mark_checked(&asked).unwrap();
+
+        let mut ids = open();
+        taken.extend([take_one(&mut ids), take_one(&mut ids)]);
+        let unchecked =
+            || Vec::from_iter((0..5).filter(|at| open().unchecked_from(taken[*at]).is_some()));
+        assert_eq!(unchecked(), [2, 4]);
+        ids.mark_checked(&ids.unchecked_from(taken[2]).unwrap())
+            .unwrap();
+        assert_eq!(unchecked(), [4]);
+    }
+}
