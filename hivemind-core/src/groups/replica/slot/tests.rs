@@ -9,7 +9,7 @@ use super::*;
 use crate::fixture::TestContext;
 use crate::groups::channel::{Batch, BatchOutcome};
 use crate::message::{GroupMessage, Message};
-use crate::regions::Region;
+use crate::regions::{DEFAULT_TABLE, NewRecord, Region, RegionCommand, StreamName, Subject};
 
 pub(super) type Voter<D = Region> = (ReplicaSlot<D>, TestContext);
 
@@ -189,10 +189,17 @@ fn large_writes_wait_for_a_slow_snapshot_while_small_ones_pass() {
             boot: test.ctx().boot,
             counter,
         };
+        let record = NewRecord::new(Subject::new("key").unwrap(), vec![0; bytes].into());
+        let command = RegionCommand::Write {
+            stream: StreamName::new(DEFAULT_TABLE).unwrap(),
+            records: vec![record],
+            author: "writer".into(),
+            batch: None,
+        };
         let proposal = Proposal {
             id,
             time: test.now.wall,
-            command: vec![u8::MAX; bytes].into(),
+            command: crate::wire::codec::encode(&command).into(),
         };
         let group = leader.group.as_mut().unwrap();
         group.append_with_next_write(proposal, test.now.time + Duration::from_secs(10));
