@@ -18,7 +18,7 @@ use crate::request::error::Fault;
 use crate::request::key_rights::{KeyRights, asks_for_marks};
 use crate::request::queries::{
     BodyChunk, IsFetchUseful, IsRunOpen, KeptOutput, LaterTurns, QueueCredentials, ReadRunFile,
-    ReceivedBytes, ReplacedTurns, StartPage,
+    ReceivedBytes, ReplacedTurns, StartPage, WrittenQueueIds,
 };
 use crate::request::reply_parts::PageStart;
 use crate::request::retry::RequestStep;
@@ -525,6 +525,9 @@ impl<'a> Reader<'a> {
             Query::OwnSessions {} => Reply::OwnSessions(self.data.sessions.of_host(access)),
             Query::QueueCredentials {} => {
                 Reply::to::<QueueCredentials>(&self.data.queues.credentials())
+            }
+            Query::WrittenQueueIds { host, ids } => {
+                Reply::to::<WrittenQueueIds>(&self.data.queues.first_written(host, ids))
             }
             Query::Queues {} => Reply::Queues(self.data.queues.reports()),
             Query::Streams {} => Reply::Streams(

@@ -1,11 +1,12 @@
 //! The declarations of all queries about a region.
 
+use std::ops::Range;
 use std::sync::Arc;
 
 use bytes::Bytes;
 use hivemind_types::ids::NodeName;
 use hivemind_types::time::Timestamp;
-use hivemind_types::wire::feature::{RECORDS_2, RECORDS_3, SITES};
+use hivemind_types::wire::feature::{RECORDS_2, RECORDS_3, SITES, V0_1_4};
 use hivemind_types::wire::grants::Right;
 use hivemind_types::wire::run::RunId;
 use hivemind_types::wire::run_order::OutputChunk;
@@ -227,6 +228,12 @@ requests! {
     /// The credentials whose secrets the queues of hosts have stored.
     QueueCredentials {} -> CredentialsByHost {
         wire: 20, features: QUEUE_CREDENTIALS, right: OwnRules, retry: Never
+    }
+
+    /// The first consecutive ones of these ids of a host's queue that the region has written. It
+    /// needs no grant, because ids tell nothing about their events.
+    WrittenQueueIds { host: NodeName, ids: Range<u128> } -> Option<Range<u128>> {
+        wire: 36, features: &[V0_1_4], right: OwnRules, retry: Never
     }
 
     /// What hosts have reported about their queues.

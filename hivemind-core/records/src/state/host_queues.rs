@@ -56,6 +56,15 @@ impl HostQueues {
         range.map_or(0, |range| range.end - id)
     }
 
+    /// The first consecutive ones of these ids that were written.
+    pub(crate) fn first_written(&self, host: &NodeName, ids: &Range<u128>) -> Option<Range<u128>> {
+        let written = self.0.get(host)?.written.iter();
+        written
+            .map(|range| range.start.max(ids.start)..range.end.min(ids.end))
+            .filter(|common| !common.is_empty())
+            .min_by_key(|common| common.start)
+    }
+
     pub(crate) fn add_written(&mut self, host: &NodeName, mut ids: Range<u128>, now: Timestamp) {
         let written = &mut self.hear(host, now).written;
         while let Some(at) = written

@@ -32,6 +32,17 @@ fn the_encoding_of_requests_about_the_credentials_of_queues_is_as_released() {
 }
 
 #[test]
+fn the_encoding_of_the_query_about_written_ids_is_as_released() {
+    let query = Query::WrittenQueueIds {
+        host: NodeName::new("ship1").unwrap(),
+        ids: 3..1 << 100,
+    };
+    hivemind_types::testing::Format::new("queue-ids", 1_u8)
+        .with_bytes("query", wire::encode_query(&query))
+        .assert_unchanged();
+}
+
+#[test]
 fn a_month_old_event_is_written_once_and_kept_from_its_arrival_also_after_a_snapshot() {
     let now = Timestamp(31 * DAY_MS);
     let log = StreamName::new("log").unwrap();

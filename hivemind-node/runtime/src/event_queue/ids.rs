@@ -12,15 +12,23 @@ use std::path::{Path, PathBuf};
 
 use hivemind_atomic_file as atomic_file;
 use hivemind_client::internal::unique_id;
+use hivemind_core::keys::hash;
+use hivemind_core::wire::codec;
+
+use super::entry::Entry;
 
 /// Each line has the start and the end of a range, in hexadecimal digits.
 const FILE: &str = "unchecked-ids";
 /// A range includes all ids that can follow, so that further events need no write of the file.
 const RANGE_LENGTH: u128 = 1 << 64;
+/// A first id leaves out these high bits, so that no range overflows.
+const SPARE_BITS: u32 = 8;
 
-/// A random id, which leaves room for those that follow it.
-pub(super) fn first_id() -> u128 {
-    unique_id() >> 8
+/// The new id of an event whose id the region knows. It depends only on the event, because a crash
+/// can repeat the replacement.
+pub(super) fn replacement_id(entry: &Entry) -> u128 {
+    let digest = hash(&[&codec::encode(entry)]);
+    u128::from_le_bytes(std::array::from_fn(|at| digest.0[at])) >> SPARE_BITS
 }
 
 /// All methods block.
@@ -31,6 +39,8 @@ pub(super) struct Ids {
     next: Option<u128>,
     /// At most one range for each process that has added to the backlog.
     unchecked: Vec<Range<u128>>,
+    /// Whether the next range replaces the others, because their events have left.
+    is_new_backlog: bool,
 }
 
 impl Ids {
@@ -41,24 +51,28 @@ impl Ids {
             folder: folder.to_owned(),
             next: None,
             unchecked: text.lines().filter_map(parse_range).collect(),
+            is_new_backlog: false,
         })
     }
 
     /// Call this only while no event waits.
     pub(super) fn begin_backlog(&mut self) {
         self.next = None;
-        self.unchecked.clear();
+        self.is_new_backlog = true;
     }
 
     /// The first id for the next request.
     pub(super) fn peek(&self) -> u128 {
-        self.next.unwrap_or_else(first_id)
+        self.next.unwrap_or_else(|| unique_id() >> SPARE_BITS)
     }
 
     /// Uses up the ids of a request. Call this before its events are stored.
     pub(super) fn take(&mut self, ids: Range<u128>) -> io::Result<()> {
         if self.next.is_some() && self.unchecked_from(ids.start).is_none() {
             let mut ranges = self.unchecked.clone();
+            if self.is_new_backlog {
+                ranges.clear();
+            }
             ranges.push(ids.start..ids.start + RANGE_LENGTH);
             self.save(ranges)?;
         }
@@ -66,15 +80,15 @@ impl Ids {
         Ok(())
     }
 
-    /// If `id` is unchecked: the ids that the region lacks if it lacks this one. Later requests
-    /// are not included, because a revert can come before them.
+    /// If `id` is unchecked: it and the ids that follow it so far. Later requests need their own
+    /// check, because a revert can come before them.
     pub(super) fn unchecked_from(&self, id: u128) -> Option<Range<u128>> {
         let range = self.unchecked.iter().find(|range| range.contains(&id))?;
         let next = self.next.filter(|next| range.contains(next));
         Some(id..next.unwrap_or(range.end))
     }
 
-    /// Takes a result of [`Ids::unchecked_from`], before these events are sent.
+    /// Takes the start of a result of [`Ids::unchecked_from`], before these events are sent.
     pub(super) fn mark_checked(&mut self, ids: &Range<u128>) -> io::Result<()> {
         let mut ranges = self.unchecked.clone();
         for range in ranges.iter_mut().filter(|range| range.contains(&ids.start)) {

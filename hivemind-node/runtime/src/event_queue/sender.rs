@@ -8,14 +8,16 @@
 //! A round is as large as one [`Piece`], and a larger event takes several. The region tells how
 //! much it has, so neither a cut of the link nor a restart wastes more than the chunks under way.
 
+use std::ops::Range;
 use std::sync::Arc;
 use std::time::Duration;
 
-use hivemind_client::ClientError;
 use hivemind_client::internal::{
-    ChunkSize, Piece, Refusal, Reply, Request as _, count_within, requests, transfer_chunk, wire,
+    ChunkSize, Piece, Refusal, Reply, Request as _, Requests as _, count_within, requests,
+    transfer_chunk, wire,
 };
 use hivemind_client::later::QueuedBatch;
+use hivemind_client::{ClientError, Consistency};
 use hivemind_core::groups::AccessError;
 use hivemind_core::ids::NodeName;
 use hivemind_core::message::{GroupOutcome, GroupRequest};
@@ -186,20 +188,45 @@ impl Sender {
         let Some((first, ids)) = self.queue.run(find).await? else {
             return Ok(());
         };
-        let known = self.count_written_from(&entries[first]).await?;
-        if known == 0 {
-            let mark = move |store: &mut Store| store.ids.mark_checked(&ids);
-            return self.queue.run(mark).await;
+        let written = self.first_written(&entries[first], &ids).await?;
+        let written = written.unwrap_or(ids.end..ids.end);
+        let mut uncertain =
+            entries.split_off(entries.partition_point(|entry| entry.id < written.start));
+        if ids.start < written.start {
+            let lacking = ids.start..written.start;
+            self.queue
+                .run(move |store| store.ids.mark_checked(&lacking))
+                .await?;
         }
-        let mut uncertain = entries.split_off(first);
-        uncertain.truncate(known);
         // Only the oldest events can leave the queue.
         if entries.is_empty() {
+            uncertain.retain(|entry| written.contains(&entry.id));
             self.queue
                 .run(move |store| store.set_aside_reverted(uncertain))
                 .await?;
         }
         Ok(())
+    }
+
+    /// Asks the region for the first of `ids` that it has. They begin with the id of `entry`.
+    async fn first_written(
+        &self,
+        entry: &Entry,
+        ids: &Range<u128>,
+    ) -> Result<Option<Range<u128>>, ClientError> {
+        let query = requests::WrittenQueueIds {
+            host: self.host.clone(),
+            ids: ids.clone(),
+        };
+        let region = self.node.region(&self.queue.region);
+        match region.read(query, Consistency::Latest).await {
+            // Older voters cannot look behind the gap that a refused event leaves.
+            Err(ClientError::Unsupported) => {
+                let count = self.count_written_from(entry).await?;
+                Ok((count > 0).then(|| entry.id..entry.id + count as u128))
+            }
+            written => written,
+        }
     }
 
     /// Asks the region how many consecutive ids it has, starting at this event's id.
@@ -477,10 +504,11 @@ async fn reply_to(
 
 #[cfg(test)]
 mod tests {
+    use hivemind_client::ReadStart;
     use hivemind_client::later::{QueueLength, QueuedEvent};
-    use hivemind_client::{Consistency, ReadStart};
     use hivemind_core::regions::{RegionQuery, StreamName, Subject, SubjectFilter};
     use hivemind_core::time::Timestamp;
+    use hivemind_core::wire::feature::V0_1_4;
 
     use super::super::EventQueue;
     use super::super::store::{Fate, NewEvents};
@@ -536,17 +564,22 @@ mod tests {
         let mut sender = Sender::new(node, Arc::clone(&queue));
         add(&sender, "before").await;
 
-        // Between the snapshot and the revert, the host delivers this event and another one.
+        // Between the snapshot and the revert, the host delivers this event and the next but one.
+        // The region refuses the one between them.
         let before = queue.run(|store| store.oldest(1)).await.unwrap().remove(0);
         // A new region needs a moment to enable its features.
-        while sender.count_written_from(&before).await == Err(ClientError::Unsupported) {
+        while sender.count_written_from(&before).await == Err(ClientError::Unsupported)
+            || !node.view().unwrap().cluster_state.has_feature(V0_1_4)
+        {
             sleep(Duration::from_millis(10)).await;
         }
         let mut forgotten = before.clone();
-        forgotten.id += 1;
+        forgotten.id += 2;
         forgotten.event.body = "forgotten".into();
-        assert_eq!(sender.write(&[before, forgotten]).await, Ok(2));
+        assert_eq!(sender.write(&[before]).await, Ok(1));
+        assert_eq!(sender.write(&[forgotten]).await, Ok(1));
 
+        add(&sender, "refused id").await;
         add(&sender, "same id").await;
         add(&sender, "new id").await;
         if restarts {
@@ -569,7 +602,10 @@ mod tests {
         };
         let page = client.records(&query, Consistency::Latest).await.unwrap();
         let bodies = Vec::from_iter(page.records.iter().map(|record| record.body.clone()));
-        assert_eq!(bodies, ["before", "forgotten", "new id", "same id"]);
+        assert_eq!(
+            bodies,
+            ["before", "forgotten", "refused id", "new id", "same id"]
+        );
         cluster.stop().await;
     }
 }

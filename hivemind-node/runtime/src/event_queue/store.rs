@@ -15,7 +15,7 @@ use hivemind_storage::internal::{DiskBudget, DiskUse};
 use hivemind_types::bounded_map::BoundedMap;
 
 use super::entry::{Caller, Entry, RequestProgress, SetAside};
-use super::ids::{Ids, first_id};
+use super::ids::{Ids, replacement_id};
 use super::listing::{Listing, Page, Selection};
 use super::shares::Shares;
 use crate::outbox::CheckedOutbox;
@@ -166,8 +166,8 @@ impl Store {
     /// Like [`Store::refuse`], for unchecked events whose ids the region knows. They get new ids,
     /// so that a retry writes them.
     pub(super) fn set_aside_reverted(&mut self, mut entries: Vec<Entry>) -> io::Result<()> {
-        for (entry, id) in entries.iter_mut().zip(first_id()..) {
-            entry.id = id;
+        for entry in &mut entries {
+            entry.id = replacement_id(entry);
         }
         self.refuse(&entries, REVERTED_REASON)
     }
@@ -486,6 +486,21 @@ mod tests {
         store.confirm(&backlog).unwrap();
         add(&mut store, "app", 1).unwrap();
         assert_ne!(store.oldest(1).unwrap()[0].id, backlog[1].id + 1);
+    }
+
+    #[test]
+    fn an_event_that_a_crash_has_set_aside_twice_is_retried_once() {
+        let folder = tempfile::tempdir().unwrap();
+        let mut store = Store::open(folder.path(), &DiskBudget::default()).unwrap();
+        add(&mut store, "app", 1).unwrap();
+        let entries = store.oldest(1).unwrap();
+        store.set_aside_reverted(entries.clone()).unwrap();
+        store.waiting.add(&entries).unwrap();
+        store.set_aside_reverted(entries).unwrap();
+        store
+            .review(|item| Fate::Waits(item.entry.unwrap()))
+            .unwrap();
+        assert_eq!(store.length(), QueueLength::new(1, 0));
     }
 
     #[test]
