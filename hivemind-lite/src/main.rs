@@ -77,7 +77,7 @@ fn start_and_run(args: &RunArgs, extra: &ExtraArgs, output: &'static TerminalOut
     };
     let code = runtime.block_on(run::run_program(args, extra, output));
     // Do not wait for the thread that reads standard input: a blocking read cannot be cancelled.
-    runtime.shutdown_background();
+    hivemind_runtime::internal::shut_down_promptly(runtime);
     code
 }
 

@@ -76,7 +76,7 @@ pub fn main() -> ExitCode {
         Ok(runtime) => {
             let result = runtime.block_on(run(&args.config));
             // A DNS lookup of a seed may still block a thread. Do not wait for it.
-            runtime.shutdown_background();
+            hivemind_runtime::internal::shut_down_promptly(runtime);
             result
         }
         Err(source) => Err(DaemonError::System {

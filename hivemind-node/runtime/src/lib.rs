@@ -41,6 +41,7 @@ mod rollout_messages;
 mod rpc;
 mod rpc_server;
 pub mod runs;
+mod runtime_shutdown;
 mod seeds;
 mod services;
 mod state_machine;
@@ -158,6 +159,7 @@ pub mod internal {
     pub use crate::rpc::tunnel::try_open_tunnel;
     pub use crate::runs::rollout::forbid_reboots;
     pub use crate::runs::upload::Upload;
+    pub use crate::runtime_shutdown::shut_down_promptly;
     pub use hivemind_storage::internal::{DiskBudget, DiskUse};
 
     /// Like [`NodeBuilder::protocol_runtime`](crate::NodeBuilder::protocol_runtime), and the

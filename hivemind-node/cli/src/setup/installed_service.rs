@@ -96,7 +96,7 @@ impl InstalledService {
                 .build()
                 .map_err(failed)?;
             let result = runtime.block_on(work());
-            runtime.shutdown_background();
+            hivemind_runtime::internal::shut_down_promptly(runtime);
             result
         };
         thread::scope(|scope| scope.spawn(work).join())

@@ -27,6 +27,8 @@ use rustix::time::{
 use tokio::runtime::{Builder, Handle, Runtime};
 use tokio::sync::Notify;
 
+use crate::runtime_shutdown::shut_down_promptly;
+
 /// The standby thread takes over if an inline task lasts this long.
 const TAKEOVER_DELAY: Duration = Duration::from_millis(2);
 
@@ -100,7 +102,7 @@ fn run_threads(
         Ok(())
     });
     // One of its threads may wait for a disk that hangs.
-    runtime.shutdown_background();
+    shut_down_promptly(runtime);
     result
 }
 
