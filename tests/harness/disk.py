@@ -9,7 +9,7 @@ from enum import StrEnum
 from pathlib import Path
 
 from .programs import Program, Sandbox, run
-from .waiting import until
+from .waiting import wait_until
 
 BLOCK = 4096
 #: Only this many blocks at the end of a log count as live. A snapshot may cover the earlier ones.
@@ -64,8 +64,8 @@ class Disk:
         """The newest log or snapshot comes last."""
         return sorted(self._folder.glob(PATTERNS[files]))
 
-    def await_new(self, files: Files, former: set[Path]) -> None:
-        until(lambda: set(self.paths(files)) - former)
+    def await_new(self, files: Files, former: set[Path], seconds: float = 90) -> None:
+        wait_until("the node has a new file", lambda: set(self.paths(files)) - former, seconds)
 
     def remember(self, files: Files) -> None:
         """Outdated blocks get their content from this moment."""

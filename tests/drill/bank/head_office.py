@@ -45,7 +45,7 @@ class HeadOffice:
         return [partial(branch.do, work, self._client(branch, work.name, work.client)) for branch in branches for work in WORKS]
 
     def archive_documents(self) -> None:
-        """Writes so much that each voter needs a new file of records and a new snapshot."""
+        """Writes so much that each voter needs a new file of records, and usually a new snapshot."""
         branch = self._branches[0]
         client = self._client(branch, ARCHIVE)
         for _ in range(DOCUMENTS):

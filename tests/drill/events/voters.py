@@ -1,5 +1,6 @@
 """The disk or the clock of a voter fails. The others work, so these events may cost nothing."""
 
+import contextlib
 import itertools
 import os
 import random
@@ -16,6 +17,8 @@ from ..costs import Costs
 from ..layout import Layout
 from .event import Event, Part
 
+#: A snapshot is due after 8 to 48 MiB of entries, depending on the last one. This many archives exceed that.
+MAX_ARCHIVES = 6
 #: What another program writes to the disk, so that `LOW_BYTES` are less than the 5 % that a voter wants free.
 FOREIGN_BYTES = 300 << 20
 LOW_BYTES = 12 << 20
@@ -93,7 +96,11 @@ class BlockDamaged(VoterEvent):
             company.write_to_logs()
         else:
             former = set(voter.disk.paths(files))
-            company.bank.archive_documents()
+            for _ in range(MAX_ARCHIVES):
+                company.bank.archive_documents()
+                with contextlib.suppress(TimeoutError):
+                    voter.disk.await_new(files, former, seconds=3)
+                    break
             voter.disk.await_new(files, former)
         voter.catch_up()
 
