@@ -209,14 +209,17 @@ fn the_recommended_commands_work_as_printed() {
     assert!(failed.is_empty(), "{failed:#?}");
 }
 
-/// All Rust sources and manuals below a folder, without tests.
+/// All Rust sources and manuals below a folder, without tests and build output.
 fn texts(folder: &Path, found: &mut Vec<PathBuf>) {
     for entry in fs::read_dir(folder)
         .unwrap()
         .map(|entry| entry.unwrap().path())
     {
         let name = entry.file_name().unwrap().to_string_lossy().into_owned();
-        if entry.is_dir() && !matches!(&*name, "target" | "tests") && !name.starts_with('.') {
+        if entry.is_dir()
+            && !matches!(&*name, "dist" | "target" | "tests")
+            && !name.starts_with('.')
+        {
             texts(&entry, found);
         } else if entry
             .extension()

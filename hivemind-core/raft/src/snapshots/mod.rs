@@ -152,7 +152,11 @@ impl<S: StateMachine> Snapshots<S> {
     /// How far the running flush or manifest is behind the writers, in the units of
     /// [`flush_backlog`](crate::LocalStorage::flush_backlog). 0 if neither is running.
     pub(crate) fn disk_backlog(&self, core: &GroupCore<S>) -> u64 {
-        let Some(state) = core.state.as_ref().filter(|_| !S::RUNS_PROGRAM) else {
+        // The snapshot of a program may hang in its own code, and must not stop its commands.
+        if S::RUNS_PROGRAM {
+            return 0;
+        }
+        let Some(state) = &core.state else {
             return 0;
         };
         let flush_backlog = state.flush_backlog();

@@ -583,7 +583,8 @@ mod tests {
         add(&sender, "same id").await;
         add(&sender, "new id").await;
         if restarts {
-            let (path, budget) = (folder.path().to_owned(), node.disk_budget.clone());
+            let path = folder.path().to_owned();
+            let budget = node.disk_budget.clone();
             let reopen =
                 move |store: &mut Store| Store::open(&path, &budget).map(|new| *store = new);
             queue.run(reopen).await.unwrap();
