@@ -16,8 +16,9 @@ use hivemind_core::keys::hash;
 use hivemind_core::wire::codec;
 
 use super::entry::Entry;
+use crate::outbox::{create_folder, format_line, parse_line};
 
-/// Each line has the start and the end of a range, in hexadecimal digits.
+/// One line with a checksum, as in an outbox. It lists ranges as hexadecimal `START-END`.
 const FILE: &str = "unchecked-ids";
 /// A range includes all ids that can follow, so that further events need no write of the file.
 const RANGE_LENGTH: u128 = 1 << 64;
@@ -37,20 +38,32 @@ pub(super) struct Ids {
     folder: PathBuf,
     /// `None`: the next request begins at a random id.
     next: Option<u128>,
-    /// At most one range for each process that has added to the backlog.
+    /// Each process that continues the backlog adds one range.
     unchecked: Vec<Range<u128>>,
     /// Whether the next range replaces the others, because their events have left.
     is_new_backlog: bool,
 }
 
 impl Ids {
-    pub(super) fn open(folder: &Path) -> io::Result<Self> {
-        let bytes = atomic_file::read(&folder.join(FILE))?.unwrap_or_default();
-        let text = String::from_utf8_lossy(&bytes);
+    /// If the file is damaged, the ids of all `waiting` events are unchecked.
+    pub(super) fn open(
+        folder: &Path,
+        waiting: impl Iterator<Item = io::Result<Entry>>,
+    ) -> io::Result<Self> {
+        let path = folder.join(FILE);
+        let bytes = atomic_file::read(&path)?.unwrap_or_default();
+        let unchecked = match parse_ranges(&bytes) {
+            Some(ranges) => ranges,
+            None if bytes.is_empty() => Vec::new(),
+            None => {
+                tracing::warn!(file = %path.display(), "ignored a damaged file of the queue");
+                ranges_of(waiting)?
+            }
+        };
         Ok(Ids {
             folder: folder.to_owned(),
             next: None,
-            unchecked: text.lines().filter_map(parse_range).collect(),
+            unchecked,
             is_new_backlog: false,
         })
     }
@@ -100,7 +113,8 @@ impl Ids {
 
     /// The file is overwritten in its place, so that a full disk can still be emptied.
     fn save(&mut self, ranges: Vec<Range<u128>>) -> io::Result<()> {
-        let text: String = ranges.iter().map(format_range).collect();
+        // Somebody may have deleted the queue.
+        create_folder(&self.folder)?;
         let mut file = OpenOptions::new()
             .write(true)
             .create(true)
@@ -112,7 +126,7 @@ impl Ids {
             atomic_file::sync_folder(&self.folder)?;
         }
         // Empty lines replace the rest, because a crash could keep a truncation without the write.
-        let mut bytes = text.into_bytes();
+        let mut bytes = format_ranges(&ranges).into_bytes();
         bytes.resize(bytes.len().max(former_length as usize), b'\n');
         file.write_all(&bytes)?;
         file.sync_data()?;
@@ -121,13 +135,31 @@ impl Ids {
     }
 }
 
-fn format_range(range: &Range<u128>) -> String {
-    format!("{:032x} {:032x}\n", range.start, range.end)
+fn ranges_of(entries: impl Iterator<Item = io::Result<Entry>>) -> io::Result<Vec<Range<u128>>> {
+    let mut ranges: Vec<Range<u128>> = Vec::new();
+    for entry in entries {
+        let id = entry?.id;
+        match ranges.last_mut() {
+            Some(last) if last.end == id => last.end += 1,
+            _ => ranges.push(id..id + 1),
+        }
+    }
+    Ok(ranges)
 }
 
-fn parse_range(line: &str) -> Option<Range<u128>> {
-    let (start, end) = line.split_once(' ')?;
-    Some(u128::from_str_radix(start, 16).ok()?..u128::from_str_radix(end, 16).ok()?)
+fn format_ranges(ranges: &[Range<u128>]) -> String {
+    let format_range = |range: &Range<u128>| format!("{:032x}-{:032x}", range.start, range.end);
+    let words = Vec::from_iter(ranges.iter().map(format_range));
+    format_line(0, &words.join(" "))
+}
+
+fn parse_ranges(bytes: &[u8]) -> Option<Vec<Range<u128>>> {
+    let parse_range = |word: &str| {
+        let (start, end) = word.split_once('-')?;
+        Some(u128::from_str_radix(start, 16).ok()?..u128::from_str_radix(end, 16).ok()?)
+    };
+    let (_, words) = parse_line(bytes.split(|byte| *byte == b'\n').next()?)?;
+    words.split_whitespace().map(parse_range).collect()
 }
 
 #[cfg(test)]
@@ -141,9 +173,24 @@ mod tests {
     }
 
     #[test]
+    fn the_file_keeps_its_format() {
+        let text = "aecbe850 0000000000000000 \
+            00000000000000000000000000000001-00000000000000000000000000000003 \
+            0000000000000000000000000000000a-000000000000000000000000000000ff\n";
+        let ranges = [1..3, 10..255];
+        assert_eq!(format_ranges(&ranges), text);
+        assert_eq!(parse_ranges(text.as_bytes()).unwrap(), ranges);
+        assert_eq!(parse_ranges(text.replace("ff", "fe").as_bytes()), None);
+        assert_eq!(
+            parse_ranges(format_ranges(&[]).as_bytes()),
+            Some(Vec::new())
+        );
+    }
+
+    #[test]
     fn a_restart_keeps_which_ids_are_checked() {
         let folder = tempfile::tempdir().unwrap();
-        let open = || Ids::open(folder.path()).unwrap();
+        let open = || Ids::open(folder.path(), std::iter::empty()).unwrap();
         let mut ids = open();
         let mut taken = vec![take_one(&mut ids), take_one(&mut ids)];
         let asked = ids.unchecked_from(taken[1]).unwrap();

@@ -77,13 +77,15 @@ pub(super) struct Store {
 
 impl Store {
     pub(super) fn open(folder: &Path, budget: &DiskBudget) -> io::Result<Self> {
+        let waiting = CheckedOutbox::<Entry>::open(folder.join("waiting"), budget)?;
+        let ids = Ids::open(folder, waiting.items()?.filter_map(Result::transpose))?;
         let mut store = Store {
-            waiting: CheckedOutbox::open(folder.join("waiting"), budget)?,
+            waiting,
             set_aside: CheckedOutbox::open(folder.join("set-aside"), budget)?,
             listing: None,
             finished: CheckedOutbox::open(folder.join("requests"), budget)?,
             requests: BoundedMap::default(),
-            ids: Ids::open(folder)?,
+            ids,
             may_have_duplicates: true,
             budget: budget.clone(),
             shares: None,
@@ -486,6 +488,38 @@ mod tests {
         store.confirm(&backlog).unwrap();
         add(&mut store, "app", 1).unwrap();
         assert_ne!(store.oldest(1).unwrap()[0].id, backlog[1].id + 1);
+    }
+
+    #[test]
+    fn a_damaged_list_of_ids_leaves_all_waiting_events_unchecked() {
+        let folder = tempfile::tempdir().unwrap();
+        let open = || Store::open(folder.path(), &DiskBudget::default()).unwrap();
+        for _restart in 0..2 {
+            let mut store = open();
+            add(&mut store, "app", 1).unwrap();
+            add(&mut store, "app", 1).unwrap();
+        }
+        let unchecked = || {
+            let mut store = open();
+            let entries = store.oldest(10).unwrap();
+            let is_unchecked = |entry: &Entry| store.ids.unchecked_from(entry.id).is_some();
+            Vec::from_iter(entries.iter().map(is_unchecked))
+        };
+        assert_eq!(unchecked(), [false, true, false, true]);
+        std::fs::write(folder.path().join("unchecked-ids"), [0; 100]).unwrap();
+        assert_eq!(unchecked(), [true; 4]);
+    }
+
+    #[test]
+    fn a_queue_whose_folder_was_deleted_takes_new_events() {
+        let folder = tempfile::tempdir().unwrap();
+        let mut store = Store::open(folder.path(), &DiskBudget::default()).unwrap();
+        add(&mut store, "app", 1).unwrap();
+        std::fs::remove_dir_all(folder.path()).unwrap();
+        add(&mut store, "app", 2).unwrap();
+        assert!(store.oldest(10).unwrap().is_empty());
+        assert_eq!(store.length(), QueueLength::new(1, 1));
+        assert_eq!(store.oldest(10).unwrap()[0].event.body.len(), 2);
     }
 
     #[test]

@@ -303,8 +303,8 @@ impl Outbox {
     }
 }
 
-/// The size of each file, by the index of its first event. Creates the folder if it is missing.
-pub(super) fn list_files(folder: &Path) -> io::Result<BTreeMap<u64, u64>> {
+/// Durably creates the folder and its parents, if they are missing.
+pub(crate) fn create_folder(folder: &Path) -> io::Result<()> {
     let missing = folder
         .ancestors()
         .take_while(|path| !path.as_os_str().is_empty() && !path.exists())
@@ -316,7 +316,12 @@ pub(super) fn list_files(folder: &Path) -> io::Result<BTreeMap<u64, u64>> {
     folder
         .ancestors()
         .take(missing)
-        .try_for_each(atomic_file::sync_parent)?;
+        .try_for_each(atomic_file::sync_parent)
+}
+
+/// The size of each file, by the index of its first event. Creates the folder if it is missing.
+pub(super) fn list_files(folder: &Path) -> io::Result<BTreeMap<u64, u64>> {
+    create_folder(folder)?;
     let mut files = BTreeMap::new();
     for entry in fs::read_dir(folder)? {
         let entry = entry?;

@@ -9,7 +9,9 @@ mod files;
 mod repair;
 
 pub(crate) use checked::CheckedOutbox;
+pub(crate) use files::create_folder;
 pub use files::{Batch, Outbox};
+pub(crate) use repair::{format_line, parse_line};
 
 /// The folder with all outboxes, in the data folder.
 pub const FOLDER: &str = "outbox";

@@ -14,13 +14,13 @@ use super::files::{list_files, path_of, write_position};
 /// If a file seems to lack more lines, the next file does not belong to the outbox.
 const MAX_LINES: u64 = 1 << 24;
 
-pub(super) fn format_line(index: u64, content: &str) -> String {
+pub(crate) fn format_line(index: u64, content: &str) -> String {
     let text = format!("{index:016x} {content}");
     format!("{:08x} {text}\n", crc32fast::hash(text.as_bytes()))
 }
 
 /// The index and the content of a line without its end. `None` if it is damaged.
-pub(super) fn parse_line(line: &[u8]) -> Option<(u64, &str)> {
+pub(crate) fn parse_line(line: &[u8]) -> Option<(u64, &str)> {
     let (checksum, text) = str::from_utf8(line).ok()?.split_once(' ')?;
     let (index, content) = text.split_once(' ')?;
     let is_intact = u32::from_str_radix(checksum, 16) == Ok(crc32fast::hash(text.as_bytes()));
