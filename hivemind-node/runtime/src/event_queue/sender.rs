@@ -507,13 +507,14 @@ mod tests {
     use hivemind_client::ReadStart;
     use hivemind_client::later::{QueueLength, QueuedEvent};
     use hivemind_core::regions::{RegionQuery, StreamName, Subject, SubjectFilter};
+    use hivemind_core::settings::Settings;
     use hivemind_core::time::Timestamp;
     use hivemind_core::wire::feature::V0_1_4;
 
     use super::super::EventQueue;
     use super::super::store::{Fate, NewEvents};
     use super::*;
-    use crate::testing::TestCluster;
+    use crate::testing::TestClusterOptions;
 
     async fn add(sender: &Sender, text: &'static str) {
         let client = sender.node.region(RegionName::GLOBAL);
@@ -537,16 +538,34 @@ mod tests {
 
     #[tokio::test]
     async fn a_reverted_host_loses_no_event_whose_id_it_has_used_before() {
-        check_revert(false).await;
+        check_revert(Revert::Plain).await;
     }
 
     #[tokio::test]
     async fn a_restart_after_the_revert_loses_no_event_either() {
-        check_revert(true).await;
+        check_revert(Revert::WithRestart).await;
     }
 
-    async fn check_revert(restarts: bool) {
-        let cluster = TestCluster::start(1).await.unwrap();
+    #[tokio::test]
+    async fn older_voters_find_a_repeated_id_that_follows_no_refused_event() {
+        check_revert(Revert::WithOlderVoters).await;
+    }
+
+    #[derive(PartialEq)]
+    enum Revert {
+        Plain,
+        WithRestart,
+        WithOlderVoters,
+    }
+
+    async fn check_revert(revert: Revert) {
+        let is_upgraded = revert != Revert::WithOlderVoters;
+        let mut settings = Settings::one_machine();
+        settings
+            .features
+            .retain(|name| is_upgraded || name.as_str() != V0_1_4);
+        let options = TestClusterOptions::new(1).settings(settings);
+        let cluster = options.start().await.unwrap();
         let node = cluster.node("node1").unwrap();
         let client = node.region(RegionName::GLOBAL);
         client
@@ -564,25 +583,28 @@ mod tests {
         let mut sender = Sender::new(node, Arc::clone(&queue));
         add(&sender, "before").await;
 
-        // Between the snapshot and the revert, the host delivers this event and the next but one.
-        // The region refuses the one between them.
+        // Between the snapshot and the revert, the host delivers this event and a later one.
+        // The region refuses those between them. Older voters cannot look behind such a gap.
+        let gap: &[&str] = if is_upgraded { &["refused id"] } else { &[] };
         let before = queue.run(|store| store.oldest(1)).await.unwrap().remove(0);
         // A new region needs a moment to enable its features.
         while sender.count_written_from(&before).await == Err(ClientError::Unsupported)
-            || !node.view().unwrap().cluster_state.has_feature(V0_1_4)
+            || node.view().unwrap().cluster_state.has_feature(V0_1_4) != is_upgraded
         {
             sleep(Duration::from_millis(10)).await;
         }
         let mut forgotten = before.clone();
-        forgotten.id += 2;
+        forgotten.id += 1 + gap.len() as u128;
         forgotten.event.body = "forgotten".into();
         assert_eq!(sender.write(&[before]).await, Ok(1));
         assert_eq!(sender.write(&[forgotten]).await, Ok(1));
 
-        add(&sender, "refused id").await;
+        for text in gap {
+            add(&sender, text).await;
+        }
         add(&sender, "same id").await;
         add(&sender, "new id").await;
-        if restarts {
+        if revert == Revert::WithRestart {
             let path = folder.path().to_owned();
             let budget = node.disk_budget.clone();
             let reopen =
@@ -605,7 +627,7 @@ mod tests {
         let bodies = Vec::from_iter(page.records.iter().map(|record| record.body.clone()));
         assert_eq!(
             bodies,
-            ["before", "forgotten", "refused id", "new id", "same id"]
+            [&["before", "forgotten"], gap, &["new id", "same id"]].concat()
         );
         cluster.stop().await;
     }
