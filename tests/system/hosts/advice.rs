@@ -209,7 +209,7 @@ fn the_recommended_commands_work_as_printed() {
     assert!(failed.is_empty(), "{failed:#?}");
 }
 
-/// All Rust sources and manuals below a folder, without tests and build output.
+/// All Rust sources and manuals below a directory, without tests and build output.
 fn texts(folder: &Path, found: &mut Vec<PathBuf>) {
     for entry in fs::read_dir(folder)
         .unwrap()

@@ -113,7 +113,7 @@ impl Ids {
 
     /// The file is overwritten in its place, so that a full disk can still be emptied.
     fn save(&mut self, ranges: Vec<Range<u128>>) -> io::Result<()> {
-        // Somebody may have deleted the queue.
+        // An operator may have deleted the directory.
         create_folder(&self.folder)?;
         let mut file = OpenOptions::new()
             .write(true)

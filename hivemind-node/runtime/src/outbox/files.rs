@@ -303,7 +303,7 @@ impl Outbox {
     }
 }
 
-/// Durably creates the folder and its parents, if they are missing.
+/// Durably creates the directory and its parents, if they are missing.
 pub(crate) fn create_folder(folder: &Path) -> io::Result<()> {
     let missing = folder
         .ancestors()
@@ -319,7 +319,7 @@ pub(crate) fn create_folder(folder: &Path) -> io::Result<()> {
         .try_for_each(atomic_file::sync_parent)
 }
 
-/// The size of each file, by the index of its first event. Creates the folder if it is missing.
+/// The size of each file, by the index of its first event. Creates the directory if it is missing.
 pub(super) fn list_files(folder: &Path) -> io::Result<BTreeMap<u64, u64>> {
     create_folder(folder)?;
     let mut files = BTreeMap::new();
