@@ -81,6 +81,28 @@ story("killed hosts and their services stay, and turn red without a reload", "#/
   await Promise.all([overview.close(), service.close()]);
 });
 
+story("a crash is one row that says that the host is down, whichever of its entries is the newest", "#/logs", async (page) => {
+  const [silent, down, back] = ["web2 does not answer", "web2 is down", "web2 answers again"];
+  const shownOf = (newestFirst) => {
+    const timeline = newestFirst.map((text, age) => ({
+      id: String(9 - age),
+      time_ms: 9 - age,
+      kind: "member",
+      host: "web2",
+      failure: text !== back,
+      text,
+    }));
+    return page.evaluate(async (entries) => {
+      const { entryList } = await import("/console/parts/entries.js");
+      return JSON.stringify(entryList({ entries, missing: [] })).match(/web2 [a-z ]+/g);
+    }, timeline);
+  };
+  assert.deepEqual(await shownOf([down, silent]), [down]);
+  assert.deepEqual(await shownOf([silent, down]), [down]);
+  assert.deepEqual(await shownOf([silent]), [silent]);
+  assert.deepEqual(await shownOf([silent, back, down]), [silent, back, down]);
+});
+
 test("a host shows its version, labels and last contact, and its removal keeps the join token", async (t) => {
   const dns = [
     "--roles",

@@ -61,15 +61,22 @@ const row = (/** @type {Entry} */ entry) =>
     h("span.note", {}, person(entry.author)),
   );
 
-/** Whether another row shows the same crash. A host is first suspected, then declared down, and also becomes a problem.
+/** Whether an entry is only what one node has seen, and not a decision of the voters. @param {Entry} entry */
+const isSuspicion = ({ host, text }) => text === `${host} does not answer`;
+
+/** Whether another row shows the same crash. A host is suspected, declared down, and also becomes a problem.
  * @param {Entry} entry @param {Entry[]} entries The newest first. */
 function repeatsCrash(entry, entries) {
   if (!entry.failure) return false;
   const nearby = entries.filter(
     ({ kind, host, time_ms }) => kind === "member" && host === entry.host && Math.abs(time_ms - entry.time_ms) < CRASH_MS,
   );
-  if (entry.kind === "member") return nearby.findLast(({ id }) => id > entry.id)?.failure;
-  return entry.text.endsWith(`[host/${entry.host}/down]`) && nearby.some(({ failure }) => failure);
+  if (entry.kind !== "member") return entry.text.endsWith(`[host/${entry.host}/down]`) && nearby.some(({ failure }) => failure);
+  const newer = nearby.findLast(({ id }) => id > entry.id);
+  const older = nearby.find(({ id }) => id < entry.id);
+  const isDecision = (/** @type {Entry | undefined} */ other) => other?.failure && !isSuspicion(other);
+  // A busy node, or one whose clock is ahead, dates its suspicion after the leader's decision.
+  return isSuspicion(entry) ? newer?.failure || isDecision(older) : isDecision(newer);
 }
 
 /** @param {Timeline} page */
