@@ -20,7 +20,9 @@ use super::answer_check::AnswerCheck;
 use super::bulk::send_bulk;
 use super::compact_datagrams;
 use super::connection_table::{LastActivity, PeerConnection};
+use super::frame_header::{self, FrameHeaders};
 use super::framing::{FrameError, read_bulk, read_ordered, write_ordered};
+use super::gap_check::GapCheck;
 use super::hello::{Hello, HelloError, WireVersions};
 use super::link_meter::LinkMeter;
 use super::own_waker::with_own_waker;
@@ -227,9 +229,9 @@ pub(super) fn start_connection(
         send,
         receive,
     } = established;
-    let has_compact_datagrams = features
-        .iter()
-        .any(|feature| feature.as_str() == compact_datagrams::FEATURE);
+    let is_offered = |name| features.iter().any(|feature| feature.as_str() == name);
+    let has_compact_datagrams = is_offered(compact_datagrams::FEATURE);
+    let has_numbered_frames = is_offered(frame_header::FEATURE);
     shared
         .new_peers
         .lock()
@@ -248,8 +250,10 @@ pub(super) fn start_connection(
         last_activity: LastActivity::now(),
         last_received: LastActivity::now(),
         compact_datagrams: has_compact_datagrams.then(Mutex::default),
+        has_numbered_frames,
         meter: LinkMeter::default(),
         answers: Mutex::new(AnswerCheck::new()),
+        gaps: Mutex::new(GapCheck::new()),
     });
     let Some(added) = shared.connection_table().add(
         &connection,
@@ -297,7 +301,7 @@ async fn run_connection(
 ) {
     shared.ship_links.opened(connection.peer, &connection.quic);
     let exchange = async {
-        let sending = pin!(send_ordered(&mut send, &mut ordered, &connection.meter));
+        let sending = pin!(send_ordered(&connection, &mut send, &mut ordered));
         let receiving = pin!(receive_ordered(&shared, &connection, &mut receive));
         let rare_parts = pin!(async {
             tokio::select! {
@@ -353,6 +357,7 @@ async fn deliver_frame(
     channel: Channel,
     bytes: Bytes,
 ) -> Result<(), ConnectionEnd> {
+    let _delivery = (channel != Channel::Datagram).then(|| connection.meter.begin_delivery());
     let source = connection.remote_address();
     if !shared.filter.passes(Some(&connection.peer)) {
         shared.counters.discarded(DiscardReason::Blocked, 1);
@@ -394,8 +399,9 @@ async fn receive_ordered(
     connection: &PeerConnection,
     stream: &mut RecvStream,
 ) -> ConnectionEnd {
+    let mut headers = FrameHeaders::new(connection.has_numbered_frames);
     loop {
-        let read = read_ordered(stream, &connection.meter)
+        let read = read_ordered(stream, &mut headers, &connection.meter)
             .await
             .map_err(ConnectionEnd::from);
         let delivered = match read {
@@ -426,13 +432,15 @@ async fn receive_bulk(shared: &Shared, connection: &PeerConnection) -> Connectio
 }
 
 async fn send_ordered(
+    connection: &PeerConnection,
     stream: &mut SendStream,
     frames_to_send: &mut FrameReceiver,
-    meter: &LinkMeter,
 ) -> ConnectionEnd {
+    let mut headers = FrameHeaders::new(connection.has_numbered_frames);
     while let Some(frames) = frames_to_send.receive_batch(WRITE_BATCH).await {
-        meter.on_ordered_write(frames.iter().map(Bytes::len).sum());
-        if write_ordered(stream, frames).await.is_err() {
+        let bytes = frames.iter().map(Bytes::len).sum();
+        connection.meter.on_ordered_write(bytes);
+        if write_ordered(stream, &mut headers, frames).await.is_err() {
             break;
         }
     }

@@ -15,10 +15,11 @@ use hivemind_supervisor::Backoff;
 use tokio::sync::Notify;
 use tokio::time::Instant;
 
-use super::acknowledgements::round_trip;
+use super::acknowledgements::{extended_timeout, round_trip};
 use super::answer_check::AnswerCheck;
 use super::compact_datagrams::CompactDatagrams;
 use super::connection_priority::{PeerPriorities, PeerPriority, connection_to_close};
+use super::gap_check::{GapCheck, StreamCounts};
 use super::link_meter::LinkMeter;
 use super::send_queue::{FrameSender, PendingFrames};
 use super::settings::TransportSettings;
@@ -53,8 +54,10 @@ pub(super) struct PeerConnection {
     pub(super) last_received: LastActivity,
     /// `None` if the peer does not support them.
     pub(super) compact_datagrams: Option<Mutex<CompactDatagrams>>,
+    pub(super) has_numbered_frames: bool,
     pub(super) meter: LinkMeter,
     pub(super) answers: Mutex<AnswerCheck>,
+    pub(super) gaps: Mutex<GapCheck>,
 }
 
 #[derive(Debug)]
@@ -115,6 +118,19 @@ impl PeerConnection {
         answers.is_silent(
             || self.quic.stats().udp_rx.datagrams,
             || round_trip(&self.quic),
+        )
+    }
+
+    /// Whether the peer's stream data has been unreadable for `timeout` and some round trips. Call
+    /// this before each frame is sent.
+    pub(super) fn has_lasting_gap(&self, timeout: Duration) -> bool {
+        let mut gaps = self.gaps.lock().unwrap_or_else(PoisonError::into_inner);
+        gaps.has_lasting_gap(
+            || StreamCounts {
+                arrivals: self.quic.stats().frame_rx.stream,
+                reads: self.meter.stream_reads(),
+            },
+            || extended_timeout(timeout, round_trip(&self.quic)),
         )
     }
 

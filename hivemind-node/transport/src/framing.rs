@@ -1,6 +1,6 @@
 //! Reads and writes frames on QUIC streams.
 //!
-//! On the ordered stream, each frame follows its length (4 bytes, big-endian). A bulk frame is a
+//! On the ordered stream, each frame follows its [header](super::frame_header). A bulk frame is a
 //! whole stream. Lengths are checked before memory is allocated, and memory grows with the received
 //! data.
 
@@ -8,6 +8,7 @@ use bytes::{Bytes, BytesMut};
 use hivemind_core::frame::STREAM_LIMIT;
 use quinn::{ReadError, ReadExactError, RecvStream, SendStream, WriteError};
 
+use super::frame_header::{FrameHeaders, HEADER_BYTES};
 use super::link_meter::LinkMeter;
 
 /// Frames up to this size share one buffer, because quinn searches its list of buffers for each
@@ -49,14 +50,12 @@ impl From<ReadExactError> for FrameError {
 /// stream lasts as long as the connection.
 pub(super) async fn read_ordered(
     stream: &mut RecvStream,
+    headers: &mut FrameHeaders,
     meter: &LinkMeter,
 ) -> Result<Bytes, FrameError> {
-    let mut length = [0; 4];
-    stream.read_exact(&mut length).await?;
-    let length = u32::from_be_bytes(length) as usize;
-    if length == 0 || length > STREAM_LIMIT {
-        return Err(FrameError::Malformed);
-    }
+    let mut header = [0; HEADER_BYTES];
+    stream.read_exact(&mut header).await?;
+    let length = headers.decode(header).ok_or(FrameError::Malformed)?;
     let mut frame = BytesMut::new();
     let mut transfer = None;
     loop {
@@ -80,21 +79,18 @@ pub(super) async fn read_ordered(
 
 pub(super) async fn write_ordered(
     stream: &mut SendStream,
+    headers: &mut FrameHeaders,
     frames: Vec<Bytes>,
 ) -> Result<(), WriteError> {
     let is_small = |frame: &Bytes| frame.len() <= MAX_COPIED_BYTES;
     let size = frames
         .iter()
-        .map(|frame| size_of::<u32>() + if is_small(frame) { frame.len() } else { 0 })
+        .map(|frame| HEADER_BYTES + if is_small(frame) { frame.len() } else { 0 })
         .sum();
     let mut chunks = Vec::new();
     let mut joined = BytesMut::with_capacity(size);
     for frame in frames {
-        joined.extend_from_slice(
-            &u32::try_from(frame.len())
-                .expect("frames above the limit are never queued")
-                .to_be_bytes(),
-        );
+        joined.extend_from_slice(&headers.encode(frame.len()));
         if is_small(&frame) {
             joined.extend_from_slice(&frame);
         } else {

@@ -16,7 +16,7 @@ use hivemind_core::frame;
 use hivemind_core::wire::feature::FeatureName;
 use quinn::{ReadExactError, RecvStream};
 
-use super::compact_datagrams;
+use super::{compact_datagrams, frame_header};
 
 const MAX_FEATURES_LENGTH: usize = 4096;
 const HEADER_LENGTH: usize = 12;
@@ -79,14 +79,15 @@ impl From<ReadExactError> for HelloError {
 }
 
 impl Hello {
-    /// Adds the feature of the transport to those of the node.
+    /// Adds the features of the transport to those of the node.
     pub(super) fn new(
         instance: u64,
         wire: WireVersions,
         mut features: BTreeSet<FeatureName>,
     ) -> Self {
-        features
-            .insert(FeatureName::new(compact_datagrams::FEATURE).expect("the constant is valid"));
+        for name in [compact_datagrams::FEATURE, frame_header::FEATURE] {
+            features.insert(FeatureName::new(name).expect("the constant is valid"));
+        }
         Hello {
             instance,
             wire,
@@ -97,7 +98,7 @@ impl Hello {
     pub(super) fn encode(&self) -> Vec<u8> {
         let names: Vec<&str> = self.features.iter().map(FeatureName::as_str).collect();
         let list = names.join(",");
-        let length = u16::try_from(list.len()).expect("at most 65 names of 32 octets");
+        let length = u16::try_from(list.len()).expect("at most 66 names of 32 octets");
         let mut bytes = self.instance.to_be_bytes().to_vec();
         bytes.extend([self.wire.oldest, self.wire.newest]);
         bytes.extend(length.to_be_bytes());

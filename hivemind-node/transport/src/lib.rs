@@ -22,7 +22,9 @@ mod connection;
 mod connection_priority;
 mod connection_table;
 mod dialer;
+mod frame_header;
 mod framing;
+mod gap_check;
 mod hello;
 mod inbox;
 mod link_meter;
@@ -502,7 +504,7 @@ impl Shared {
         }
         let length = bytes.len();
         connection.last_activity.touch();
-        if connection.is_silent() {
+        if connection.is_silent() || connection.has_lasting_gap(self.settings.frame_timeout) {
             // The next frame opens a new connection.
             CloseCode::Stalled.close(&connection.quic);
         }

@@ -107,6 +107,8 @@ impl Drop for Transfer<'_> {
 pub(super) struct LinkMeter {
     incoming: Transfers,
     outgoing: Transfers,
+    /// Complete frames of a stream, on their way into the inbox.
+    deliveries: Transfers,
     /// A transfer has begun.
     begun: Notify,
     /// A frame has arrived, so QUIC may know a new round trip.
@@ -122,6 +124,20 @@ impl LinkMeter {
 
     pub(super) fn begin_outgoing(&self) -> Transfer<'_> {
         self.begin(&self.outgoing)
+    }
+
+    pub(super) fn begin_delivery(&self) -> Transfer<'_> {
+        self.deliveries.open.fetch_add(1, Ordering::Relaxed);
+        Transfer(&self.deliveries)
+    }
+
+    /// A number that rises with each read from a stream. `None` while a reader waits for the inbox.
+    pub(super) fn stream_reads(&self) -> Option<u64> {
+        if self.deliveries.open.load(Ordering::Relaxed) > 0 {
+            return None;
+        }
+        let complete = self.deliveries.steps.load(Ordering::Relaxed);
+        Some(complete + self.incoming.steps.load(Ordering::Relaxed))
     }
 
     fn begin<'a>(&self, transfers: &'a Transfers) -> Transfer<'a> {

@@ -451,6 +451,8 @@ struct Nat {
     client: SocketAddr,
     server: SocketAddr,
     bytes: AtomicUsize,
+    /// It drops larger packets.
+    max_packet_bytes: AtomicUsize,
 }
 
 impl Nat {
@@ -461,6 +463,7 @@ impl Nat {
             client: client.transport.local_addr(),
             server: server.transport.local_addr(),
             bytes: AtomicUsize::new(0),
+            max_packet_bytes: AtomicUsize::new(usize::MAX),
         }
     }
 
@@ -471,6 +474,9 @@ impl Nat {
         let pass = async |from: &UdpSocket, through: &UdpSocket, to: SocketAddr| {
             let mut packet = [0; 1_500];
             while let Ok(length) = from.recv(&mut packet).await {
+                if length > self.max_packet_bytes.load(Ordering::Relaxed) {
+                    continue;
+                }
                 self.bytes.fetch_add(length, Ordering::Relaxed);
                 through.send_to(&packet[..length], to).await.unwrap();
             }
@@ -539,6 +545,44 @@ async fn probes_through_a_nat_are_compact_and_outlast_a_new_mapping_and_an_outag
     tokio::time::sleep(Duration::from_millis(100)).await;
     nat.with_new_mapping(probe(&mut ship, &mut voter, &to, 0))
         .await;
+}
+
+#[tokio::test]
+async fn a_connection_is_given_up_if_its_stream_has_a_lasting_gap_although_datagrams_arrive() {
+    let ca = ca();
+    let settings = TransportSettings {
+        frame_timeout: Duration::from_millis(400),
+        ..TransportSettings::default()
+    };
+    let mut host = start_at(loopback_address(), &identity(&ca), settings);
+    let mut voter = start(&ca);
+    let nat = Nat::between(&host, &voter).await;
+    let to = Destination {
+        addresses: vec![nat.inside.local_addr().unwrap()],
+        ..voter.destination()
+    };
+    let story = async {
+        probe(&mut host, &mut voter, &to, 0).await;
+        // The host never gets this frame, like one that a revert has removed from its memory.
+        nat.max_packet_bytes.store(500, Ordering::Relaxed);
+        voter.send(&host, Channel::Ordered, vec![0; 600]);
+        loop {
+            tokio::select! {
+                event = host.next() => match event {
+                    TransportEvent::Frame { channel, .. } => assert_eq!(channel, Channel::Datagram),
+                    _ => break,
+                },
+                () = tokio::time::sleep(Duration::from_millis(100)) => {
+                    host.transport.send(&to, Channel::Datagram, Bytes::from_static(b"ping"));
+                    voter.send(&host, Channel::Datagram, &b"pong"[..]);
+                    voter.send(&host, Channel::Ordered, &b"behind the gap"[..]);
+                }
+            }
+        }
+    };
+    tokio::time::timeout(TIMEOUT, nat.with_new_mapping(story))
+        .await
+        .expect("the connection is closed");
 }
 
 #[tokio::test]

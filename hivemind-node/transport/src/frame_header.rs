@@ -1,0 +1,106 @@
+//! The header of a frame on the ordered stream.
+//!
+//! ```text
+//! 1 byte    the number of the frame, from 128 to 255 and then from 128 again; 0 without the feature
+//! 3 bytes   the length of the frame, big-endian
+//! ```
+//!
+//! A connection can outlast the revert of a virtual machine with its memory. The reverted node then
+//! writes at offsets that its peer has already read, so QUIC drops those bytes as duplicates. The
+//! peer continues in the middle of a frame. Without the number, it could take four arbitrary bytes
+//! for a length, and all later frames for the content of that one.
+
+use hivemind_core::frame::STREAM_LIMIT;
+
+/// Both sides number their frames if both hellos list this feature.
+pub(super) const FEATURE: &str = "numbered-frames";
+
+pub(super) const HEADER_BYTES: usize = 4;
+/// The numbers leave out the bytes that are common in a frame: zeros, small integers and ASCII.
+const FIRST_NUMBER: u8 = 128;
+
+const _: () = assert!(STREAM_LIMIT < 1 << 24, "a length must fit in three bytes");
+
+/// Encodes or decodes the headers of one direction, in their order.
+#[derive(Debug)]
+pub(super) struct FrameHeaders {
+    /// `None` without the feature.
+    next_number: Option<u8>,
+}
+
+impl FrameHeaders {
+    pub(super) fn new(is_numbered: bool) -> Self {
+        FrameHeaders {
+            next_number: is_numbered.then_some(FIRST_NUMBER),
+        }
+    }
+
+    /// The header of the next frame.
+    pub(super) fn encode(&mut self, length: usize) -> [u8; HEADER_BYTES] {
+        assert!(
+            length <= STREAM_LIMIT,
+            "frames above the limit are never queued"
+        );
+        let [_, high, middle, low] = (length as u32).to_be_bytes();
+        [self.take_number(), high, middle, low]
+    }
+
+    /// The length of the next frame. `None` if these bytes are not its header.
+    pub(super) fn decode(&mut self, header: [u8; HEADER_BYTES]) -> Option<usize> {
+        let [number, high, middle, low] = header;
+        let length = u32::from_be_bytes([0, high, middle, low]) as usize;
+        let is_valid = number == self.take_number() && (1..=STREAM_LIMIT).contains(&length);
+        is_valid.then_some(length)
+    }
+
+    fn take_number(&mut self) -> u8 {
+        let Some(number) = self.next_number else {
+            return 0;
+        };
+        self.next_number = Some(number.checked_add(1).unwrap_or(FIRST_NUMBER));
+        number
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn without_the_feature_a_header_is_the_released_length() {
+        let mut headers = FrameHeaders::new(false);
+        for length in [1, 300, STREAM_LIMIT] {
+            let released = (length as u32).to_be_bytes();
+            assert_eq!(headers.encode(length), released);
+            assert_eq!(headers.decode(released), Some(length));
+        }
+        for length in [0, STREAM_LIMIT as u32 + 1, (1 << 24) + 1] {
+            assert_eq!(headers.decode(length.to_be_bytes()), None);
+        }
+    }
+
+    #[test]
+    fn the_numbers_of_both_sides_wrap_alike() {
+        let mut sender = FrameHeaders::new(true);
+        let mut receiver = FrameHeaders::new(true);
+        for length in 1..1_000 {
+            let header = sender.encode(length);
+            assert_eq!(usize::from(header[0]), 128 + (length - 1) % 128);
+            assert_eq!(receiver.decode(header), Some(length));
+        }
+    }
+
+    #[test]
+    fn a_reader_that_has_missed_bytes_finds_no_header() {
+        let mut sender = FrameHeaders::new(true);
+        let mut stream = Vec::new();
+        for _ in 0..5 {
+            stream.extend(sender.encode(8));
+            stream.extend([0, 0, 0, 9, 0, 1, 0, 0]);
+        }
+        for (missed, bytes) in stream.windows(HEADER_BYTES).enumerate() {
+            let length = FrameHeaders::new(true).decode(bytes.try_into().unwrap());
+            assert_eq!(length.is_some(), missed == 0, "after {missed} bytes");
+        }
+    }
+}
