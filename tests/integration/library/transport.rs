@@ -563,7 +563,7 @@ async fn a_connection_is_given_up_if_its_stream_has_a_lasting_gap_although_datag
     };
     let story = async {
         probe(&mut host, &mut voter, &to, 0).await;
-        // The host never gets this frame, like one that a revert has removed from its memory.
+        // The host never gets this frame, as if a revert had removed it from its memory.
         nat.max_packet_bytes.store(500, Ordering::Relaxed);
         voter.send(&host, Channel::Ordered, vec![0; 600]);
         loop {
