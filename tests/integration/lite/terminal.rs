@@ -23,7 +23,10 @@ fn the_prompt_has_completion_and_history_and_stays_below_messages() {
     lite.type_and_expect("ki\tw\t", "killed web1");
     lite.type_and_expect(CURSOR_UP, "web1 is not running");
 
+    // The editor must have the keys before the message arrives.
+    lite.expect_in_order("web1 is not running", PROMPT);
     lite.type_keys("hea");
+    lite.expect_in_order("web1 is not running", "hea");
     hosts.write("web2.toml", "adress = 1\n");
     lite.expect_in_order("web2.toml:1: ", &format!("{PROMPT}hea"));
     lite.type_and_expect("l", "healed");
