@@ -14,7 +14,7 @@ use hivemind_types::testing::seeds::{seeds, share};
 
 /// Seeds of `chaos`.
 const SEEDS: u64 = 100;
-/// Those of them that have found a fault, and are not in the first third.
+/// Some of them that have found a fault. They always run.
 const SEEDS_OF_FORMER_FAULTS: [u64; 3] = [77, 83, 87];
 /// Seeds of `overload`. They cost more.
 const OVERLOAD_SEEDS: u64 = 12;
@@ -64,6 +64,11 @@ const REQUIRED_INCIDENTS: [(Incident, u64); 22] = [
     (Incident::ForgeryRejected, 10),
     (Incident::Flood, 10),
 ];
+
+/// The seeds of a test that expects each of several incidents. A tenth would lack some of them.
+fn seeds_for_each_incident(all: u64) -> Range<u64> {
+    0..share(all).max(all.div_ceil(3))
+}
 
 fn options(seed: u64) -> SimRunOptions {
     let scenario = Scenario::Chaos;
@@ -244,7 +249,10 @@ fn a_voter_that_lost_one_log_gets_a_new_copy_and_no_change_is_lost() {
 
 #[test]
 fn all_copies_become_whole_and_equal_after_faults_of_files_on_all_voters() {
-    let results = run_seeds_with_faults(Scenario::DamagedFiles, seeds(DAMAGED_FILES_SEEDS));
+    let results = run_seeds_with_faults(
+        Scenario::DamagedFiles,
+        seeds_for_each_incident(DAMAGED_FILES_SEEDS),
+    );
     assert_clean(&results);
     for incident in [
         Incident::DamagedFile,
@@ -266,7 +274,10 @@ fn all_copies_become_whole_and_equal_after_faults_of_files_on_all_voters() {
 
 #[test]
 fn sick_disks_of_a_minority_cause_no_wrong_answer_and_stop_no_lock() {
-    let results = run_seeds_with_faults(Scenario::SickDisks, seeds(SICK_VOTER_SEEDS));
+    let results = run_seeds_with_faults(
+        Scenario::SickDisks,
+        seeds_for_each_incident(SICK_VOTER_SEEDS),
+    );
     assert_clean(&results);
     for incident in [
         Incident::MisplacedBlock,
@@ -286,7 +297,10 @@ fn sick_disks_of_a_minority_cause_no_wrong_answer_and_stop_no_lock() {
 
 #[test]
 fn copies_that_a_bug_has_changed_are_found_and_repaired() {
-    let results = run_seeds_with_faults(Scenario::DifferingCopies, seeds(SICK_VOTER_SEEDS));
+    let results = run_seeds_with_faults(
+        Scenario::DifferingCopies,
+        seeds_for_each_incident(SICK_VOTER_SEEDS),
+    );
     assert_clean(&results);
     let found: u64 = results
         .iter()

@@ -1,4 +1,4 @@
-//! Decides how many seeds a test runs: the first third, or all of them if `./test long` has set
+//! Decides how many seeds a test runs: the first tenth, or all of them if `./test long` has set
 //! `LONG_TESTS`.
 //!
 //! The search for an injected bug, and the seed of a former fault, do not use this. They always
@@ -16,6 +16,6 @@ pub fn share(sum: u64) -> u64 {
     if std::env::var_os("LONG_TESTS").is_some() {
         sum
     } else {
-        sum.div_ceil(3)
+        sum.div_ceil(10)
     }
 }

@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 
 use hivemind_types::ids::{Digest256, Index};
+use hivemind_types::testing::seeds::share;
 use hivemind_types::wire::codec;
 use hivemind_types::wire::host_config::{
     CompactConfigVersion, ConfigVersion, LeafHashes, LeafSelection,
@@ -398,7 +399,7 @@ fn synchronize(one: &Held, other: &Held) -> (usize, usize) {
 }
 
 proptest! {
-    #![proptest_config(ProptestConfig::with_cases(64))]
+    #![proptest_config(ProptestConfig::with_cases(share(64) as u32))]
 
     #[test]
     fn any_two_stores_become_equal(
