@@ -148,6 +148,7 @@ interface Instance {
   withheld_addresses?: string[];
   only_in_dns?: boolean;
   kept?: boolean;
+  lost_listener?: boolean;
   site?: string;
   state: string;
   meta?: Record<string, string>;

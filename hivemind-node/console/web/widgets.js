@@ -11,7 +11,7 @@ export const SIGNS = { good: "✓", warn: "!", bad: "✕", off: "–" };
 const STATES = [
   ["good", "up passing current done healthy active"],
   ["warn", "cut_off restarting warning behind degraded running taken parked"],
-  ["bad", "unreachable failed failing down missing no_answer refused expired interrupted critical err crit alert emerg"],
+  ["bad", "unreachable failed failing lost_listener down missing no_answer refused expired interrupted critical err crit alert emerg"],
 ];
 const TONES = new Map(STATES.flatMap(([tone, states]) => states.split(" ").map((state) => [state, tone])));
 

@@ -50,16 +50,26 @@ fn settings() -> Vec<Setting> {
              whose health check runs a program. They can then do everything that the daemon's \
              user can.",
         ),
+        Setting::new(
+            "watch_listeners",
+            true,
+            "Whether an instance with a health check leaves DNS and the proxies as soon as its \
+             listening socket closes. Otherwise it stays until the check fails.",
+        ),
     ]
 }
 
 fn create(settings: &RoleSettings) -> Result<InstalledRole, SettingError> {
     let folder = settings.get("folder", SettingValue::path)?;
     let allow_programs = settings.get("allow_exec", SettingValue::boolean)?;
+    // A program may give only the settings of an earlier version.
+    let watches_listeners = !settings.contains("watch_listeners")
+        || settings.get("watch_listeners", SettingValue::boolean)?;
     Ok(install(HostSettings {
         source: HostSource::Directory(folder),
         rules: file_rules(settings)?,
         allow_programs,
+        watches_listeners,
         is_one_machine: false,
     }))
 }
@@ -71,6 +81,7 @@ pub fn role_for_one_machine(folder: PathBuf, rules: HostFileRules) -> InstalledR
         source: HostSource::Directory(folder),
         rules,
         allow_programs: false,
+        watches_listeners: true,
         is_one_machine: true,
     })
 }
@@ -91,6 +102,7 @@ pub fn role_for_supplied_host(
         },
         rules,
         allow_programs: false,
+        watches_listeners: true,
         is_one_machine: true,
     })
 }

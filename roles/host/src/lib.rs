@@ -15,6 +15,8 @@ pub mod host_set;
 #[cfg(feature = "io")]
 #[doc(hidden)]
 pub mod internal;
+#[cfg(feature = "io")]
+mod listener_watch;
 pub mod merged_files;
 #[cfg(feature = "io")]
 mod own_addresses;

@@ -1,5 +1,5 @@
-//! The loop of the role: it follows the host files, the requests of clients and the health checks,
-//! and publishes the result.
+//! The loop of the role: it follows the host files, the requests of clients, the health checks and
+//! the listening sockets, and publishes the result.
 
 use std::collections::BTreeMap;
 use std::path::PathBuf;
@@ -21,6 +21,7 @@ use tokio::time::{Instant, sleep_until, timeout_at};
 
 use crate::file::{HostDefinition, HostFile, HostFileRules};
 use crate::folder_change::FolderUpdate;
+use crate::listener_watch::ListenerWatch;
 use crate::own_addresses::foreign_address;
 use crate::published_ports::PublishedPorts;
 use crate::role::ClusterFacts;
@@ -52,6 +53,8 @@ pub(crate) struct HostSettings {
     pub(crate) rules: HostFileRules,
     /// Whether clients of the HTTP API may add health checks that run programs.
     pub(crate) allow_programs: bool,
+    /// Whether instances leave the rotation as soon as their listening sockets close.
+    pub(crate) watches_listeners: bool,
     /// Whether all hosts of the cluster are on this machine.
     pub(crate) is_one_machine: bool,
 }
@@ -85,6 +88,7 @@ pub(crate) struct Publisher<'a> {
     services: OwnServices,
     burst: Burst,
     ports: PublishedPorts,
+    listeners: ListenerWatch,
     /// About when the last clients have their answers.
     answered_at: Instant,
     /// The content of the host files. `None` while they have never been valid.
@@ -126,6 +130,7 @@ impl<'a> Publisher<'a> {
             settings,
             watch,
             ports: PublishedPorts::start(&problems),
+            listeners: ListenerWatch::new(node.name.clone(), settings.watches_listeners),
             services: OwnServices::start(policy, node.data_dir.as_deref(), problems),
             burst: Burst::default(),
             answered_at: Instant::now(),
@@ -171,6 +176,7 @@ impl<'a> Publisher<'a> {
                 },
                 1.. = requests.recv_many(&mut batch, BATCH) => self.answer(batch).await,
                 () = self.services.checks.changed() => self.services.has_changed = true,
+                () = self.listeners.changed() => self.services.has_changed = true,
                 Ok(()) = facts.changed() => {
                     let ClusterFacts { is_drained, has_reserves } = *facts.borrow_and_update();
                     self.services.has_reserves = has_reserves;
@@ -342,7 +348,11 @@ impl<'a> Publisher<'a> {
         }
         let nothing = HostServices::default();
         let before = self.published.as_ref().unwrap_or(&nothing);
-        let services = self.services.next_to_publish(self.published.as_ref());
+        let mut services = self.services.next_to_publish(self.published.as_ref());
+        if let (Some(host), Some(services)) = (&self.host, &mut services) {
+            self.listeners
+                .mark(services, &host.file.host.addresses, &self.services.checks);
+        }
         if let Some(host) = &self.host
             && let Some(services) = services
             && (self.has_new_content || services != *before)
@@ -398,6 +408,7 @@ impl<'a> Publisher<'a> {
             problems.push(named("unpublished", message));
         }
         problems.extend(self.services.problems());
+        problems.extend(self.listeners.problems());
         let loopback = if self.settings.is_one_machine {
             None
         } else {

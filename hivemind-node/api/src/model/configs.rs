@@ -245,6 +245,9 @@ pub struct ListedInstance {
     /// Whether it has failed repeatedly, and has not been stable since. Missing if it has not.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub flapping: bool,
+    /// Whether its process has stopped listening on its port, although its checks have not failed yet. Missing if it has not.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub lost_listener: bool,
     /// Whether clients get it because its port accepts connections, although its daemon restarts or is silent. Missing if they do not.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub kept: bool,
@@ -276,6 +279,7 @@ impl From<InstanceDetail> for ListedInstance {
             only_in_dns: false,
             awaits_check: false,
             flapping: false,
+            lost_listener: false,
             kept: false,
             down_since_ms: None,
             site: None,
@@ -345,6 +349,10 @@ impl ListedInstance {
             "it waits for the first result of its health check since it was resumed, or since its host returned".to_owned()
         } else if self.flapping && instance.status != ServiceStatus::Failing {
             "it flaps: it has failed repeatedly, and returns when it has been stable for 1 to 8 minutes".to_owned()
+        } else if self.lost_listener {
+            "it has stopped listening on its port; it returns when it listens and passes its health check, \
+             or up to a minute later if it keeps restarting"
+                .to_owned()
         } else {
             instance.state_reason()
         }
@@ -362,6 +370,9 @@ impl ListedInstance {
             _ if self.awaits_check => Some(
                 "no other instance is healthy: it waits for the first result of its health check",
             ),
+            None if self.lost_listener => {
+                Some("no other instance is healthy: it has stopped listening on its port")
+            }
             None if self.flapping => Some("too few other instances are healthy: it flaps"),
             doubt => doubt,
         }

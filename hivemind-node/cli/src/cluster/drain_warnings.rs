@@ -150,7 +150,7 @@ fn can_replace(other: &ListedInstance, own: &ListedInstance) -> bool {
     let passes = matches!(
         instance.status,
         ServiceStatus::Unchecked | ServiceStatus::Passing | ServiceStatus::Warning
-    );
+    ) && !other.lost_listener;
     let is_healthy = other.kept || (passes && instance.state != MemberState::Restarting);
     let is_on_same_ship = !other.withheld_addresses.is_empty() && other.site == own.site;
     let is_reachable =

@@ -180,7 +180,7 @@ fn is_healthy(listed: &&ListedInstance) -> bool {
     matches!(
         listed.detail.instance.status,
         ServiceStatus::Passing | ServiceStatus::Warning | ServiceStatus::Unchecked
-    )
+    ) && !listed.lost_listener
 }
 
 /// Describes each service and tag whose healthy instances are all on one of the sorted `targets`.

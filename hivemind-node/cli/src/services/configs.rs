@@ -249,6 +249,7 @@ fn served_cell(listed: &ListedInstance) -> &'static str {
         }
         false if listed.awaits_check => "no, awaits check",
         false if listed.flapping => "no, flaps",
+        false if listed.lost_listener => "no, lost listener",
         false => "no",
     }
 }

@@ -12,7 +12,8 @@ const tagsOf = ({ tags, all_tags }) => (all_tags ?? tags).map((tag) => tag.toLow
 
 /** Whether `other` can serve the clients of `own`. @param {Instance} other @param {Instance} own */
 function canReplace(other, own) {
-  const isHealthy = other.kept || (["unchecked", "passing", "warning"].includes(other.status) && other.state !== "restarting");
+  const passes = ["unchecked", "passing", "warning"].includes(other.status) && !other.lost_listener;
+  const isHealthy = other.kept || (passes && other.state !== "restarting");
   const isReachable = other.address || other.host_name || (other.withheld_addresses && other.site === own.site);
   return other.name === own.name && isHealthy && isReachable;
 }

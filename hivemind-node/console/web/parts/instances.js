@@ -19,7 +19,10 @@ const keyOf = ({ name, host, port, id }) => `${name}/${host}/${port}/${id ?? ""}
 export const liveInstances = (signal) => liveList(signal, v1(["services"], { down: "true" }), "service", keyOf);
 
 /** @param {Instance} instance */
-export const healthOf = ({ status }) => (["draining", "maintenance"].includes(status) ? "drained" : status.replace("unknown", "down"));
+export function healthOf({ status, lost_listener }) {
+  if (lost_listener) return "lost listener";
+  return ["draining", "maintenance"].includes(status) ? "drained" : status.replace("unknown", "down");
+}
 
 /** Only the node of a host can drain a single instance. @param {Instance} instance */
 function buttons(instance) {

@@ -183,6 +183,7 @@ fn candidate(
     ) {
         listed.awaits_check = host.services.awaits_check(entry);
         listed.flapping = host.services.is_flapping(entry);
+        listed.lost_listener = entry.lost_listener;
     }
     listed.labels = labels_of(host);
     listed.distance = Some(host.placement.distance.rank()).filter(|rank| *rank > 0);

@@ -6,6 +6,7 @@
 
 mod flapping;
 mod http_probe;
+mod link;
 mod probe_slots;
 mod probe_task;
 mod program_probe;
@@ -29,8 +30,9 @@ use tokio::sync::watch;
 use tokio::time::{Instant, sleep_until, timeout_at};
 
 use self::flapping::{FlapDetector, SavedHistory};
+pub(crate) use self::link::CheckLink;
 use self::probe_slots::ProbeSlots;
-use self::probe_task::{ProbeTask, Results, RunningProbe, Start};
+use self::probe_task::{ProbeContext, ProbeTask, Results, RunningProbe, Start};
 use self::proxied_probe::Verdict;
 use crate::file::ServiceDefinitions;
 
@@ -44,7 +46,7 @@ const OUTPUT_INTERVAL: Duration = Duration::from_secs(30);
 
 /// Most awaited results arrive within this time. Readers then see one change instead of two, or
 /// none.
-const QUICK_RESULTS: Duration = Duration::from_millis(200);
+pub(crate) const QUICK_RESULTS: Duration = Duration::from_millis(200);
 
 const NO_REPORT: &str = "no report yet";
 const AWAITED: &str = "no result since the resume or restart";
@@ -81,6 +83,7 @@ pub(crate) struct HealthChecks {
     /// The routes in the host files.
     pub(crate) routes: Vec<HttpRoute>,
     probes: BTreeMap<CheckKey, RunningProbe>,
+    links: BTreeMap<CheckKey, Arc<CheckLink>>,
     /// Since when each check is awaited. It has no accepted result.
     awaited: BTreeMap<CheckKey, Instant>,
     is_host_drained: bool,
@@ -159,6 +162,7 @@ impl HealthChecks {
             address: None,
             routes: Vec::new(),
             probes: BTreeMap::new(),
+            links: BTreeMap::new(),
             awaited: BTreeMap::new(),
             is_host_drained: false,
             flaps: FlapDetector::default(),
@@ -180,8 +184,9 @@ impl HealthChecks {
         let Definitions { wanted, waiting } = &definitions;
         self.probes
             .retain(|key, running| wanted.get(key) == Some(&running.task));
-        self.awaited
-            .retain(|key, _| wanted.contains_key(key) || waiting.contains_key(key));
+        let exists = |key: &CheckKey| wanted.contains_key(key) || waiting.contains_key(key);
+        self.awaited.retain(|key, _| exists(key));
+        self.links.retain(|key, _| exists(key));
         let stays = |key: &CheckKey| self.probes.contains_key(key) || waiting.contains_key(key);
         self.latest
             .send_modify(|results| results.retain(|key, _| stays(key)));
@@ -211,16 +216,19 @@ impl HealthChecks {
         let supervisor = self
             .problems
             .supervisor(format!("runs the check {:?}", key.id));
+        let context = ProbeContext {
+            slots: Arc::clone(&self.slots),
+            link: Arc::clone(self.links.entry(key.clone()).or_default()),
+        };
         self.probes.insert(
             key.clone(),
-            probe.spawn(
-                key,
-                start,
-                Arc::clone(&self.slots),
-                supervisor,
-                self.latest.clone(),
-            ),
+            probe.spawn(key, start, context, supervisor, self.latest.clone()),
         );
+    }
+
+    /// `None` if there is no such check.
+    pub(crate) fn link(&self, key: &CheckKey) -> Option<Arc<CheckLink>> {
+        self.links.get(key).cloned()
     }
 
     fn await_result(&mut self, key: &CheckKey) {
@@ -337,6 +345,10 @@ impl HealthChecks {
         check: &CheckSpec,
         report: Option<&Report>,
     ) {
+        let link = self.links.entry(key.clone()).or_default();
+        if let Some(report) = report.filter(|report| !is_failing(&report.health)) {
+            link.note_pass(report.at);
+        }
         if report.is_none()
             && let Some(since) = self.awaited.get(key)
         {

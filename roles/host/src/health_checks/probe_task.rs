@@ -15,6 +15,7 @@ use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep_until, timeout};
 
 use super::http_probe::{HttpProbe, HttpsRedirect};
+use super::link::CheckLink;
 use super::probe_slots::ProbeSlots;
 use super::program_probe;
 use super::proxied_probe::{ProxiedProbe, Verdict};
@@ -24,6 +25,8 @@ const MIN_INTERVAL: Duration = Duration::from_secs(1);
 /// failures.
 const WARM_UP: Backoff = Backoff::new(MIN_INTERVAL, Duration::from_hours(1));
 const WARM_UP_PROBES: u32 = 10;
+/// The same for the extra probes of a process that has just begun to listen.
+const EXTRA_PROBES: Backoff = Backoff::new(Duration::from_millis(200), Duration::from_hours(1));
 
 pub(crate) type Results = BTreeMap<CheckKey, Health>;
 
@@ -44,6 +47,12 @@ pub(crate) enum Start {
     Recheck {
         was_failing: bool,
     },
+}
+
+/// What a task shares with the rest of the host.
+pub(crate) struct ProbeContext {
+    pub(crate) slots: Arc<ProbeSlots>,
+    pub(crate) link: Arc<CheckLink>,
 }
 
 /// A task that runs. It reports no result after this is dropped.
@@ -98,7 +107,7 @@ impl ProbeTask {
         self,
         key: CheckKey,
         start: Start,
-        slots: Arc<ProbeSlots>,
+        context: ProbeContext,
         supervisor: Supervisor,
         results: watch::Sender<Results>,
     ) -> RunningProbe {
@@ -115,7 +124,7 @@ impl ProbeTask {
         let mut abort = JoinSet::new();
         abort.spawn(
             self.clone()
-                .run_supervised(start, slots, supervisor, redirect, report),
+                .run_supervised(start, context, supervisor, redirect, report),
         );
         RunningProbe {
             task: self,
@@ -129,14 +138,14 @@ impl ProbeTask {
     async fn run_supervised(
         self,
         start: Start,
-        slots: Arc<ProbeSlots>,
+        context: ProbeContext,
         mut supervisor: Supervisor,
         redirect: watch::Sender<Option<HttpsRedirect>>,
         report: impl Fn(Health),
     ) {
         while supervisor
             .must_restart(
-                self.run(start, &slots, &redirect, &report),
+                self.run(start, &context, &redirect, &report),
                 std::future::pending::<()>(),
             )
             .await
@@ -153,7 +162,7 @@ impl ProbeTask {
     async fn run(
         &self,
         start: Start,
-        slots: &ProbeSlots,
+        context: &ProbeContext,
         redirect: &watch::Sender<Option<HttpsRedirect>>,
         report: impl Fn(Health),
     ) {
@@ -168,42 +177,100 @@ impl ProbeTask {
         // The first result is needed at once. Then the checks of many hosts that started together
         // spread over the interval.
         let mut next_check = Instant::now() + interval.mul_f64(random_fraction());
+        let mut extras = ExtraProbes::default();
+        let mut is_extra = false;
         loop {
-            let no_answer = |_| {
-                Err(format!(
-                    "no answer within {} s",
-                    check.timeout.as_secs_f64()
-                ))
+            let Some((status, output)) = self.probe(&mut http, context, redirect).await else {
+                return;
             };
-            let turn = slots.acquire(&check.probe).await;
-            let result = match &check.probe {
-                Probe::Url(probe) => timeout(check.timeout, http.run(probe))
-                    .await
-                    .unwrap_or_else(no_answer),
-                Probe::Program(command) => {
-                    program_probe::run(command, self.service.as_ref(), check.timeout).await
-                }
-                _ => return,
-            };
-            drop(turn);
-            // This comes first, so that a rollout never sees the result without its redirect.
-            if result.is_ok() {
-                redirect.send_replace(http.https_redirect.take());
-            }
-            let (status, output) = result.unwrap_or_else(|error| (HealthStatus::Failing, error));
-            if let Some(health) = state.update(check, status, &output) {
+            let passes = status != HealthStatus::Failing;
+            // An extra probe only shortens a failure. If others counted, a slow start would fail the
+            // check, and the successes of a crash loop would hide its failures.
+            if (!is_extra || (passes && state.has_failed))
+                && let Some(health) = state.update(check, status, &output)
+            {
                 report(health);
             }
-            is_warming_up &= status == HealthStatus::Failing;
+            is_warming_up &= !passes;
             if is_warming_up {
                 // A deployment waits for the first success, and the interval can be an hour.
                 next_check = next_check.min(
                     Instant::now() + WARM_UP.delay_after(state.failures.div_ceil(WARM_UP_PROBES)),
                 );
             }
-            sleep_until(next_check).await;
-            next_check = slots.align(Instant::now() + interval, interval);
+            let next_extra = extras.next_after(passes);
+            is_extra = tokio::select! {
+                biased;
+                () = sleep_until(next_check) => false,
+                () = context.link.new_process() => {
+                    extras.begin();
+                    true
+                }
+                () = sleep_until(next_extra.unwrap_or(next_check)), if next_extra.is_some() => true,
+            };
+            if !is_extra {
+                next_check = context.slots.align(Instant::now() + interval, interval);
+            }
         }
+    }
+
+    /// The status and the output of one probe. `None` if the check has nothing to probe.
+    async fn probe(
+        &self,
+        http: &mut HttpProbe,
+        context: &ProbeContext,
+        redirect: &watch::Sender<Option<HttpsRedirect>>,
+    ) -> Option<(HealthStatus, String)> {
+        let check = &self.check;
+        let no_answer = |_| {
+            Err(format!(
+                "no answer within {} s",
+                check.timeout.as_secs_f64()
+            ))
+        };
+        let _turn = context.slots.acquire(&check.probe).await;
+        let began_at = Instant::now();
+        let result = match &check.probe {
+            Probe::Url(probe) => timeout(check.timeout, http.run(probe))
+                .await
+                .unwrap_or_else(no_answer),
+            Probe::Program(command) => {
+                program_probe::run(command, self.service.as_ref(), check.timeout).await
+            }
+            _ => return None,
+        };
+        // This comes first, so that a rollout never sees the result without its redirect.
+        if result.is_ok() {
+            redirect.send_replace(http.https_redirect.take());
+        }
+        let (status, output) = result.unwrap_or_else(|error| (HealthStatus::Failing, error));
+        if status != HealthStatus::Failing {
+            context.link.note_pass(began_at);
+        }
+        Some((status, output))
+    }
+}
+
+/// The probes between the regular ones, from the start of a new process until its first success.
+#[derive(Default)]
+struct ExtraProbes {
+    /// The number of failures since the start. `None` without a new process.
+    failures: Option<u32>,
+}
+
+impl ExtraProbes {
+    fn begin(&mut self) {
+        self.failures = Some(0);
+    }
+
+    /// When the next one is due, after a probe with this result.
+    fn next_after(&mut self, passes: bool) -> Option<Instant> {
+        if passes {
+            self.failures = None;
+        }
+        let failures = self.failures.as_mut()?;
+        *failures = failures.saturating_add(1);
+        Some(Instant::now() + EXTRA_PROBES.delay_after(failures.div_ceil(WARM_UP_PROBES)))
     }
 }
 
@@ -364,7 +431,10 @@ mod tests {
         let task = task.spawn(
             CheckKey::with_id("a".to_owned(), ""),
             Start::New,
-            ProbeSlots::new(sources.source()),
+            ProbeContext {
+                slots: ProbeSlots::new(sources.source()),
+                link: Arc::default(),
+            },
             sources.supervisor("checks web"),
             sender,
         );

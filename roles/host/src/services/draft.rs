@@ -362,6 +362,7 @@ impl Draft<'_> {
         entry.checks.clear();
         entry.awaits_check = false;
         entry.is_flapping = false;
+        entry.lost_listener = false;
         entry.registration = None;
         self.effects.grows = true;
         self.effects.concerned.push((&entry).into());

@@ -11,6 +11,7 @@ use tokio::io::{AsyncRead, AsyncWrite};
 use crate::http::{Connection, HttpSender, Request};
 pub use crate::ipv4_fallback::{has_ipv6_loopback, is_redundant_fallback, with_ipv4_fallback};
 pub use crate::ipv6_table::{AddressState, Ipv6Table};
+pub use crate::socket_diag::{SocketDiag, TcpSocket};
 
 /// The host name of this machine. It is also available without `/proc/sys`.
 pub fn host_name() -> String {
@@ -18,6 +19,17 @@ pub fn host_name() -> String {
         .nodename()
         .to_string_lossy()
         .into_owned()
+}
+
+/// The selected TCP sockets of this network namespace. That can take milliseconds.
+///
+/// # Errors
+/// Neither `sock_diag` nor `/proc` is available. The caller must not conclude that there are no
+/// sockets.
+pub fn tcp_sockets(is_selected: impl Fn(&TcpSocket) -> bool) -> io::Result<Vec<TcpSocket>> {
+    SocketDiag::open()
+        .and_then(|mut kernel| kernel.sockets(&is_selected))
+        .or_else(|_| crate::tcp_table::read_sockets(&is_selected))
 }
 
 /// Opens the kernel's tables of TCP sockets as one text, whose lines

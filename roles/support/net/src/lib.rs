@@ -12,6 +12,7 @@ mod ipv4_fallback;
 mod ipv6_table;
 mod listener;
 mod local_address;
+mod socket_diag;
 mod source_network;
 pub mod tcp_table;
 #[cfg(feature = "http")]

@@ -1,6 +1,12 @@
 //! The kernel's tables of TCP sockets, in `/proc`.
 
+use std::io::{self, BufRead as _};
 use std::net::{IpAddr, SocketAddr};
+
+use crate::internal::open_tcp_tables;
+use crate::socket_diag::TcpSocket;
+
+const INODE_COLUMN: usize = 9;
 
 /// A TCP socket of this machine.
 #[derive(Clone, Copy, Debug)]
@@ -31,6 +37,28 @@ pub fn parse_entry(line: &str) -> Option<TcpSocketEntry<'_>> {
         state,
         send_queue,
         user,
+    })
+}
+
+/// The selected sockets, for a kernel without `sock_diag`.
+pub(crate) fn read_sockets(is_selected: impl Fn(&TcpSocket) -> bool) -> io::Result<Vec<TcpSocket>> {
+    let mut sockets = Vec::new();
+    for line in open_tcp_tables()?.lines() {
+        sockets.extend(parse_socket(&line?).filter(&is_selected));
+    }
+    Ok(sockets)
+}
+
+fn parse_socket(line: &str) -> Option<TcpSocket> {
+    let entry = parse_entry(line)?;
+    let inode = line.split_ascii_whitespace().nth(INODE_COLUMN)?;
+    Some(TcpSocket {
+        local: entry.local,
+        remote: entry.remote,
+        state: u8::from_str_radix(entry.state, 16).ok()?,
+        send_queue: entry.send_queue,
+        user: entry.user,
+        inode: inode.parse().ok()?,
     })
 }
 

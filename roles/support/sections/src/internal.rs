@@ -2,8 +2,9 @@
 //! version.
 
 use std::collections::BTreeSet;
-use std::net::SocketAddr;
+use std::net::{IpAddr, SocketAddr};
 
+use hivemind_types::ids::NodeName;
 pub use hivemind_types::internal::{HostProbes, PortProbes, PortState};
 
 pub use crate::catalog::choice::{HealthRank, Tally};
@@ -29,4 +30,9 @@ pub fn set_dead_ports(host: &mut CatalogHost, ports: BTreeSet<SocketAddr>) {
 /// Whether an HTTP, gRPC or TCP check of an instance connects to its port.
 pub fn checks_port_of(services: &HostServices, entry: &ServiceEntry) -> bool {
     services.checks_port_of(entry)
+}
+
+/// The IP addresses of an instance, if its host has this name and these addresses.
+pub fn addresses_of(entry: &ServiceEntry, host: &NodeName, of_host: &[IpAddr]) -> Vec<IpAddr> {
+    entry.addresses(host, of_host)
 }

@@ -11,12 +11,12 @@
 //! | has no listener here otherwise (a container, another machine) | unknown |
 
 use std::collections::BTreeSet;
-use std::io::{self, BufRead, ErrorKind};
+use std::io::{self, ErrorKind};
 use std::net::{IpAddr, SocketAddr};
 use std::time::Duration;
 
-use hivemind_net::internal::open_tcp_tables;
-use hivemind_net::tcp_table::{canonical, parse_entry};
+use hivemind_net::internal::{TcpSocket, tcp_sockets};
+use hivemind_net::tcp_table::canonical;
 use hivemind_net::{is_local_address, lookup};
 use hivemind_sections::HealthStatus;
 use hivemind_sections::catalog::ServiceEntry;
@@ -37,11 +37,6 @@ const MAX_TESTED_ADDRESSES: usize = 8;
 const BATCH_SIZE: usize = 16;
 /// Limits the threads that wait for the resolver.
 static LOOKUPS: Semaphore = Semaphore::const_new(4);
-
-// States and columns of the kernel's tables.
-const ESTABLISHED: &str = "01";
-const LISTEN: &str = "0A";
-const INODE_COLUMN: usize = 9;
 
 /// The number of connections that may have a request in progress, or [`UNKNOWN_CONNECTIONS`].
 /// Returns 0 only if it is known that no instance has one.
@@ -200,20 +195,21 @@ struct Sockets {
 
 impl Sockets {
     async fn read(instances: &[Instance]) -> io::Result<Self> {
-        let ports = instances.iter().map(|instance| instance.port).collect();
-        spawn_blocking(move || Sockets::parse(open_tcp_tables()?, &ports)).await?
+        let ports: BTreeSet<u16> = instances.iter().map(|instance| instance.port).collect();
+        spawn_blocking(move || {
+            let found = tcp_sockets(|socket| {
+                ports.contains(&socket.local.port()) || ports.contains(&socket.remote.port())
+            })?;
+            Ok(Sockets::new(&found, &ports))
+        })
+        .await?
     }
 
-    fn parse(tables: impl BufRead, ports: &BTreeSet<u16>) -> io::Result<Self> {
+    fn new(found: &[TcpSocket], ports: &BTreeSet<u16>) -> Self {
         let mut sockets = Sockets::default();
         let mut closed_by_client = BTreeSet::new();
-        for line in tables.lines() {
-            let line = line?;
-            let Some(socket) = parse_entry(&line) else {
-                continue;
-            };
-            // A socket has no inode before a process accepts it, or after the process closes it.
-            let is_open = line.split_ascii_whitespace().nth(INODE_COLUMN) != Some("0");
+        for socket in found {
+            let is_open = socket.inode != 0;
             if !is_open && ports.contains(&socket.remote.port()) {
                 closed_by_client.insert(Connection {
                     server: socket.remote,
@@ -223,7 +219,7 @@ impl Sockets {
             if !ports.contains(&socket.local.port()) {
                 continue;
             }
-            if socket.state == LISTEN {
+            if socket.state == TcpSocket::LISTEN {
                 sockets.listeners.push(Listener {
                     address: socket.local,
                     is_root: socket.user == 0,
@@ -237,14 +233,14 @@ impl Sockets {
             sockets.all.insert(connection);
             // A half-closed connection still carries data in one direction, and the kernel sends
             // the rest of a response after the server closes it. A FIN counts as one byte.
-            if socket.state == ESTABLISHED || is_open || socket.send_queue > 1 {
+            if socket.state == TcpSocket::ESTABLISHED || is_open || socket.send_queue > 1 {
                 sockets.busy.insert(connection);
             }
         }
         // Otherwise finished health checks and test connections would count, if the server is slow
         // to close them.
         sockets.busy.retain(|busy| !closed_by_client.contains(busy));
-        Ok(sockets)
+        sockets
     }
 
     fn count_busy(&self, instances: &[Instance]) -> usize {
@@ -271,7 +267,7 @@ mod tests {
     use hivemind_sections::Health;
     use hivemind_sections::catalog::CheckSpec;
     use tokio::io::AsyncWriteExt as _;
-    use tokio::net::{TcpListener, TcpSocket};
+    use tokio::net::TcpListener;
 
     use super::*;
 
@@ -310,7 +306,7 @@ mod tests {
 
     #[tokio::test]
     async fn without_a_listener_only_a_dead_instance_is_known_to_have_no_clients() {
-        let closed = TcpSocket::new_v4().unwrap();
+        let closed = tokio::net::TcpSocket::new_v4().unwrap();
         closed.bind(([127, 0, 0, 1], 0).into()).unwrap();
         let port = closed.local_addr().unwrap().port();
         assert_eq!(
@@ -327,19 +323,25 @@ mod tests {
 
     #[test]
     fn a_connection_is_busy_while_its_client_may_expect_data() {
-        for (name, state, unsent, inode, expected) in [
-            ("not yet accepted", "01", 0, 0, 1),
-            ("half-closed by the client", "08", 0, 7, 1),
-            ("half-closed by the server", "05", 0, 7, 1),
-            ("closed with an unsent response", "04", 900, 0, 1),
-            ("closed with an unacknowledged FIN", "04", 1, 0, 0),
-            ("abandoned in the backlog", "08", 0, 0, 0),
-            ("TIME_WAIT", "06", 0, 0, 0),
-            ("listening", "0A", 0, 7, 0),
+        for (name, state, send_queue, inode, expected) in [
+            ("not yet accepted", 1, 0, 0, 1),
+            ("half-closed by the client", 8, 0, 7, 1),
+            ("half-closed by the server", 5, 0, 7, 1),
+            ("closed with an unsent response", 4, 900, 0, 1),
+            ("closed with an unacknowledged FIN", 4, 1, 0, 0),
+            ("abandoned in the backlog", 8, 0, 0, 0),
+            ("TIME_WAIT", 6, 0, 0, 0),
+            ("listening", 10, 0, 7, 0),
         ] {
-            let line =
-                format!("0: 0100007F:0050 0200007F:9000 {state} {unsent:08X}:0 0:0 0 33 0 {inode}");
-            let sockets = Sockets::parse(line.as_bytes(), &BTreeSet::from([80])).unwrap();
+            let socket = TcpSocket {
+                local: ([127, 0, 0, 1], 80).into(),
+                remote: ([127, 0, 0, 2], 9000).into(),
+                state,
+                send_queue,
+                user: 33,
+                inode,
+            };
+            let sockets = Sockets::new(&[socket], &BTreeSet::from([80]));
             assert_eq!(sockets.busy.len(), expected, "{name}");
         }
     }

@@ -353,6 +353,7 @@ fn is_healthy(listed: &ListedInstance) -> bool {
         instance.state,
         MemberState::Reachable | MemberState::Unknown
     ) && !listed.awaits_check
+        && !listed.lost_listener
         && listed.down_since_ms.is_none()
 }
 

@@ -295,6 +295,7 @@ fn services(html: &mut String, app: &AppState) -> fmt::Result {
         let (class, state) = match service.status {
             _ if listed.awaits_check => ("wait", "awaits its health check"),
             _ if listed.flapping => ("bad", "flaps"),
+            _ if listed.lost_listener => ("bad", "has stopped listening"),
             ServiceStatus::Unknown => state(service.state),
             ServiceStatus::Passing => ("good", "passing"),
             ServiceStatus::Failing => ("bad", "health check fails"),

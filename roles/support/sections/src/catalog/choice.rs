@@ -17,7 +17,7 @@ pub enum HealthRank {
     Flapping,
     /// It was healthy when its host fell silent, and its port is open.
     Silent,
-    /// It awaits the first result of its check.
+    /// It awaits the first result of its check, or has lost its listener since the last one.
     Unconfirmed,
     /// Its check fails, or its host restarts.
     Doubtful,
@@ -45,9 +45,12 @@ impl HealthRank {
         {
             return None;
         }
-        // This also covers the time after the reboot, until the new config arrives.
         Some(if services.is_shutting_down {
+            // This also covers the time after the reboot, until the new config arrives.
             health_rank.max(HealthRank::Doubtful)
+        } else if entry.lost_listener {
+            // No check has failed, so this never empties a service, whatever `when_all_fail` says.
+            health_rank.max(HealthRank::Unconfirmed)
         } else {
             health_rank
         })
@@ -188,6 +191,18 @@ mod tests {
             served([Healthy, Flapping, Flapping]),
             [Healthy, Flapping, Flapping]
         );
+    }
+
+    #[test]
+    fn an_instance_that_has_lost_its_listener_is_served_only_if_it_is_the_last() {
+        for when_all_fail in [WhenAllFail::default(), WhenAllFail::Empty] {
+            let mut entry = ServiceEntry::new("web", 80);
+            entry.when_all_fail = when_all_fail;
+            entry.lost_listener = true;
+            let lost = HealthRank::of_entry(&HostServices::default(), &entry).unwrap();
+            assert_eq!(served([lost, Healthy]), [Healthy]);
+            assert_eq!(served([lost, Doubtful]), [lost]);
+        }
     }
 
     #[test]

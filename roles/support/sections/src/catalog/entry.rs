@@ -56,6 +56,10 @@ pub struct ServiceEntry {
     /// [`HostServices::is_flapping`](super::HostServices::is_flapping).
     #[serde(skip_serializing_if = "is_default")]
     pub is_flapping: bool,
+    /// Whether its host has seen its listening socket close, before a check could notice that. It
+    /// is a hint for routing, and says nothing about the results of its checks.
+    #[serde(skip_serializing_if = "is_default")]
+    pub lost_listener: bool,
     /// The credential that has registered it at its host.
     #[serde(skip_serializing_if = "is_default")]
     pub credential: Option<CredentialId>,

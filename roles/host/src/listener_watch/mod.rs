@@ -1,0 +1,270 @@
+//! Notices at once that the process of an instance is gone, by watching its listening socket.
+//!
+//! A health check needs seconds for that, because a failure is lasting: it raises a problem, and
+//! counts as an outage. Skipping an instance is free to undo. So the host publishes a *hint*
+//! ([`ServiceEntry::lost_listener`]), which only changes the choice of instances.
+//!
+//! The watch opens no connection. It covers an instance only if a listener on this machine has
+//! served its port while its checks passed. That leaves out other machines, UDP and NAT rules.
+
+mod instance;
+
+use std::collections::BTreeMap;
+use std::future::pending;
+use std::io;
+use std::net::IpAddr;
+
+use hivemind_net::internal::{SocketDiag, TcpSocket};
+use hivemind_net::is_local_address;
+use hivemind_sections::catalog::{CheckKey, HostServices, ServiceEntry, ServiceKey};
+use hivemind_sections::internal::addresses_of;
+use hivemind_sections::{HealthStatus, ServiceSelector};
+use hivemind_types::ids::NodeName;
+use hivemind_types::internal::{ProblemSubject, Symptom};
+use hivemind_types::problem::ProblemKind;
+use tokio::time::{Instant, sleep_until};
+
+use self::instance::{Checks, Instance, Sockets};
+use crate::health_checks::HealthChecks;
+
+/// Where an instance accepts its clients.
+#[derive(PartialEq, Eq)]
+struct Endpoint {
+    port: u16,
+    addresses: Vec<IpAddr>,
+    /// Whether these are the addresses of the host. A router may translate them to local ones.
+    is_of_host: bool,
+}
+
+impl Endpoint {
+    /// `listeners` are sorted by their ports.
+    fn sockets_in(&self, listeners: &[TcpSocket]) -> Sockets {
+        let first = listeners.partition_point(|socket| socket.local.port() < self.port);
+        let serves = |ip: IpAddr| ip.is_unspecified() || self.addresses.contains(&ip);
+        listeners[first..]
+            .iter()
+            .take_while(|socket| socket.local.port() == self.port)
+            .filter(|socket| serves(socket.local.ip()))
+            .map(|socket| socket.inode)
+            .collect()
+    }
+
+    fn is_on_this_machine(&self) -> bool {
+        self.is_of_host || self.addresses.iter().copied().any(is_local_address)
+    }
+}
+
+/// An instance that is watched as soon as it has a listener.
+struct Candidate {
+    /// The name and the port, for people.
+    name: ServiceSelector,
+    endpoint: Endpoint,
+    instance: Instance,
+}
+
+impl Candidate {
+    fn verdict(&self) -> (bool, bool) {
+        (
+            self.instance.has_lost_listener(),
+            self.instance.is_crash_loop(),
+        )
+    }
+
+    /// Returns whether the hint or the problem has changed.
+    fn update(&mut self, listeners: &[TcpSocket], now: Instant) -> bool {
+        let mut sockets = self.endpoint.sockets_in(listeners);
+        // A local server may listen on all addresses, with the port of a remote instance.
+        if !self.instance.is_watched() && !sockets.is_empty() && !self.endpoint.is_on_this_machine()
+        {
+            sockets.clear();
+        }
+        let before = self.verdict();
+        self.instance.update(sockets, now);
+        if self.instance.has_lost_listener() && !before.0 {
+            tracing::info!("{} has stopped listening", self.name);
+        }
+        self.verdict() != before
+    }
+}
+
+pub(crate) struct ListenerWatch {
+    host: NodeName,
+    is_enabled: bool,
+    /// `None` before the first look, and after an error.
+    kernel: Option<SocketDiag>,
+    /// Whether an error has been logged.
+    has_warned: bool,
+    candidates: BTreeMap<ServiceKey, Candidate>,
+}
+
+impl ListenerWatch {
+    pub(crate) fn new(host: NodeName, is_enabled: bool) -> Self {
+        ListenerWatch {
+            host,
+            is_enabled,
+            kernel: None,
+            has_warned: false,
+            candidates: BTreeMap::new(),
+        }
+    }
+
+    /// Continues with the services that the host is about to publish, and sets their hints.
+    pub(crate) fn mark(
+        &mut self,
+        services: &mut HostServices,
+        of_host: &[IpAddr],
+        checks: &HealthChecks,
+    ) {
+        if !self.is_enabled {
+            return;
+        }
+        let now = Instant::now();
+        let mut known = std::mem::take(&mut self.candidates);
+        for entry in services.entries.iter().filter(|entry| can_watch(entry)) {
+            let key = entry.key();
+            let addresses = addresses_of(entry, &self.host, of_host);
+            let endpoint = Endpoint {
+                port: entry.port,
+                is_of_host: entry.address.is_empty() || addresses == of_host,
+                addresses: addresses.iter().map(IpAddr::to_canonical).collect(),
+            };
+            let checks = checks_of(entry, checks);
+            let mut instance = match known.remove(&key) {
+                Some(known) if known.endpoint == endpoint => known.instance,
+                _ => Instance::new(now),
+            };
+            if instance.checks.is_failing && !checks.is_failing {
+                instance.next_look = now;
+            }
+            instance.checks = checks;
+            let candidate = Candidate {
+                name: entry.into(),
+                endpoint,
+                instance,
+            };
+            self.candidates.insert(key, candidate);
+        }
+        // The watch must begin before clients get an instance, and a recovery needs no second config.
+        if self.next_look().is_some_and(|due| due <= now) {
+            self.look();
+        }
+        for entry in &mut services.entries {
+            entry.lost_listener = !entry.checks.is_empty()
+                && self
+                    .candidates
+                    .get(&entry.key())
+                    .is_some_and(|candidate| candidate.instance.has_lost_listener());
+        }
+    }
+
+    /// Waits until [`mark`](Self::mark) or [`problems`](Self::problems) has another result. Cancel
+    /// safe.
+    pub(crate) async fn changed(&mut self) {
+        loop {
+            match self.next_look() {
+                Some(due) => sleep_until(due).await,
+                None => pending().await,
+            }
+            if self.look() {
+                return;
+            }
+        }
+    }
+
+    /// One for each instance that a crash loop keeps out of rotation. Its checks may all pass.
+    pub(crate) fn problems(&self) -> impl Iterator<Item = Symptom> {
+        let describe = |Candidate { name, .. }: &Candidate| {
+            let message = format!(
+                "the service `{name}` keeps restarting. Until it has listened for a minute, clients get other instances if \
+                 there are any. Look at its log"
+            );
+            Symptom::new(ProblemKind::Role, "restarts", message)
+                .about(ProblemSubject::Service(name.to_string()))
+        };
+        self.candidates
+            .values()
+            .filter(|candidate| candidate.instance.is_crash_loop())
+            .map(describe)
+    }
+
+    fn next_look(&self) -> Option<Instant> {
+        self.candidates
+            .values()
+            .map(|candidate| candidate.instance.next_look)
+            .min()
+    }
+
+    /// Returns whether a hint or a problem has changed.
+    fn look(&mut self) -> bool {
+        let mut has_changed = false;
+        let listeners = self.confirmed_listeners();
+        let now = Instant::now();
+        let listeners = listeners.unwrap_or_else(|error| {
+            if !std::mem::replace(&mut self.has_warned, true) {
+                tracing::warn!(
+                    %error,
+                    "cannot list the listening sockets, so only health checks notice a crashed application; \
+                     allow AF_NETLINK and load the kernel module tcp_diag, or set roles.host.watch_listeners = false"
+                );
+            }
+            // Not knowing is no loss. All instances begin again, as if they had no listener here.
+            for candidate in self.candidates.values_mut() {
+                if candidate.instance.is_watched() {
+                    let checks = std::mem::take(&mut candidate.instance.checks);
+                    candidate.instance = Instance::new(now);
+                    candidate.instance.checks = checks;
+                    has_changed = true;
+                }
+            }
+            Vec::new()
+        });
+        for candidate in self.candidates.values_mut() {
+            if candidate.instance.is_watched() || candidate.instance.next_look <= now {
+                has_changed |= candidate.update(&listeners, now);
+            }
+        }
+        has_changed
+    }
+
+    /// The listeners, sorted by their ports.
+    fn confirmed_listeners(&mut self) -> io::Result<Vec<TcpSocket>> {
+        let mut kernel = match self.kernel.take() {
+            Some(kernel) => kernel,
+            None => SocketDiag::open()?,
+        };
+        let mut listeners = kernel.listeners()?;
+        listeners.sort_unstable_by_key(|socket| socket.local.port());
+        let is_missing = |candidate: &Candidate| {
+            let sockets = candidate.endpoint.sockets_in(&listeners);
+            candidate.instance.misses_listener_in(&sockets)
+        };
+        // One list can skip a socket while another one closes.
+        if self.candidates.values().any(is_missing) {
+            listeners.extend(kernel.listeners()?);
+            listeners.sort_unstable_by_key(|socket| socket.local.port());
+        }
+        self.kernel = Some(kernel);
+        Ok(listeners)
+    }
+}
+
+/// A drain or an awaited result already holds an instance back, and its next process starts afresh.
+fn can_watch(entry: &ServiceEntry) -> bool {
+    entry.port != 0 && !entry.checks.is_empty() && entry.drain.is_none() && !entry.awaits_check
+}
+
+fn checks_of(entry: &ServiceEntry, all: &HealthChecks) -> Checks {
+    let mut checks = Checks::default();
+    let mut key = CheckKey::only(entry.key());
+    for (id, check) in &entry.checks {
+        key.id.clone_from(id);
+        checks.is_failing |= check.health.status == HealthStatus::Failing;
+        let of_kind = if check.kind == "ttl" {
+            &mut checks.reports
+        } else {
+            &mut checks.probes
+        };
+        of_kind.extend(all.link(&key));
+    }
+    checks
+}
