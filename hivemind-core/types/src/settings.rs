@@ -34,9 +34,9 @@ pub struct Settings {
     pub configs: ConfigSettings,
     /// The data of regions.
     pub regions: RegionSettings,
-    /// Roles are updated this long after the view changes, so that one update covers several
-    /// changes. Default 10 ms. Higher: less work during many changes. Lower: a single change takes
-    /// effect sooner.
+    /// The shortest time between two updates of the roles. A lone change of the view takes effect
+    /// at once, and those within this time after it share an update. Default 10 ms. Higher: less
+    /// work during many changes. Lower: these take effect sooner.
     pub role_update_delay: Duration,
     /// A join, resume or resync request without an answer is repeated after this time, with jitter.
     /// Default 500 ms. Higher: less load on a busy control plane. Lower: faster joins if packets

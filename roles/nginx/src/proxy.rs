@@ -28,7 +28,8 @@ use crate::route_faults::{RouteFaults, of_all_proxies};
 use crate::service::{ServiceClient, check_service};
 use crate::settings::ConfigSettings;
 
-/// A removed instance waits at most this long, whatever the settings say: it may fail requests.
+/// A removed instance may fail requests, so nginx gets a lone removal at once, whatever the settings
+/// say. Soon after a reload, it waits this long for further changes.
 const REMOVAL_DELAY: Duration = Duration::from_millis(20);
 /// After a reload, the old workers of nginx accept requests for about 100 ms. This leaves room for
 /// a busy machine.
@@ -485,6 +486,10 @@ impl Task {
     /// know all hosts.
     async fn collect(&mut self, installed: Option<&Routing>) -> Option<Routing> {
         let start = Instant::now();
+        let counters = *self.counters.lock().unwrap_or_else(PoisonError::into_inner);
+        let is_lone = counters
+            .loaded
+            .is_none_or(|loaded| start >= loaded + self.delays.longest);
         loop {
             let state = Arc::clone(&self.states.borrow_and_update());
             if !state.is_complete {
@@ -496,10 +501,10 @@ impl Task {
             };
             let removes_instance =
                 installed.is_some_and(|installed| installed.loses_instance_in(&routing));
-            let longest = if removes_instance {
-                self.delays.longest.min(REMOVAL_DELAY)
-            } else {
-                self.delays.longest
+            let longest = match removes_instance {
+                true if is_lone => Duration::ZERO,
+                true => self.delays.longest.min(REMOVAL_DELAY),
+                false => self.delays.longest,
             };
             let end = (Instant::now() + self.delays.quiet).min(start + longest);
             if installed == Some(&routing) || Instant::now() >= end {

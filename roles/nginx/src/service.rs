@@ -4,6 +4,9 @@
 //! The daemon writes a request to a file in its data folder. systemd starts the service, which runs
 //! as root: it checks the request, installs the configuration, and writes a response. The daemon
 //! decides about routes and listen addresses, but not about files and programs.
+//!
+//! systemd does not watch the file while the service runs or exits (systemd issue 5770). So a request
+//! that closely follows another one can be missed, and the daemon signals it until it has a response.
 
 use std::fs::{self, OpenOptions};
 use std::io::{self, Read as _};
@@ -33,8 +36,11 @@ const PATH_UNIT: &str = "hivemind-nginx.path";
 const MAX_REQUEST: u64 = 32 << 20;
 /// The pause between two attempts to read the response.
 const POLL: Duration = Duration::from_millis(5);
-/// The request is written again after this time, in case systemd missed it.
-const REPEAT: Duration = Duration::from_secs(5);
+/// The shortest time between two signals of one request. Later pauses are a quarter of the time so
+/// far, because each signal starts a service that is broken again.
+const REPEAT: Duration = Duration::from_millis(25);
+/// How long the daemon waits for a service that has never responded.
+const FIRST_RESPONSE_TIMEOUT: Duration = Duration::from_secs(5);
 /// How long the daemon waits for a response. The search for a refused host takes several tests.
 const RESPONSE_TIMEOUT: Duration = Duration::from_secs(60);
 
@@ -101,25 +107,38 @@ impl ServiceClient {
         };
         let bytes =
             serde_json::to_vec(&request).expect("a request consists of strings, numbers and lists");
-        let start = Instant::now();
-        while start.elapsed() < RESPONSE_TIMEOUT {
-            replace(&self.request_file, &bytes, 0o600)?;
-            let written = Instant::now();
-            while written.elapsed() < REPEAT {
-                if let Some(response) =
-                    read_response(Path::new(RESPONSE_FILE)).filter(|response| response.id == id)
-                {
-                    self.first_expiry = response.first_expiry;
-                    self.faults = response.faults;
-                    return response.result.map_err(InstallError::Service);
-                }
-                sleep(POLL).await;
-            }
-            if !Path::new(RESPONSE_FILE).exists() {
-                break;
-            }
+        replace(&self.request_file, &bytes, 0o600)?;
+        let response = await_response(&self.request_file, Path::new(RESPONSE_FILE), id)
+            .await
+            .ok_or(InstallError::NoService)?;
+        self.first_expiry = response.first_expiry;
+        self.faults = response.faults;
+        response.result.map_err(InstallError::Service)
+    }
+}
+
+/// Signals the request that was just written, until it has a response. `None` after the timeout.
+async fn await_response(request_file: &Path, response_file: &Path, id: u64) -> Option<Response> {
+    let start = Instant::now();
+    let mut next_signal = REPEAT;
+    loop {
+        let response = read_response(response_file).filter(|response| response.id == id);
+        if response.is_some() {
+            return response;
         }
-        Err(InstallError::NoService)
+        let waited = start.elapsed();
+        if waited >= RESPONSE_TIMEOUT
+            || (waited >= FIRST_RESPONSE_TIMEOUT && !response_file.exists())
+        {
+            return None;
+        }
+        if waited >= next_signal {
+            // `PathChanged=` reacts when a writer closes the file. If this fails, the next attempt
+            // writes the whole request again, and reports the error.
+            drop(OpenOptions::new().write(true).open(request_file));
+            next_signal = waited + REPEAT.max(waited / 4);
+        }
+        sleep(POLL).await;
     }
 }
 
@@ -255,6 +274,7 @@ fn replace(path: &Path, bytes: &[u8], mode: u32) -> Result<(), InstallError> {
 mod tests {
     use std::os::unix::fs::symlink;
 
+    use rustix::fs::inotify;
     use serde_json::{Value, json};
     use tokio::time::timeout;
 
@@ -284,7 +304,7 @@ mod tests {
         };
         fs::write(&files.main_file, "http { include hivemind.conf; }").unwrap();
         let served = timeout(
-            REPEAT,
+            FIRST_RESPONSE_TIMEOUT,
             serve_requests(folder, &folder.join("response"), &files),
         )
         .await;
@@ -292,6 +312,33 @@ mod tests {
             .expect("the service does not wait")
             .expect_err("nothing is installed")
             .to_string()
+    }
+
+    #[tokio::test]
+    async fn a_request_that_systemd_has_missed_is_signalled_again() {
+        let folder = tempfile::tempdir().unwrap();
+        let request_file = folder.path().join(REQUEST_FILE);
+        let response_file = folder.path().join("response");
+        fs::write(&request_file, "unchanged").unwrap();
+        // systemd watches for this event, but only while the service does not run.
+        let events = inotify::init(inotify::CreateFlags::NONBLOCK).unwrap();
+        inotify::add_watch(&events, &request_file, inotify::WatchFlags::CLOSE_WRITE).unwrap();
+        let service = async {
+            for _ in 0..3 {
+                while rustix::io::read(&events, &mut [0_u8; 256]).is_err() {
+                    sleep(POLL).await;
+                }
+            }
+            let response = json!({ "id": 7, "result": { "Err": "done" } });
+            fs::write(&response_file, response.to_string()).unwrap();
+            std::future::pending().await
+        };
+        let response = tokio::select! {
+            response = await_response(&request_file, &response_file, 7) => response,
+            never = service => never,
+        };
+        assert_eq!(response.unwrap().result.unwrap_err(), "done");
+        assert_eq!(fs::read_to_string(request_file).unwrap(), "unchanged");
     }
 
     #[tokio::test]

@@ -32,8 +32,8 @@ impl Machine {
         if self.phase == Phase::Stopped {
             return;
         }
-        // A node that says that it is ready must answer, so the roles get this view without the
-        // usual delay.
+        // A node that says that it is ready must answer, so the roles get this view without any
+        // delay.
         if self.update_completeness() {
             self.update_roles();
         }
@@ -136,10 +136,9 @@ impl Machine {
             &self.settings,
         );
         if self.roles.add_changes(changed.clone()) {
-            self.timers.set(
-                self.now.time + self.settings.role_update_delay,
-                Timer::Roles,
-            );
+            let interval = self.settings.role_update_delay;
+            let due = self.roles.next_update(self.now.time, interval);
+            self.timers.set(due, Timer::Roles);
         }
         self.effects.push(Effect::View { view, changed });
     }

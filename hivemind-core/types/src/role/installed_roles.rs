@@ -69,6 +69,8 @@ pub struct InstalledRoles {
     pending: ViewChanges,
     /// An update is scheduled. It will cover all changes until then.
     update_is_scheduled: bool,
+    /// When the last update was.
+    updated_at: Option<Time>,
     /// When the next retry is scheduled.
     retry_at: Option<Time>,
 }
@@ -88,6 +90,7 @@ impl InstalledRoles {
             installed,
             pending: ViewChanges::everything(),
             update_is_scheduled: false,
+            updated_at: None,
             retry_at: None,
         }
     }
@@ -116,11 +119,19 @@ impl InstalledRoles {
         must_schedule
     }
 
+    /// When the next update is due, if updates are at least `interval` apart. A lone change is due
+    /// at once, and those that follow it share an update.
+    #[doc(hidden)]
+    pub fn next_update(&self, now: Time, interval: Duration) -> Time {
+        self.updated_at.map_or(now, |last| now.max(last + interval))
+    }
+
     /// Updates every role with the collected changes. Skips roles that panicked, until their
     /// pause ends ([`InstalledRoles::next_retry`]).
     pub fn update(&mut self, view: &View, now: Time) -> Vec<DesiredState> {
         let changed = std::mem::take(&mut self.pending);
         self.update_is_scheduled = false;
+        self.updated_at = Some(now);
         let mut states = Vec::new();
         for (index, slot) in self.installed.iter_mut().enumerate() {
             if slot.is_paused(now) {
@@ -208,5 +219,17 @@ mod tests {
         };
         assert!(roles.add_changes(change()));
         assert!(!roles.add_changes(change()));
+    }
+
+    #[test]
+    fn a_lone_change_is_due_at_once_and_the_next_ones_after_the_interval() {
+        let at = |ms| Time::from_origin(Duration::from_millis(ms));
+        let interval = Duration::from_millis(10);
+        let mut roles = InstalledRoles::new(Vec::new());
+        assert_eq!(roles.next_update(at(3), interval), at(3));
+        roles.updated_at = Some(at(3));
+        for (now, due) in [(3, 13), (9, 13), (13, 13), (500, 500)] {
+            assert_eq!(roles.next_update(at(now), interval), at(due));
+        }
     }
 }

@@ -12,6 +12,10 @@ pub(super) struct Alarm(Option<Pin<Box<Sleep>>>);
 impl Alarm {
     /// Like [`Alarm::wait`], but a former deadline does not wake the thread.
     pub(super) async fn wait_only_for(&mut self, due: Option<Instant>) {
+        // Tokio would round this time up to its next millisecond.
+        if due.is_some_and(|due| due <= Instant::now()) {
+            return;
+        }
         // After a reset to a later time, tokio would still wake at the earlier one.
         self.0.take_if(|sleep| Some(sleep.deadline()) != due);
         self.wait(due).await;

@@ -110,6 +110,7 @@ impl Instance {
     /// Continues with the sockets that listen now.
     pub(super) fn update(&mut self, sockets: Sockets, now: Instant) {
         self.next_look = now + INTERVAL;
+        self.is_crash_loop &= now < self.held_until;
         let is_missing = self.misses_listener_in(&sockets);
         let have_passed = |links: &[Arc<CheckLink>], since: Instant| {
             links.iter().all(|link| link.has_passed_since(since))
@@ -181,7 +182,6 @@ impl Instance {
     fn end_hint_after_hold(&mut self, now: Instant) {
         if now >= self.held_until {
             self.lost_since = None;
-            self.is_crash_loop = false;
         } else {
             self.next_look = self.next_look.min(self.held_until);
         }

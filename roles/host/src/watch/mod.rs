@@ -21,9 +21,9 @@ use notify::{ErrorKind, RecommendedWatcher, RecursiveMode, Watcher};
 use thiserror::Error;
 use tokio::sync::{mpsc, oneshot, watch};
 use tokio::task::{JoinHandle, spawn_blocking};
-use tokio::time::{Instant, sleep_until, timeout, timeout_at};
+use tokio::time::{Instant, sleep_until, timeout_at};
 
-use self::pending_changes::{PendingChanges, SharedPendingChanges};
+use self::pending_changes::{PendingChanges, Saved, SharedPendingChanges};
 use self::scan::{FilesToRead, Scan, Scanner};
 use self::symlinks::Symlinks;
 use crate::file::{FileProblem, HostFileError, HostFileRules};
@@ -313,6 +313,7 @@ async fn run(
     mut calls: mpsc::Receiver<HostCall>,
 ) {
     let mut last_scan = Instant::now();
+    let mut last_burst = Instant::now();
     loop {
         let is_periodic = tokio::select! {
             () = changes.closed() => return,
@@ -330,7 +331,9 @@ async fn run(
         if is_periodic {
             last_scan = Instant::now();
         } else {
-            wait_for_end_of_burst(&watched.pending).await;
+            let is_lone = last_burst.elapsed() >= QUIET_TIME;
+            wait_for_end_of_burst(&watched.pending, is_lone).await;
+            last_burst = Instant::now();
         }
         let PendingChanges {
             files,
@@ -353,21 +356,22 @@ async fn run(
     }
 }
 
-/// Waits until there are no more events, for at most [`MAX_BURST`].
-async fn wait_for_end_of_burst(pending: &SharedPendingChanges) {
+/// Waits until there are no more events, for at most [`MAX_BURST`]. `is_lone`: whether a pause came
+/// before the first one.
+async fn wait_for_end_of_burst(pending: &SharedPendingChanges, is_lone: bool) {
     let end = Instant::now() + MAX_BURST;
-    let quiet_time = || {
-        if pending.is_one_saved_file() {
-            QUIET_TIME_AFTER_SAVING
-        } else {
-            QUIET_TIME
+    loop {
+        let quiet_time = match pending.one_saved_file() {
+            // This file cannot be half written. If more follow, they are read together.
+            Some(Saved::ByRename) if is_lone => return,
+            Some(_) => QUIET_TIME_AFTER_SAVING,
+            None => QUIET_TIME,
+        };
+        let deadline = end.min(Instant::now() + quiet_time);
+        if timeout_at(deadline, pending.wait()).await.is_err() || Instant::now() >= end {
+            return;
         }
-    };
-    // The inner timeout ends the loop after a quiet time, the outer one if events never stop.
-    let _ = timeout_at(end, async {
-        while timeout(quiet_time(), pending.wait()).await.is_ok() {}
-    })
-    .await;
+    }
 }
 
 impl WatchedFolder {

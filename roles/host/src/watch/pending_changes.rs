@@ -2,7 +2,6 @@
 
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
-use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
 
 use notify::event::{AccessKind, AccessMode, ModifyKind, RenameMode};
@@ -26,6 +25,15 @@ pub(super) struct PendingChanges {
     pub(super) is_folder_replaced: bool,
 }
 
+/// How a writer has finished a host file.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Saved {
+    /// It has closed the file. A script may open it again, to append the rest.
+    InPlace,
+    /// It has moved a whole file into place.
+    ByRename,
+}
+
 /// Pending changes, shared by the thread of the watcher and the task that handles them. Clones
 /// share the same changes.
 #[derive(Clone, Debug)]
@@ -33,8 +41,8 @@ pub(super) struct SharedPendingChanges {
     changes: Arc<Mutex<PendingChanges>>,
     added: Arc<Notify>,
     symlinks: Arc<Mutex<Symlinks>>,
-    /// Whether the last event has ended the saving of a host file.
-    is_saved: Arc<AtomicBool>,
+    /// Set if the last event has ended the saving of a host file.
+    saved: Arc<Mutex<Option<Saved>>>,
 }
 
 impl SharedPendingChanges {
@@ -43,7 +51,7 @@ impl SharedPendingChanges {
             changes: Arc::new(Mutex::new(PendingChanges::none())),
             added: Arc::new(Notify::new()),
             symlinks: Arc::default(),
-            is_saved: Arc::default(),
+            saved: Arc::default(),
         }
     }
 
@@ -52,15 +60,17 @@ impl SharedPendingChanges {
         self.added.notified().await;
     }
 
-    /// Whether a single host file has changed, and its writer has finished.
-    pub(super) fn is_one_saved_file(&self) -> bool {
+    /// `None` unless a single host file has changed, and its writer has finished.
+    pub(super) fn one_saved_file(&self) -> Option<Saved> {
         let changes = self.changes.lock().unwrap_or_else(PoisonError::into_inner);
         let FilesToRead::Changed(paths) = &changes.files else {
-            return false;
+            return None;
         };
-        self.is_saved.load(Ordering::Relaxed)
-            && !changes.is_folder_replaced
-            && paths.iter().filter(|path| is_host_file(path)).count() == 1
+        let host_files = paths.iter().filter(|path| is_host_file(path)).count();
+        if changes.is_folder_replaced || host_files != 1 {
+            return None;
+        }
+        *self.saved.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     /// Removes and returns the pending changes.
@@ -82,7 +92,7 @@ impl SharedPendingChanges {
     pub(super) fn add(&self, event: notify::Result<Event>, folder: &Path) {
         let symlinks = self.symlinks.lock().unwrap_or_else(PoisonError::into_inner);
         let mut changes = self.changes.lock().unwrap_or_else(PoisonError::into_inner);
-        let is_saved = event.as_ref().is_ok_and(ends_saving);
+        let saved = event.as_ref().ok().and_then(end_of_saving);
         let is_change = match event {
             // Events may be missing: there was an error, or the kernel's queue was full.
             Err(_) => changes.set_all(),
@@ -92,9 +102,8 @@ impl SharedPendingChanges {
                 changes.add_path(path, folder, &symlinks) | is_change
             }),
         };
-        drop((changes, symlinks));
         if is_change {
-            self.is_saved.store(is_saved, Ordering::Relaxed);
+            *self.saved.lock().unwrap_or_else(PoisonError::into_inner) = saved;
             self.added.notify_one();
         }
     }
@@ -144,14 +153,18 @@ impl PendingChanges {
     }
 }
 
-/// Whether a host file was closed after a write, or moved into place.
-fn ends_saving(event: &Event) -> bool {
-    let is_last_step = matches!(
-        event.kind,
-        EventKind::Access(AccessKind::Close(AccessMode::Write))
-            | EventKind::Modify(ModifyKind::Name(RenameMode::To | RenameMode::Both))
-    );
-    is_last_step && event.paths.last().is_some_and(|path| is_host_file(path))
+/// `None` unless a host file was closed after a write, or moved into place.
+fn end_of_saving(event: &Event) -> Option<Saved> {
+    if !is_host_file(event.paths.last()?) {
+        return None;
+    }
+    match event.kind {
+        EventKind::Access(AccessKind::Close(AccessMode::Write)) => Some(Saved::InPlace),
+        EventKind::Modify(ModifyKind::Name(RenameMode::To | RenameMode::Both)) => {
+            Some(Saved::ByRename)
+        }
+        _ => None,
+    }
 }
 
 /// Whether a file was only read. Every scan reads files: if that counted as a change, it would
@@ -196,17 +209,17 @@ mod tests {
         let closed = EventKind::Access(AccessKind::Close(AccessMode::Write));
         let renamed = |mode| EventKind::Modify(ModifyKind::Name(mode));
         let pending = SharedPendingChanges::new();
-        for (kind, name, is_saved) in [
-            (renamed(RenameMode::From), "web.toml", false),
-            (renamed(RenameMode::To), "web.toml~", false),
-            (EventKind::Create(CreateKind::File), "web.toml", false),
-            (closed, "web.toml", true),
-            (renamed(RenameMode::To), "web.toml", true),
-            (closed, "db.toml", false),
+        for (kind, name, saved) in [
+            (renamed(RenameMode::From), "web.toml", None),
+            (renamed(RenameMode::To), "web.toml~", None),
+            (EventKind::Create(CreateKind::File), "web.toml", None),
+            (closed, "web.toml", Some(Saved::InPlace)),
+            (renamed(RenameMode::To), "web.toml", Some(Saved::ByRename)),
+            (closed, "db.toml", None),
         ] {
             let event = Event::new(kind).add_path(Path::new(FOLDER).join(name));
             pending.add(Ok(event), Path::new(FOLDER));
-            assert_eq!(pending.is_one_saved_file(), is_saved, "{kind:?} {name}");
+            assert_eq!(pending.one_saved_file(), saved, "{kind:?} {name}");
         }
     }
 
