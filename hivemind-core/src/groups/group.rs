@@ -133,7 +133,7 @@ impl Group {
     /// The voters, if they are the wanted ones, no change is going on, and the votes of former ones
     /// are not needed any more.
     pub(super) fn settled_voters(&self) -> Option<BTreeSet<NodeId>> {
-        let configuration = self.replica.status.configuration.clone()?;
+        let configuration = self.replica.status.configuration.as_ref()?;
         let wanted = self
             .members
             .iter()
@@ -142,8 +142,8 @@ impl Group {
         let is_settled = configuration.outgoing.is_empty()
             && configuration.learners.is_empty()
             && configuration.incoming.iter().copied().eq(wanted)
-            && self.replica.status.needed_voters.clone().as_ref() == Some(&configuration.incoming);
-        is_settled.then_some(configuration.incoming)
+            && self.replica.status.needed_voters().as_ref() == Some(&configuration.incoming);
+        is_settled.then(|| configuration.incoming.clone())
     }
 
     /// The nodes that can become voters at any moment: the learners, and the wanted voters. A

@@ -96,4 +96,9 @@ impl<S: StateMachine> RaftGroup<S> {
     pub fn needed_voters(&self) -> BTreeSet<NodeId> {
         self.core.needed_voters()
     }
+
+    /// The voters that the last applied entry has removed. The group may still need their votes.
+    pub fn departed_voters(&self) -> &BTreeSet<NodeId> {
+        &self.core.members.departed_voters
+    }
 }

@@ -218,7 +218,7 @@ impl RaftLog {
         );
     }
 
-    /// Frees the oldest entries, at most those up to `through`, until `kept_bytes` or
+    /// Frees the oldest entries, at most those up to `through`, until about `kept_bytes` or
     /// [`MAX_SPARE_ENTRIES`] are left. They stay on disk.
     pub(crate) fn release_entries(&mut self, through: u64, kept_bytes: usize) {
         let mut left = self.memory_bytes;
@@ -227,7 +227,11 @@ impl RaftLog {
             entry.index <= through
                 && (left >= kept_bytes || through - entry.index >= MAX_SPARE_ENTRIES)
         });
-        self.drop_entries(released.count());
+        let released = released.count();
+        // This runs at each tick, and moves all entries that stay.
+        if released >= self.entries.len() / 16 {
+            self.drop_entries(released);
+        }
     }
 
     /// Removes the oldest entries from memory.
@@ -587,7 +591,7 @@ mod tests {
 
     #[test]
     fn small_entries_are_released_by_their_number() {
-        let last = MAX_SPARE_ENTRIES + 10;
+        let last = MAX_SPARE_ENTRIES + 2_000;
         let entries = (2..=last).map(|index| Entry {
             index,
             term: 1,
@@ -600,7 +604,7 @@ mod tests {
             entries.collect(),
         );
         log.release_entries(last, 1_000);
-        assert_eq!(log.first_index(), Ok(11));
+        assert_eq!(log.first_index(), Ok(2_001));
     }
 
     #[test]

@@ -45,7 +45,9 @@ impl<'a> Contents<'a> {
     /// The number of commands that this copy has applied, and its voters and learners.
     pub(crate) fn position_and_configuration(self, id: GroupId) -> Option<(Index, Configuration)> {
         let status = self.groups.get(&id)?.replica.wait().status();
-        status.position.zip(status.configuration)
+        status
+            .position
+            .zip(status.configuration.as_deref().cloned())
     }
 
     /// The copy of a region whose replica runs.

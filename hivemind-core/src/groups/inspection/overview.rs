@@ -61,7 +61,7 @@ impl<'a> Overview<'a> {
 
     pub(crate) fn statuses(self) -> impl Iterator<Item = GroupStatus> {
         self.groups.iter().map(|(&id, group)| {
-            let configuration = group.replica.status.configuration.clone();
+            let configuration = group.replica.status.configuration.as_deref().cloned();
             GroupStatus {
                 group: id,
                 name: group.name.clone(),
@@ -142,7 +142,7 @@ impl<'a> Overview<'a> {
 
     /// The voters and learners of a group, if this node is one of them.
     pub(crate) fn configuration(self, id: GroupId) -> Option<Configuration> {
-        self.active_replica(id)?.configuration.clone()
+        self.active_replica(id)?.configuration.as_deref().cloned()
     }
 
     /// Whether `node`, this one, is a voter according to a copy that has heard a leader within
@@ -177,7 +177,7 @@ impl<'a> Overview<'a> {
             {
                 continue;
             }
-            match group.replica.status.needed_voters.clone() {
+            match group.replica.status.needed_voters() {
                 Some(needed) => voters.extend(needed.into_iter().chain(group.coming_voters())),
                 None => voters.extend(
                     cluster_state
@@ -196,7 +196,16 @@ impl<'a> Overview<'a> {
             .iter()
             .filter(|(id, group)| id.is_created_region() && group.is_leader());
         leading.filter_map(|(&id, group)| {
-            Some((id, group.replica.status.configuration.clone()?.incoming))
+            Some((
+                id,
+                group
+                    .replica
+                    .status
+                    .configuration
+                    .as_ref()?
+                    .incoming
+                    .clone(),
+            ))
         })
     }
 

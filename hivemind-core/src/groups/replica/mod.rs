@@ -185,14 +185,14 @@ pub(crate) struct ReplicaStatus {
     /// The last tick of a replica that runs a program. While it ticks, a late answer is not a sign
     /// of a fault.
     pub(crate) program_ticked_at: Option<Time>,
-    /// The number of applied commands. `None` without a copy of the data, like the next three
+    /// The number of applied commands. `None` without a copy of the data, like the next two
     /// fields.
     pub(crate) position: Option<Index>,
-    pub(crate) configuration: Option<Configuration>,
-    /// The nodes whose votes the group may need.
-    pub(crate) needed_voters: Option<BTreeSet<NodeId>>,
+    pub(crate) configuration: Option<Arc<Configuration>>,
     /// The runs of a region.
     pub(crate) runs: Option<RunTable>,
+    /// See [`RaftGroup::departed_voters`].
+    pub(crate) departed_voters: BTreeSet<NodeId>,
     /// See [`RaftGroup::stays_behind`].
     pub(crate) is_stalled: bool,
     /// See [`RaftGroup::awaits_repair`].
@@ -225,6 +225,13 @@ pub(crate) struct ReplicaStatus {
 }
 
 impl ReplicaStatus {
+    /// The nodes whose votes the group may need. `None` without a copy of the data.
+    pub(crate) fn needed_voters(&self) -> Option<BTreeSet<NodeId>> {
+        let configuration = self.configuration.as_ref()?;
+        let voters = &configuration.incoming | &configuration.outgoing;
+        Some(&voters | &self.departed_voters)
+    }
+
     /// Whether this node is a voter or learner, and has heard a leader recently.
     pub(crate) fn has_contact(&self, settings: &Settings, now: Time) -> bool {
         self.is_voter_or_learner

@@ -1016,8 +1016,8 @@ impl<D: ReplicatedData> Replica for ReplicaSlot<D> {
             leader_heard_at: group.leader_heard_at(),
             program_ticked_at: self.program.ticked_at,
             position: state.map(StateMachine::position),
-            configuration: state.map(StateMachine::configuration),
-            needed_voters: state.map(|_| group.needed_voters()),
+            configuration: state.map(ReplicatedState::shared_configuration),
+            departed_voters: group.departed_voters().clone(),
             runs: self
                 .data()
                 .and_then(<dyn Any>::downcast_ref::<D>)

@@ -68,7 +68,8 @@ struct Replication<Outcomes = BoundedMap<ProposalId, GroupOutcome, MAX_OUTCOMES>
     /// The last proposal of each node whose outcome is forgotten. An older one that arrives late
     /// may have been applied.
     forgotten: BoundedMap<NodeId, (BootNonce, u64), MAX_PROPOSERS>,
-    configuration: Configuration,
+    /// The status of the replica shares it, after each input.
+    configuration: Arc<Configuration>,
     /// It follows the other fields in a snapshot.
     #[serde(skip)]
     batches: DuplicateFilter,
@@ -87,7 +88,7 @@ impl Replication {
             log_time: Timestamp::default(),
             recent_outcomes: BoundedMap::default(),
             forgotten: BoundedMap::default(),
-            configuration: Configuration::of_voters(voters),
+            configuration: Configuration::of_voters(voters).into(),
             batches: DuplicateFilter::default(),
             result_effects: 0,
             history: None,
@@ -225,11 +226,15 @@ impl<D: ReplicatedData> ReplicatedState<D> {
 
     /// The same state with another node as the only voter.
     pub(crate) fn with_sole_voter(mut self, voter: NodeId) -> Self {
-        self.replication.configuration = Configuration::of_voters(BTreeSet::from([voter]));
+        self.replication.configuration = Configuration::of_voters(BTreeSet::from([voter])).into();
         if let Some(history) = &mut self.replication.history {
             history.continue_on(voter);
         }
         self
+    }
+
+    pub(crate) fn shared_configuration(&self) -> Arc<Configuration> {
+        Arc::clone(&self.replication.configuration)
     }
 
     pub(crate) fn batches(&self) -> &DuplicateFilter {
@@ -556,7 +561,7 @@ impl<D: ReplicatedData> StateMachine for ReplicatedState<D> {
     }
 
     fn configuration(&self) -> Configuration {
-        self.replication.configuration.clone()
+        Configuration::clone(&self.replication.configuration)
     }
 
     fn is_in_group(&self, node: NodeId) -> bool {
@@ -573,11 +578,15 @@ impl<D: ReplicatedData> StateMachine for ReplicatedState<D> {
         changes: &[VotingChange],
         _time: Timestamp,
     ) -> Option<Vec<D::Topic>> {
-        self.replication.configuration.apply(changes).then(Vec::new)
+        Arc::make_mut(&mut self.replication.configuration)
+            .apply(changes)
+            .then(Vec::new)
     }
 
     fn leave_joint_configuration(&mut self) -> Option<Vec<D::Topic>> {
-        self.replication.configuration.leave_joint().then(Vec::new)
+        Arc::make_mut(&mut self.replication.configuration)
+            .leave_joint()
+            .then(Vec::new)
     }
 
     fn encoder(self) -> StateEncoder<D> {
