@@ -1,6 +1,7 @@
 """The time until DNS changes. Each machine also runs an agent of Consul, so both systems see the same faults at the same moment."""
 
 import json
+import math
 import random
 import signal
 import time
@@ -10,7 +11,7 @@ from functools import partial
 from statistics import median
 
 from data_center import DataCenter, seconds_until, service_table
-from harness import Node, Program, lookup, send, until
+from harness import Node, Program, lookup, run, send, until
 from harness.consul import agent_command
 from harness.report import Figure, Figures
 
@@ -85,9 +86,9 @@ class BothSystems(DataCenter):
         return all(len(self.resolve(system, "node")) == len(self.machines) for system in SYSTEMS)
 
 
-def compared(what: str, samples: list[dict[str, float]], limit: float = float("inf")) -> Figure:
+def compared(what: str, samples: list[dict[str, float]], limit: float = math.inf) -> Figure:
     ours, theirs = (median(sample[system] for sample in samples) for system in SYSTEMS)
-    return f"{what}: {ours:.3f} s, Consul {theirs:.3f} s, ratio {ours / theirs:.2f} ({len(samples)} samples)", ours <= limit * theirs
+    return f"{what}: {ours:.3f} s, Consul {theirs:.3f} s, ratio {ours / theirs:.3f} ({len(samples)} samples)", ours <= limit * theirs
 
 
 def change() -> Figures:
@@ -104,29 +105,33 @@ def change() -> Figures:
         return times
 
     with BothSystems() as both:
-        for what, add in (("a registration", both.register), ("a new file", both.publish)):
+        for what, add, limit_with_leader in (("a registration", both.register, 1.2), ("a new file", both.publish, math.inf)):
             samples = {
                 server: [sample(add, f"{add.__name__}-{server.name}-{number}", server) for number in range(SAMPLES)]
                 for server in both.voters
             }
             yield compared(what, [times for of_server in samples.values() for times in of_server], 0.6)
-            yield compared(f"{what}, with only the leader of Consul", samples[both.consul_leader()])
+            yield compared(f"{what}, with only the leader of Consul", samples[both.consul_leader()], limit_with_leader)
 
 
 def crash() -> Figures:
     with BothSystems() as both:
+        yield compared("an application is killed", crashes(both, "local", 9000, 5, is_local=True), 0.05)
         for interval in (5, 1):
-            yield compared(f"an application crashes, checked each {interval} s", crashes(both, interval))
+            samples = crashes(both, f"remote{interval}", 9000 + 100 * interval, interval, is_local=False)
+            yield compared(f"an application on another machine crashes, checked each {interval} s", samples)
 
 
-def crashes(both: BothSystems, interval: int) -> list[dict[str, float]]:
+def crashes(both: BothSystems, name: str, first_port: int, interval: int, is_local: bool) -> list[dict[str, float]]:
     """In both systems, the second failure of a check counts. One instance keeps running."""
-    name = f"app{interval}"
     listeners = {}
     for number in range(SAMPLES + 1):
         host = both.hosts[number % len(both.hosts)]
-        port = 9000 + 100 * interval + number
-        address = f"10.99.0.{number + 1}"
+        port = first_port + number
+        address = f"10.99.{int(is_local)}.{number + 1}"
+        if is_local:
+            with host.entered():
+                run("ip", "address", "add", address, "dev", "lo")
         listeners[address] = both.start_application(host, port)
         target = f"127.0.0.1:{port}"
         host.publish(str(port), service_table(name, port, id=str(port), address=address, check=f"tcp://{target}", check_interval=interval))
@@ -138,8 +143,12 @@ def crashes(both: BothSystems, interval: int) -> list[dict[str, float]]:
 
     def sample(address: str) -> dict[str, float]:
         time.sleep(random.uniform(0, 10))
+        start = time.monotonic()
         both.stop_application(listeners[address])
-        return seconds_until({system: partial(both.lacks, system, name, address) for system in SYSTEMS}, time.monotonic(), interval / 20)
+        conditions = {system: partial(both.lacks, system, name, address) for system in SYSTEMS}
+        # Such short pauses for all the seconds of a check would load the machine.
+        times = seconds_until({"hivemind": conditions.pop("hivemind")}, start, 0.005) if is_local else {}
+        return times | seconds_until(conditions, start, interval / 20)
 
     with ThreadPoolExecutor(SAMPLES) as pool:
         return list(pool.map(sample, list(listeners)[:SAMPLES]))

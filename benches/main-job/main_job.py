@@ -8,6 +8,7 @@ from collections.abc import Callable
 import beside_consul
 import dns_rate
 import fleet_size
+import listeners
 import work_per_change
 from harness import PROGRAMS, run
 from harness.report import Figures, caught, report
@@ -17,6 +18,9 @@ def main() -> int:
     rows: dict[str, Callable[[], Figures]] = {
         "change": beside_consul.change,
         "crash": beside_consul.crash,
+        "restart": listeners.restart,
+        "loop": listeners.crash_loop,
+        "watch": listeners.idle_watch,
         "death": beside_consul.death,
         "rack": fleet_size.dead_rack,
         "dns": dns_rate.rates,

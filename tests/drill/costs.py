@@ -22,9 +22,9 @@ class Costs:
         self._open: list[Span] = []
         self._reloads: list[int] = []
 
-    def failure_of(self, instances: list[Instance], site: Site | None = None) -> None:
+    def failure_of(self, instances: list[Instance], site: Site | None = None, noticed: float = NOTICED) -> None:
         """These stop working now, for all users or for those in one site. Requests to them may fail until that is noticed."""
-        self._record.costs.append(Cost(Loss.REQUESTS, instances, Span(self._now(), self._now() + NOTICED), site))
+        self._record.costs.append(Cost(Loss.REQUESTS, instances, Span(self._now(), self._now() + noticed), site))
         self.absence_of(instances, site)
 
     def absence_of(self, instances: list[Instance], site: Site | None = None) -> None:

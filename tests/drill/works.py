@@ -32,7 +32,11 @@ def through_nginx(office: Office, service: Service) -> Outcome:
 
 
 def through_dns(office: Office, service: Service) -> Outcome:
-    return at_first_address(office, service, lambda address: _get(office, service, address, service.port))
+    return at_first_address(office, service, partial(at_address, office, service))
+
+
+def at_address(office: Office, service: Service, address: str) -> Outcome:
+    return _get(office, service, address, service.port)
 
 
 def at_first_address(office: Office, service: Service, send: Callable[[str], Outcome]) -> Outcome:

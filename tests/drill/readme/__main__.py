@@ -20,14 +20,14 @@ from ..trial import BaseTrial
 from ..users import summary
 from .application import SLOW
 from .cluster import ThreeMachines
-from .hosts import Drain, MissedRollouts, PowerLoss, Reboot
+from .hosts import ApplicationKilled, Drain, MissedRollouts, PowerLoss, Reboot
 from .layout import API, APPLICATIONS, DATABASE, README, SHOP, WEB
 from .rollouts import BrokenRollout, Rollback, Rollout, RolloutsOverlap
 
 COMMAND = "tests/drill/run --readme"
 Event = BaseEvent[ThreeMachines]
 ROLLOUTS: list[type[Event]] = [Rollout, RolloutsOverlap, Rollback, BrokenRollout]
-MACHINE_EVENTS: list[type[Event]] = [MissedRollouts, Drain, Reboot, PowerLoss]
+MACHINE_EVENTS: list[type[Event]] = [ApplicationKilled, MissedRollouts, Drain, Reboot, PowerLoss]
 
 
 def draw(seed: int) -> list[list[Event]]:

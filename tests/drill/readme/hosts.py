@@ -1,17 +1,21 @@
-"""Drains, reboots and power losses of whole machines."""
+"""Crashes of applications, and drains, reboots and power losses of whole machines."""
 
 import contextlib
+import random
 import re
 import time
 from collections.abc import Iterable, Iterator, Sequence
 
 from harness import until
+from harness.dns_client import lookup_over_udp
 
-from ..costs import Costs
+from ..costs import CACHED, Costs
 from ..events.event import BaseEvent, Part
 from ..layout import Host, Instance, Layout
+from ..office import DNS_PORT
 from ..record import Loss
-from .application import SLOW
+from ..works import DNS_SERVER_TIMEOUT, at_address
+from .application import LOADING, SLOW, WARM_UP
 from .cluster import RUN_LIMIT, ThreeMachines
 from .files import SHUTDOWN_STAMP
 from .layout import APPLICATIONS, NAMES, PRIMARY, README, SHOP, WEB
@@ -25,6 +29,8 @@ QUICK_BOOT = 5
 FIRST_RELOAD = 5
 #: The seconds for which the old workers of nginx still accept connections.
 RELOAD = 0.5
+#: The seconds from a kill until no DNS server has the instance, at most, also on a busy machine. Its health check takes at least 5.
+KILL_NOTICED = 2
 #: The exit status of a run that still waits for an unreachable host.
 INCOMPLETE = 4
 
@@ -81,6 +87,51 @@ class PowerLoss(MachineEvent):
             self.last()
         # Otherwise, a slow request could meet two dead machines, and their costs together would excuse too much.
         time.sleep(SLOW)
+
+
+class ApplicationKilled(MachineEvent):
+    """`web` gets SIGKILL, and starts again after the seconds of the event. The longer ones also fail its health check."""
+
+    kind = "application-killed"
+    durations = (2, 15)
+
+    def happen(self, cluster: ThreeMachines, costs: Costs) -> None:
+        [office] = cluster.offices
+        machine = cluster.machines[self.subject]
+        name = office.dns_name(WEB)
+        failures: list[float] = []
+        requests = 0
+
+        def is_served_there() -> bool:
+            """A client without a cache asks any DNS server, and tries only the first address."""
+            nonlocal requests
+            with office.network.entered():
+                first = lookup_over_udp(random.choice(office.dns_servers), DNS_PORT, name, DNS_SERVER_TIMEOUT).answers[0].data
+                outcome = at_address(office, WEB, first)
+            requests += 1
+            if outcome.error:
+                failures.append(time.monotonic())
+            time.sleep(POLL / 5)
+            return not outcome.error and first == machine.network.address
+
+        def send_until(time_to_stop: float) -> None:
+            while time.monotonic() < time_to_stop:
+                is_served_there()
+
+        pid = machine.sh(f"systemctl show --value --property MainPID {WEB.name}").strip()
+        costs.failure_of([Instance(WEB, self.host, WEB.port)], noticed=KILL_NOTICED + CACHED)
+        machine.sh(f"kill -KILL {pid}")
+        killed_at = time.monotonic()
+        send_until(killed_at + self.seconds)
+        machine.sh(f"systemctl start {WEB.name}")
+        started_at = time.monotonic()
+        while not is_served_there():
+            assert time.monotonic() < started_at + RUN_LIMIT, f"{self.subject} does not return"
+        last_failure = max(failures, default=killed_at) - killed_at
+        late = time.monotonic() - started_at - LOADING - WARM_UP
+        figure = f"{len(failures)} of {requests} requests without a cache have failed, the last after {last_failure:.2f} s"
+        cluster.figures.append(f"{self}: {figure}; it had a request {late:.1f} s after its warm-up")
+        assert last_failure <= KILL_NOTICED, figure
 
 
 class MissedRollouts(MachineEvent):

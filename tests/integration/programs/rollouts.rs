@@ -2,6 +2,7 @@
 //! passes if that says `good`.
 
 use std::fs;
+use std::net::TcpListener;
 use std::process::Stdio;
 
 use hivemind_test_support::command_output::CommandOutput;
@@ -79,6 +80,32 @@ fn wait_for_statuses(cluster: &Cluster, sorted: &str) {
         statuses.sort_unstable();
         statuses.join(" ") == sorted
     });
+}
+
+#[test]
+fn an_instance_that_has_lost_its_listener_is_no_substitute() {
+    let cluster = Cluster::new();
+    let (web1, _daemon) = cluster.start("web1");
+    let (web2, _daemon) = cluster.start("web2");
+    add_instance(&cluster, &web1, "web1");
+    let port = free_port();
+    let listener = TcpListener::bind(("127.0.0.1", port)).unwrap();
+    let create = format!(
+        "service create web --port {port} --address 127.0.0.1 --check tcp://127.0.0.1:{port} --check-interval 1h"
+    );
+    web2.hivemind(&create.split(' ').collect::<Vec<_>>())
+        .success();
+    wait_for_statuses(&cluster, "passing passing");
+    drop(listener);
+    cluster.voter.poll(&["services", "web"], |list: &Value| {
+        list.to_string().contains("lost_listener")
+    });
+    assert_fails(
+        &roll_out(&cluster, "--on web1", "good"),
+        1,
+        "the last healthy instance",
+    );
+    assert_eq!(take_touched(&cluster), "");
 }
 
 #[test]

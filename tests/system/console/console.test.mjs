@@ -4,6 +4,7 @@ import assert from "node:assert/strict";
 import { once } from "node:events";
 import { writeFileSync } from "node:fs";
 import { get } from "node:http";
+import { createServer } from "node:net";
 import { userInfo } from "node:os";
 import { join } from "node:path";
 import { after, test } from "node:test";
@@ -214,6 +215,21 @@ story("a drain warns of the service or tag that it would empty", "", async (page
   await button(row(page, "primary"), "Drain host").click();
   await see(page.getByRole("dialog"), "Warning: the service pg");
   await tool("service", "delete", "pg");
+});
+
+story("an instance that has stopped listening says why it is skipped", "", async (page) => {
+  const application = createServer((connection) => connection.destroy());
+  await once(application.listen(0, "127.0.0.1"), "listening");
+  const { port } = application.address();
+  const check = ["--check", `tcp://127.0.0.1:${port}`, "--check-interval", "1h"];
+  await tool("service", "create", "shop", "--port", String(port), "--address", "127.0.0.1", ...check);
+  await tool("service", "create", "shop", "--port", "81", "--address", "127.0.0.1");
+  await visit(page, "services?name=shop");
+  await see(page, "2 of 2 healthy");
+  application.close();
+  await see(row(page, "No: it has stopped listening on its port").locator(".bad"), "lost listener");
+  await see(page, "1 of 2 healthy");
+  await tool("service", "delete", "shop");
 });
 
 story("a key is edited, conflicts, and is rolled back", "#/keys?name=settings/colour", async (page) => {

@@ -218,6 +218,7 @@ mod tests {
             (json!({ "name": "web" }), Some("my_db")),
             (json!({ "written_name": null }), Some("my_db")),
             (json!({ "status": "failing" }), Some("my_db")),
+            (json!({ "lost_listener": true }), Some("my_db")),
             (json!({ "status": "unknown" }), Some("my_db")),
             (json!({ "status": "draining" }), Some("my_db")),
             (json!({ "status": "maintenance" }), Some("my_db")),

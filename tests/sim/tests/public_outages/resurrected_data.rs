@@ -65,7 +65,7 @@ fn assert_clean_return(mut cluster: SimCluster, bring_back: impl FnOnce(&mut Sim
     let newest = cluster.active_configs("dns1").expect("it answers")[&name("web1")];
     assert_no_removed_hosts(&cluster, "dns1");
     bring_back(&mut cluster);
-    // Roles run `role_update_delay` after a view has changed, which is less than one check
+    // Roles run within `role_update_delay` after a view has changed, which is less than one check
     // interval.
     let mut was_up_to_date = false;
     run_and_check(&mut cluster, seconds(60), |cluster| {
