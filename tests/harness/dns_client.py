@@ -1,6 +1,7 @@
 """One DNS query (RFC 1035)."""
 
 import io
+import os
 import socket
 import struct
 from dataclasses import dataclass
@@ -42,8 +43,8 @@ def lookup(port: int, name: str, record_type: str = "A", flags: int = RECURSION_
 
 
 def lookup_over_udp(address: str, port: int, name: str, timeout: float) -> Reply:
-    """Asks for the A records, with a single packet."""
-    query = _query(name, "A", RECURSION_DESIRED)
+    """Asks for the A records, with a single packet. Its id is random, as with real clients, because the order of the records depends on it."""
+    query = os.urandom(2) + _query(name, "A", RECURSION_DESIRED)[2:]
     with socket.socket(type=socket.SOCK_DGRAM) as client:
         client.settimeout(timeout)
         client.connect((address, port))

@@ -9,7 +9,7 @@ from collections.abc import Iterable, Iterator, Sequence
 from harness import until
 from harness.dns_client import lookup_over_udp
 
-from ..costs import CACHED, Costs
+from ..costs import CACHED, NOTICED, Costs
 from ..events.event import BaseEvent, Part
 from ..layout import Host, Instance, Layout
 from ..office import DNS_PORT
@@ -114,19 +114,21 @@ class ApplicationKilled(MachineEvent):
             time.sleep(POLL / 5)
             return not outcome.error and first == machine.network.address
 
-        def send_until(time_to_stop: float) -> None:
-            while time.monotonic() < time_to_stop:
-                is_served_there()
+        def send_until_served_there(seconds: float) -> None:
+            deadline = time.monotonic() + seconds
+            while not is_served_there():
+                assert time.monotonic() < deadline, f"no request reaches {self.subject}"
 
+        send_until_served_there(NOTICED)
         pid = machine.sh(f"systemctl show --value --property MainPID {WEB.name}").strip()
         costs.failure_of([Instance(WEB, self.host, WEB.port)], noticed=KILL_NOTICED + CACHED)
         machine.sh(f"kill -KILL {pid}")
         killed_at = time.monotonic()
-        send_until(killed_at + self.seconds)
+        while time.monotonic() < killed_at + self.seconds:
+            is_served_there()
         machine.sh(f"systemctl start {WEB.name}")
         started_at = time.monotonic()
-        while not is_served_there():
-            assert time.monotonic() < started_at + RUN_LIMIT, f"{self.subject} does not return"
+        send_until_served_there(LOADING + WARM_UP + NOTICED)
         last_failure = max(failures, default=killed_at) - killed_at
         late = time.monotonic() - started_at - LOADING - WARM_UP
         figure = f"{len(failures)} of {requests} requests without a cache have failed, the last after {last_failure:.2f} s"

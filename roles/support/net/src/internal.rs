@@ -12,6 +12,7 @@ use crate::http::{Connection, HttpSender, Request};
 pub use crate::ipv4_fallback::{has_ipv6_loopback, is_redundant_fallback, with_ipv4_fallback};
 pub use crate::ipv6_table::{AddressState, Ipv6Table};
 pub use crate::socket_diag::{SocketDiag, TcpSocket};
+use crate::tcp_table::read_sockets;
 
 /// The host name of this machine. It is also available without `/proc/sys`.
 pub fn host_name() -> String {
@@ -29,7 +30,7 @@ pub fn host_name() -> String {
 pub fn tcp_sockets(is_selected: impl Fn(&TcpSocket) -> bool) -> io::Result<Vec<TcpSocket>> {
     SocketDiag::open()
         .and_then(|mut kernel| kernel.sockets(&is_selected))
-        .or_else(|_| crate::tcp_table::read_sockets(&is_selected))
+        .or_else(|_| read_sockets(open_tcp_tables()?, &is_selected))
 }
 
 /// Opens the kernel's tables of TCP sockets as one text, whose lines
@@ -79,4 +80,40 @@ pub async fn fetch(
         return Err(io::Error::other(format!("HTTP status {}", response.status)));
     }
     response.read_body(limit).await.map_err(io::Error::other)
+}
+
+#[cfg(test)]
+mod tests {
+    use std::net::{TcpListener, TcpStream};
+
+    use super::*;
+
+    #[test]
+    fn sock_diag_and_proc_list_the_same_sockets() {
+        // A socket of IPv6 also gets the clients of IPv4.
+        let listener = TcpListener::bind("[::]:0").or_else(|_| TcpListener::bind("0.0.0.0:0"));
+        let listener = listener.unwrap();
+        let port = listener.local_addr().unwrap().port();
+        let _client = TcpStream::connect(("127.0.0.1", port)).unwrap();
+        let (_accepted, client) = listener.accept().unwrap();
+        let is_ours = |socket: &TcpSocket| {
+            let ports = [socket.local.port(), socket.remote.port()];
+            [[port, 0], [port, client.port()], [client.port(), port]].contains(&ports)
+        };
+        let comparable = |mut sockets: Vec<TcpSocket>| {
+            sockets.sort_by_key(|socket| socket.inode);
+            sockets.dedup();
+            let fields = |one: TcpSocket| (one.local, one.remote, one.state, one.user, one.inode);
+            sockets.into_iter().map(fields).collect::<Vec<_>>()
+        };
+        let mut kernel = SocketDiag::open().unwrap();
+        // Other tests open and close sockets, so one list can lack some of ours.
+        let (mut listed, mut in_proc) = (Vec::new(), Vec::new());
+        for _ in 0..3 {
+            listed.extend(kernel.sockets(is_ours).unwrap());
+            in_proc.extend(read_sockets(open_tcp_tables().unwrap(), is_ours).unwrap());
+        }
+        assert_eq!(comparable(listed.clone()).len(), 3);
+        assert_eq!(comparable(listed), comparable(in_proc));
+    }
 }

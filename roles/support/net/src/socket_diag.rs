@@ -191,39 +191,9 @@ fn bytes_at<const N: usize>(structure: &[u8], offset: usize) -> [u8; N] {
 
 #[cfg(test)]
 mod tests {
-    use std::net::{TcpListener, TcpStream};
+    use std::net::TcpListener;
 
     use super::*;
-    use crate::tcp_table::read_sockets;
-
-    #[test]
-    fn the_sockets_are_those_in_proc() {
-        // A socket of IPv6 also gets the clients of IPv4.
-        let listener = TcpListener::bind("[::]:0").or_else(|_| TcpListener::bind("0.0.0.0:0"));
-        let listener = listener.unwrap();
-        let port = listener.local_addr().unwrap().port();
-        let _client = TcpStream::connect(("127.0.0.1", port)).unwrap();
-        let (_accepted, client) = listener.accept().unwrap();
-        let is_ours = |socket: &TcpSocket| {
-            let ports = [socket.local.port(), socket.remote.port()];
-            [[port, 0], [port, client.port()], [client.port(), port]].contains(&ports)
-        };
-        let comparable = |mut sockets: Vec<TcpSocket>| {
-            sockets.sort_by_key(|socket| socket.inode);
-            sockets.dedup();
-            let fields = |one: TcpSocket| (one.local, one.remote, one.state, one.user, one.inode);
-            sockets.into_iter().map(fields).collect::<Vec<_>>()
-        };
-        let mut kernel = SocketDiag::open().unwrap();
-        // Other tests open and close sockets, so one list can lack some of ours.
-        let (mut listed, mut in_proc) = (Vec::new(), Vec::new());
-        for _ in 0..3 {
-            listed.extend(kernel.sockets(is_ours).unwrap());
-            in_proc.extend(read_sockets(is_ours).unwrap());
-        }
-        assert_eq!(comparable(listed.clone()).len(), 3);
-        assert_eq!(comparable(listed), comparable(in_proc));
-    }
 
     #[test]
     fn a_list_of_many_datagrams_has_all_listeners() {

@@ -1,9 +1,8 @@
 //! The kernel's tables of TCP sockets, in `/proc`.
 
-use std::io::{self, BufRead as _};
+use std::io::{self, BufRead};
 use std::net::{IpAddr, SocketAddr};
 
-use crate::internal::open_tcp_tables;
 use crate::socket_diag::TcpSocket;
 
 const INODE_COLUMN: usize = 9;
@@ -40,10 +39,13 @@ pub fn parse_entry(line: &str) -> Option<TcpSocketEntry<'_>> {
     })
 }
 
-/// The selected sockets, for a kernel without `sock_diag`.
-pub(crate) fn read_sockets(is_selected: impl Fn(&TcpSocket) -> bool) -> io::Result<Vec<TcpSocket>> {
+/// The selected sockets in the tables, for a kernel without `sock_diag`.
+pub(crate) fn read_sockets(
+    tables: impl BufRead,
+    is_selected: impl Fn(&TcpSocket) -> bool,
+) -> io::Result<Vec<TcpSocket>> {
     let mut sockets = Vec::new();
-    for line in open_tcp_tables()?.lines() {
+    for line in tables.lines() {
         sockets.extend(parse_socket(&line?).filter(&is_selected));
     }
     Ok(sockets)
