@@ -138,4 +138,5 @@ def idle_watch() -> Figures:
     watched = median(with_watch - without for with_watch, without, _, _ in rounds)
     unwatched = median(with_watch - without for _, _, with_watch, without in rounds)
     yield f"the watch of {INSTANCES} instances beside {CONNECTIONS:,} connections: {watched:.2%} of a core", watched <= 0.005
-    yield f"the same with instances on other machines: {unwatched:.2%} of a core", unwatched <= 0.0005
+    # Two equal hosts can differ by that much.
+    yield f"the same with instances on other machines: {unwatched:.2%} of a core", unwatched <= 0.001

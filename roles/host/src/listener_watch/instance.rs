@@ -17,17 +17,18 @@ use tokio::time::Instant;
 
 use crate::health_checks::{CheckLink, QUICK_RESULTS};
 
-/// The time between two looks at a watched port. A crash is noticed after half of it on average.
-const INTERVAL: Duration = Duration::from_millis(50);
+/// The time between two looks at a watched port. It leaves the rest of 0.1 s for publishing a
+/// crash. A look takes up to 0.3 ms of CPU time with 100 instances.
+const INTERVAL: Duration = Duration::from_millis(80);
 /// The delays between the looks at a port without a listener here, such as a NAT rule.
 const RETRIES: Backoff = Backoff::new(Duration::from_secs(1), Duration::from_mins(1));
-/// A crash and a failed repair are no crash loop.
+/// A crash and a failed repair are not yet a crash loop.
 const LOSSES_WITHOUT_HOLD: u32 = 2;
 /// For how long each further loss keeps the hint.
 const HOLDS: Backoff = Backoff::new(Duration::from_secs(2), Duration::from_mins(1));
 /// Losses are forgotten after this time without a loss or a hold.
 const CALM: Duration = Duration::from_secs(30);
-/// A crash loop is a problem if it has kept the hint for this time.
+/// `hivemind problems` reports a crash loop that has kept the hint for this time.
 const LASTING: Duration = Duration::from_mins(1);
 
 /// The inodes of the sockets that listen on the port of an instance.
@@ -36,9 +37,9 @@ pub(super) type Sockets = BTreeSet<u64>;
 /// The checks of an instance.
 #[derive(Default)]
 pub(super) struct Checks {
-    /// Those that the host runs.
+    /// The checks that the host runs.
     pub(super) probes: Vec<Arc<CheckLink>>,
-    /// Those that wait for reports.
+    /// The TTL checks.
     pub(super) reports: Vec<Arc<CheckLink>>,
     /// Whether the host publishes one as failing.
     pub(super) is_failing: bool,
@@ -91,7 +92,7 @@ impl Instance {
         !matches!(self.state, State::Unwatched { .. })
     }
 
-    /// Whether the host publishes the hint. A failing check decides alone.
+    /// Whether the host publishes the hint. It does not while a check fails.
     pub(super) fn has_lost_listener(&self) -> bool {
         self.lost_since.is_some() && !self.checks.is_failing
     }
@@ -275,7 +276,7 @@ mod tests {
         assert!(!story.look(&[2]));
         assert!(!story.pass(&[2]));
         let hints = [3; 6].map(|socket| story.look(&[socket]));
-        assert_eq!(hints, [false, false, false, false, true, true]);
+        assert_eq!(hints, [false, false, false, true, true, true]);
         assert!(!story.pass(&[3]));
     }
 

@@ -207,7 +207,7 @@ impl ListenerWatch {
                      allow AF_NETLINK and load the kernel module tcp_diag, or set roles.host.watch_listeners = false"
                 );
             }
-            // Not knowing is no loss. All instances begin again, as if they had no listener here.
+            // This says nothing about the listeners, so all instances begin again without a hint.
             for candidate in self.candidates.values_mut() {
                 if candidate.instance.is_watched() {
                     let checks = std::mem::take(&mut candidate.instance.checks);

@@ -356,8 +356,8 @@ async fn run(
     }
 }
 
-/// Waits until there are no more events, for at most [`MAX_BURST`]. `is_lone`: whether a pause came
-/// before the first one.
+/// Waits until the events end, for at most [`MAX_BURST`]. `is_lone` says whether a pause came before
+/// the first event.
 async fn wait_for_end_of_burst(pending: &SharedPendingChanges, is_lone: bool) {
     let end = Instant::now() + MAX_BURST;
     loop {
