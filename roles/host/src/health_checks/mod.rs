@@ -226,7 +226,7 @@ impl HealthChecks {
         );
     }
 
-    /// `None` if there is no such check.
+    /// `None` for an unknown check.
     pub(crate) fn link(&self, key: &CheckKey) -> Option<Arc<CheckLink>> {
         self.links.get(key).cloned()
     }

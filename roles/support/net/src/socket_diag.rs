@@ -79,7 +79,7 @@ impl TcpSocket {
 
 /// A connection to the kernel's interface `sock_diag`. No call waits.
 ///
-/// A list is no snapshot: while sockets come and go, it can lack one that stays.
+/// A list is not a snapshot: it can skip a socket while others open or close.
 #[derive(Debug)]
 pub struct SocketDiag {
     socket: OwnedFd,
