@@ -196,16 +196,8 @@ impl<'a> Overview<'a> {
             .iter()
             .filter(|(id, group)| id.is_created_region() && group.is_leader());
         leading.filter_map(|(&id, group)| {
-            Some((
-                id,
-                group
-                    .replica
-                    .status
-                    .configuration
-                    .as_ref()?
-                    .incoming
-                    .clone(),
-            ))
+            let configuration = group.replica.status.configuration.as_ref()?;
+            Some((id, configuration.incoming.clone()))
         })
     }
 

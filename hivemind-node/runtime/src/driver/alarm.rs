@@ -2,6 +2,7 @@
 
 use std::pin::Pin;
 
+use tokio::task::yield_now;
 use tokio::time::{Instant, Sleep, sleep_until};
 
 /// Setting a timer of tokio takes a lock, and may wake another thread. This one is only set again
@@ -12,13 +13,16 @@ pub(super) struct Alarm(Option<Pin<Box<Sleep>>>);
 impl Alarm {
     /// Like [`Alarm::wait`], but a former deadline does not wake the thread.
     pub(super) async fn wait_only_for(&mut self, due: Option<Instant>) {
-        // Tokio would round this time up to its next millisecond.
-        if due.is_some_and(|due| due <= Instant::now()) {
-            return;
-        }
         // After a reset to a later time, tokio would still wake at the earlier one.
         self.0.take_if(|sleep| Some(sleep.deadline()) != due);
-        self.wait(due).await;
+        // Tokio would round a time that has just come up to its next millisecond. Even then the
+        // connections get a turn first, so that timers cannot starve them.
+        let has_come = due.is_some_and(|due| due <= Instant::now());
+        tokio::select! {
+            biased;
+            () = self.wait(due) => {}
+            () = yield_now(), if has_come => {}
+        }
     }
 
     /// Waits until a time. `None`: for ever. Cancel safe.
@@ -44,6 +48,17 @@ mod tests {
     use tokio::time::timeout;
 
     use super::*;
+
+    #[tokio::test(start_paused = true)]
+    async fn a_time_that_has_come_is_not_rounded_up_but_other_tasks_run_first() {
+        tokio::time::advance(Duration::from_micros(1_100)).await;
+        let now = Instant::now();
+        // Not supervised: it does nothing.
+        let other = tokio::spawn(async {});
+        Alarm::default().wait_only_for(Some(now)).await;
+        assert!(other.is_finished());
+        assert_eq!(Instant::now(), now);
+    }
 
     #[tokio::test(start_paused = true)]
     async fn only_the_last_deadline_counts() {
