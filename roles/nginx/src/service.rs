@@ -5,8 +5,8 @@
 //! as root: it checks the request, installs the configuration, and writes a response. The daemon
 //! decides about routes and listen addresses, but not about files and programs.
 //!
-//! systemd does not watch the file while the service runs or exits (systemd issue 5770). So a request
-//! that closely follows another one can be missed, and the daemon signals it until it has a response.
+//! systemd does not watch the file while the service runs or exits, so it can miss a request that
+//! closely follows another one. The daemon therefore signals each request until it has a response.
 
 use std::fs::{self, OpenOptions};
 use std::io::{self, Read as _};
@@ -37,7 +37,7 @@ const MAX_REQUEST: u64 = 32 << 20;
 /// The pause between two attempts to read the response.
 const POLL: Duration = Duration::from_millis(5);
 /// The shortest time between two signals of one request. Later pauses are a quarter of the time so
-/// far, because each signal starts a service that is broken again.
+/// far, so that a broken service is not started 40 times a second.
 const REPEAT: Duration = Duration::from_millis(25);
 /// How long the daemon waits for a service that has never responded.
 const FIRST_RESPONSE_TIMEOUT: Duration = Duration::from_secs(5);

@@ -108,7 +108,8 @@ mod tests {
         };
         let mut kernel = SocketDiag::open().unwrap();
         // Other tests open and close sockets, so one list can lack some of ours.
-        let (mut listed, mut in_proc) = (Vec::new(), Vec::new());
+        let mut listed = Vec::new();
+        let mut in_proc = Vec::new();
         for _ in 0..3 {
             listed.extend(kernel.sockets(is_ours).unwrap());
             in_proc.extend(read_sockets(open_tcp_tables().unwrap(), is_ours).unwrap());
