@@ -9,6 +9,7 @@ import beside_consul
 import dns_rate
 import fleet_size
 import listeners
+import many_routes
 import work_per_change
 from harness import PROGRAMS, run
 from harness.report import Figures, caught, report
@@ -27,6 +28,7 @@ def main() -> int:
         "catalog": work_per_change.large_catalog,
         "checks": work_per_change.fast_checks,
         "https": work_per_change.https_names,
+        "routes": many_routes.thousand_routes,
         "fleet": lambda: fleet_size.large_fleet(options.hosts),
     }
     parser = argparse.ArgumentParser("benches/main-job/run", description=__doc__)

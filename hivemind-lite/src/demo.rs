@@ -29,6 +29,16 @@ const HOSTS: [(&str, &str, u8); 4] = [
     ("web3", "web", 3),
     ("db1", "db", 11),
 ];
+/// The routes of each web server. With `--nginx`, a proxy serves them.
+const ROUTES: &str = r#"
+[[http]]
+names = ["localhost", "127.0.0.1", "www.example.org"]
+service = "web"
+
+[[http]]
+names = ["example.org"]
+redirect = "http://www.example.org"
+"#;
 const ORDER_INTERVAL: Duration = Duration::from_secs(2);
 const FILL_ATTEMPTS: usize = 5;
 /// It can be repeated. If it has reached its end before, it changes nothing, so a data folder keeps
@@ -75,9 +85,7 @@ impl Demo {
                 "check = \"http://{address}/health\"\ncheck_interval = \"1 s\""
             );
             if service == "web" {
-                file.push_str(
-                    "\n[[http]]\nnames = [\"localhost\", \"127.0.0.1\"]\nservice = \"web\"\n",
-                );
+                file.push_str(ROUTES);
             }
             std::fs::write(tool.demo_files().join(format!("{host}.toml")), file).map(|()| server)
         };

@@ -4,7 +4,7 @@ import os
 import signal
 from pathlib import Path
 
-from .node import Node
+from .node import PROGRAMS, Node
 from .programs import run
 from .waiting import until
 
@@ -48,6 +48,9 @@ class Nginx:
             self.pid = start_nginx(self.folder, f"add_header {TRIED} $upstream_addr always;", program)
         node.roles.append("nginx")
         files = {"program": "nginx", "main_file": "nginx.conf", "certificates": "certificates"}
+        # The last release lacks this setting.
+        if node.programs == PROGRAMS:
+            files["includes"] = "includes"
         node.settings |= {f"nginx.{setting}": str(self.folder / file) for setting, file in files.items()}
         node.settings |= {"nginx.direct": "true", "nginx.config": str(self.config)}
 

@@ -65,6 +65,8 @@ class Node:
         self.own_options: list[str] = []
         #: The clock for the next start of the daemon. `None`: that of the machine.
         self.clock: Clock | None = None
+        #: A command that runs the daemon, such as `unshare`.
+        self.prefix: list[str] = []
 
     def entered(self) -> contextlib.AbstractContextManager[None]:
         """Sockets and processes that are created in this context have the network of the node."""
@@ -92,7 +94,7 @@ class Node:
         return self.hivemind(*command, "--name", self.name, "--data-dir", self.data, *self._shared_options(), *self.own_options)
 
     def command(self) -> list[object]:
-        return [self.programs / "hivemind-node", "--config", self.config]
+        return [*self.prefix, self.programs / "hivemind-node", "--config", self.config]
 
     def start(self) -> None:
         command = self.clock.command(self.command()) if self.clock else self.command()

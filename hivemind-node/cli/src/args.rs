@@ -206,6 +206,15 @@ pub enum CliSubcommand {
     /// List the services that hosts publish
     #[command(after_help = "Example:\n  hivemind services web")]
     Services(ServicesArgs),
+    /// List the HTTP routes, and whether each proxy serves them
+    #[command(
+        alias = "route",
+        after_help = "Example:\n  hivemind routes www.example.org"
+    )]
+    Routes {
+        /// Only the routes that match this server name. Exit status 1 if there are none
+        name: Option<String>,
+    },
     /// Troubleshoot a DNS name: show and test what is published there
     ///
     /// Queries the resolver of this machine, the DNS servers, the proxies and the ports of the

@@ -144,6 +144,9 @@ async fn run(cli: Cli, printer: &Printer) -> Result<(), CliError> {
             configs::show_config(&client()?, host, printer).await
         }
         CliSubcommand::Services(args) => configs::list_services(&client()?, args, printer).await,
+        CliSubcommand::Routes { name } => {
+            services::routes::list(&client()?, name.as_deref(), printer).await
+        }
         CliSubcommand::Explain { name, offline } => {
             explain::explain(&client()?, &cli.server, name, *offline, printer).await
         }

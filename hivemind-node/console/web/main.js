@@ -11,6 +11,7 @@ import { hosts } from "./pages/hosts.js";
 import { keys } from "./pages/keys.js";
 import { logs } from "./pages/logs.js";
 import { overview } from "./pages/overview.js";
+import { routes } from "./pages/routes.js";
 import { runs } from "./pages/runs.js";
 import { services } from "./pages/services.js";
 import { streams } from "./pages/streams.js";
@@ -24,6 +25,7 @@ const PAGES = {
   overview: [overview, "m10 2 7 4v8l-7 4-7-4V6z"],
   timeline: [timeline, "M10 2.5a7.5 7.5 0 1 0 .01 0M10 6v4l3 2"],
   services: [services, "M2 10h4l2-6 4 12 2-6h4"],
+  routes: [routes, "M2 10h6l4-5h6M8 10l4 5h6M15 2l3 3-3 3M15 12l3 3-3 3"],
   hosts: [hosts, "M3 3h14v5H3zM3 12h14v5H3z"],
   keys: [keys, "M6 9a4 4 0 1 0 .01 0M9 10l8-7M14 6l3 3"],
   applications: [applications, "M3 3h5v5H3zM12 3h5v5h-5zM3 12h5v5H3zM12 12h5v5h-5z"],
@@ -33,7 +35,7 @@ const PAGES = {
   access: [access, "M4 9h12v8H4zM7 9V6a3 3 0 0 1 6 0v3"],
 };
 /** The pages that show failures, which the node notices without a quorum too. */
-const NEED_NO_QUORUM = ["overview", "timeline", "services", "hosts"];
+const NEED_NO_QUORUM = ["overview", "timeline", "services", "routes", "hosts"];
 const STATUS_INTERVAL_MS = 2000;
 const STATUS_TIMEOUT_MS = 5000;
 

@@ -56,6 +56,30 @@ interface FailedHost {
   failed_ms: number;
   member?: Member;
 }
+interface RouteOnProxy {
+  proxy: string;
+  served?: boolean;
+  reason?: string;
+  certificate_expires_ms?: number;
+}
+interface HttpRoute {
+  server_name: string;
+  path: string;
+  digest: string;
+  service?: string;
+  include?: string;
+  redirect?: string;
+  certificate?: string;
+  instances: number;
+  healthy: number;
+  publishers: string[];
+  proxies: RouteOnProxy[];
+}
+interface HttpRoutes {
+  routes: HttpRoute[];
+  proxies: string[];
+  complete: boolean;
+}
 interface Description {
   name: string;
   reachable: boolean;

@@ -14,6 +14,7 @@ pub mod joining;
 mod legacy;
 mod log;
 mod machine_shutdown;
+mod mistaken_files;
 mod preparation;
 pub mod roles;
 mod sd_notify;

@@ -1,7 +1,7 @@
-//! Notices host files on a node without the role `host`, such as a voter after a plain `init`.
+//! Notices host files that the node does not read: it lacks the role `host`, such as a voter after a
+//! plain `init`, or their names have another extension.
 
 use std::convert::Infallible;
-use std::future::pending;
 use std::path::Path;
 use std::time::Duration;
 
@@ -10,10 +10,13 @@ use hivemind_core::problem::ProblemKind;
 use hivemind_runtime::NodeHandle;
 use tokio::time::sleep;
 
+use crate::mistaken_files::mistaken_files;
 use crate::roles::{HOST_ROLE, is_host_file};
 use crate::settings_file::{DEFAULT_CONFIG, NodeSettings};
 
 const POLL_INTERVAL: Duration = Duration::from_secs(5);
+/// `hivemind check` lists all files.
+const MAX_NOTICES: usize = 3;
 
 /// Says how to publish the files in `hosts.d` beside `config`, if the node ignores them.
 pub async fn unused_host_files(config: &Path, settings: &NodeSettings) -> Option<String> {
@@ -53,15 +56,18 @@ pub(crate) async fn report(
     config: &Path,
     settings: &NodeSettings,
 ) -> Infallible {
-    if settings.roles.contains_key(HOST_ROLE) {
-        return pending().await;
-    }
+    let directory = settings.host_files_directory();
     loop {
-        let notice = unused_host_files(config, settings).await.map(|message| {
+        let messages = match &directory {
+            Some(directory) => mistaken_files(directory),
+            None => Vec::from_iter(unused_host_files(config, settings).await),
+        };
+        let notice = |message| {
             Symptom::new(ProblemKind::Role, "unused-host-files", message)
                 .with_severity(ProblemSeverity::Notice)
-        });
-        node.report_symptoms("unused host files", Vec::from_iter(notice));
+        };
+        let notices = messages.into_iter().take(MAX_NOTICES).map(notice);
+        node.report_symptoms("unused host files", notices.collect());
         sleep(POLL_INTERVAL).await;
     }
 }

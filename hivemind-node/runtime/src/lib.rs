@@ -11,7 +11,7 @@
 //! | calls to one other node | `rpc`, `rpc_server` |
 //! | certificates and the CA key | `enroll` |
 //! | working without a quorum | `table_copies`, `event_queue`, `outbox`, `announcements` |
-//! | service discovery | `registry`, `port_probes` |
+//! | service discovery | `registry`, `port_probes`, `route_uses` |
 //! | disaster recovery | `backup`, `recovery` |
 //! | commands and embedded applications | `runs`, `state_machine` |
 
@@ -38,6 +38,7 @@ mod reconciler;
 mod recovery;
 pub mod registry;
 mod rollout_messages;
+mod route_uses;
 mod rpc;
 mod rpc_server;
 pub mod runs;

@@ -78,7 +78,7 @@ fn control_characters_are_escaped_so_that_an_error_is_one_line() {
 #[test]
 fn files_that_cannot_be_parsed_are_rejected() {
     assert_errors!("", (1, "", FileProblem::Empty));
-    assert_errors!("\n# only a comment\n", (1, "", FileProblem::Empty));
+    assert_errors!("\n \n", (1, "", FileProblem::Empty));
     assert_errors!(
         vec![b'#'; MAX_FILE + 1],
         (1, "", FileProblem::TooLarge { max: MAX_FILE, .. })
@@ -189,6 +189,12 @@ fn an_invalid_http_route_is_reported_at_its_key() {
         ("certificate", "\"../key\""),
         ("headers", "{ X-A = \"a\\nb\" }"),
         ("headers", "{ X-A = 1 }"),
+        ("include", "\"../nginx\""),
+        ("redirect", "\"www.a.org\""),
+        ("redirect", "\"https://b.org/$host\""),
+        ("redirect", "\"http://a.org/\""),
+        ("redirect", "\"https://a.org\"\ncertificate = \"a\""),
+        ("redirect", "\"https://b.org\"\ninclude = \"office\""),
     ] {
         assert_errors!(
             route(&format!("{valid}{key} = {value}")),
@@ -199,7 +205,7 @@ fn an_invalid_http_route_is_reported_at_its_key() {
             )
         );
     }
-    for key in ["near", "keepalive", "sticky", "grpc"] {
+    for key in ["near", "keepalive", "sticky", "grpc", "buffering"] {
         assert_errors!(
             route(&format!("{valid}{key} = \"oslo\"")),
             (

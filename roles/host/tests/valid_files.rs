@@ -178,6 +178,25 @@ fn an_http_route_has_names_and_a_service() {
 }
 
 #[test]
+fn a_reader_that_lacks_include_and_redirect_finds_no_service_for_such_a_route() {
+    for keys in [
+        "service = \"web\"\ninclude = \"office.conf\"",
+        "include = \"files\"",
+        "redirect = \"https://www.a.org/\"",
+        "service = \"web\"\nredirect = \"https://www.a.org\"",
+    ] {
+        let host = read(&format!("[[http]]\nnames = [\"a.org\"]\n{keys}"));
+        assert_eq!(host.http.routes[0].service, "needs-newer-proxy", "{keys}");
+    }
+}
+
+#[test]
+fn a_file_with_only_comments_adds_nothing() {
+    let host = read("# [[service]]\n# name = \"web\"\n");
+    assert_eq!(host, read("addresses = []"));
+}
+
+#[test]
 fn every_example_in_the_documentation_is_valid() {
     let pages = ["docs/guides/services.md", "docs/reference/host-files.md"];
     let text = pages

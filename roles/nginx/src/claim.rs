@@ -2,8 +2,7 @@
 
 use std::borrow::Cow;
 
-use hivemind_sections::internal::{Moment, NameHistory};
-use hivemind_sections::{HttpRoute, RouteOptions};
+use hivemind_sections::internal::{Moment, NameHistory, RouteContent, UseRecord};
 
 use crate::data::HostRoutes;
 
@@ -14,10 +13,12 @@ pub(crate) struct Claim<'a> {
     /// The path without escapes.
     pub(crate) path: Cow<'a, str>,
     pub(crate) host: &'a HostRoutes,
-    pub(crate) route: &'a HttpRoute,
     /// A winning claim also has the options of the equal ones.
-    pub(crate) options: RouteOptions,
+    pub(crate) content: RouteContent<'a>,
     pub(crate) is_near: bool,
+    /// Whether its host is down or unreachable.
+    pub(crate) is_down: bool,
+    pub(crate) is_behind_nat: bool,
     /// Whether it is from an invalid section, and only keeps its requests away from other services.
     pub(crate) is_placeholder: bool,
     pub(crate) history: Option<&'a NameHistory>,
@@ -26,6 +27,15 @@ pub(crate) struct Claim<'a> {
 }
 
 impl Claim<'_> {
+    /// The server name and the path: `example.org/api/`.
+    pub(crate) fn key(&self) -> String {
+        format!("{}{}", self.name, self.path)
+    }
+
+    pub(crate) fn certificate(&self) -> Option<&String> {
+        self.content.route.certificate.as_ref()
+    }
+
     /// When the host first published this path. The earliest moment for a route of 0.1.2.
     pub(crate) fn published(&self) -> Moment {
         self.history
@@ -46,26 +56,36 @@ impl Claim<'_> {
     }
 
     pub(crate) fn unchanged_since(&self) -> Moment {
-        let former = self
-            .history
-            .iter()
-            .flat_map(|history| &history.former)
-            .filter(|former| former.path == self.path);
-        former
-            .map(|former| former.until)
-            .fold(self.path_since(), Moment::max)
+        self.history
+            .map(|history| history.unchanged_since(&self.path))
+            .unwrap_or_default()
+            .max(self.earliest)
+    }
+
+    /// What the host has recorded about the use of this path.
+    pub(crate) fn record(&self) -> Option<UseRecord> {
+        self.history?.used.as_ref()?.get(&*self.path).copied()
+    }
+
+    /// Whether the host keeps records, and each proxy can send it one.
+    pub(crate) fn always_gets_records(&self) -> bool {
+        !self.is_behind_nat && self.history.is_some_and(|history| history.used.is_some())
     }
 
     /// Whether the host has served this route together with the owner, before the owner changed it.
     pub(crate) fn continues_route_of(&self, owner: &Claim<'_>) -> bool {
         let mut former = owner.history.iter().flat_map(|history| &history.former);
-        former.any(|former| former.is_like(self.route) && self.unchanged_since() < former.until)
+        former.any(|former| former.is(&self.content) && self.unchanged_since() < former.until)
     }
 
     pub(crate) fn has_same_route(&self, other: &Claim<'_>) -> bool {
-        self.route.service == other.route.service
-            && self.route.certificate == other.route.certificate
-            && self.route.headers == other.route.headers
-            && self.options.grpc == other.options.grpc
+        self.content.is_like(&other.content)
+    }
+
+    /// Whether this route can stand in for another one without opening it to plain HTTP, or
+    /// dropping the rules of its include.
+    pub(crate) fn protects_like(&self, other: &Claim<'_>) -> bool {
+        let keeps_tls = self.certificate().is_some() || other.certificate().is_none();
+        keeps_tls && self.content.include == other.content.include
     }
 }

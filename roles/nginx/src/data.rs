@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::net::SocketAddr;
 use std::sync::Arc;
 
-use hivemind_sections::internal::RouteHistory;
+use hivemind_sections::internal::{RouteContent, RouteExtension, RouteHistory};
 use hivemind_sections::{
     HttpSection, RouteOptions, Section as _, SectionError, Service, ServiceInstance, ServiceSection,
 };
@@ -50,6 +50,21 @@ pub struct NearRoutes {
     /// from other services.
     #[serde(default)]
     pub(crate) placeholders: BTreeSet<NodeName>,
+    /// The includes and redirects of the routes of each host, by position.
+    #[serde(default)]
+    pub(crate) extensions: BTreeMap<NodeName, BTreeMap<usize, RouteExtension>>,
+    /// The hosts with routes that are down or unreachable.
+    #[serde(default)]
+    pub(crate) down_hosts: BTreeSet<NodeName>,
+    /// The hosts with routes to which only their own site can connect.
+    #[serde(default)]
+    pub(crate) hosts_behind_nat: BTreeSet<NodeName>,
+    /// The services of routes that get requests, although no instance is known to work.
+    #[serde(default)]
+    pub(crate) failing_services: BTreeSet<String>,
+    /// The services of routes that get no requests, because of a drain or of `when_all_fail`.
+    #[serde(default)]
+    pub(crate) withheld_services: BTreeSet<String>,
 }
 
 /// What the addresses of the served instances do not say about their hosts.
@@ -165,10 +180,38 @@ impl NearRoutes {
     /// # Errors
     /// The first limit or rule that the data breaks.
     pub fn check(&self) -> Result<(), SectionError> {
+        self.all_extensions().try_for_each(RouteExtension::check)?;
         self.instances
             .iter()
             .chain(&self.backups)
             .try_for_each(Instance::check)
+    }
+
+    fn all_extensions(&self) -> impl Iterator<Item = &RouteExtension> {
+        self.extensions.values().flat_map(BTreeMap::values)
+    }
+
+    /// The includes that routes name.
+    #[cfg(feature = "io")]
+    pub(crate) fn includes(&self) -> BTreeSet<&str> {
+        self.all_extensions()
+            .filter_map(|extension| extension.include.as_deref())
+            .collect()
+    }
+
+    /// The routes of a host, each with its options and its extension.
+    pub(crate) fn contents_of<'a>(
+        &'a self,
+        host: &'a HostRoutes,
+    ) -> impl Iterator<Item = RouteContent<'a>> {
+        let options = self.options.get(&host.host);
+        let extensions = self.extensions.get(&host.host);
+        let routes = host.section.routes.iter().enumerate();
+        routes.map(move |(position, route)| {
+            let options = options.and_then(|options| options.get(&position));
+            let extension = extensions.and_then(|extensions| extensions.get(&position));
+            RouteContent::new(route, options.copied().unwrap_or_default(), extension)
+        })
     }
 
     /// Like [`ProxyData::loses_instance_in`]. That includes the return of requests to a nearer

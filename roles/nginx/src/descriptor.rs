@@ -31,6 +31,8 @@ const DEFAULT_CONFIG: &str = "/etc/nginx/conf.d/hivemind.conf";
 /// The folder of TLS certificates.
 pub const DEFAULT_CERTIFICATES: &str = "/etc/nginx/certificates";
 
+/// The directory of the files of directives that routes name.
+const DEFAULT_INCLUDES: &str = "/etc/nginx/includes";
 /// The folder for the files of ACME clients. Debian's nginx creates it.
 const DEFAULT_WEBROOT: &str = "/var/www/html";
 /// The largest setting `max_upload`, in bytes.
@@ -109,6 +111,12 @@ fn settings() -> Vec<Setting> {
             "While changes do not end, nginx is reloaded after this time. 0 s to 10 min.",
         ),
         Setting::new(
+            "includes",
+            DEFAULT_INCLUDES,
+            "Directory of the files of nginx directives that routes name with `include`: NAME.conf. \
+             Without `direct`, it must be below /etc/nginx.",
+        ),
+        Setting::new(
             "direct",
             false,
             "Whether the daemon itself writes the configuration and reloads nginx, which needs \
@@ -161,14 +169,22 @@ fn create(settings: &RoleSettings) -> Result<InstalledRole, SettingError> {
         })?,
         http2: settings.get("http2", SettingValue::boolean)?,
     };
-    let installed_by = match settings.get("direct", SettingValue::boolean)? {
-        true => InstalledBy::Daemon(Box::new(
-            Installer::new(files, content).with_client_settings(clients.clone()),
-        )),
-        false => InstalledBy::Service(content),
+    // A program may pass the settings of an earlier version.
+    let includes = if settings.contains("includes") {
+        settings.get("includes", SettingValue::path)?
+    } else {
+        DEFAULT_INCLUDES.into()
+    };
+    let installed_by = if settings.get("direct", SettingValue::boolean)? {
+        let mut installer = Installer::new(files, content).with_client_settings(clients.clone());
+        installer.include_files.set_directory(includes.clone());
+        InstalledBy::Daemon(Box::new(installer))
+    } else {
+        InstalledBy::Service(content)
     };
     let mut proxy = Proxy::new(installed_by, delays);
     proxy.clients = clients;
+    proxy.includes = Some(includes);
     Ok((Nginx, proxy).into())
 }
 

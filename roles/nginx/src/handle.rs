@@ -1,31 +1,57 @@
 //! The handle of the running role: it takes reloaded settings, and says what nginx does with the
 //! routes of a name.
 
+use std::collections::BTreeMap;
 use std::net::SocketAddr;
+use std::pin::Pin;
 use std::sync::Arc;
 
 use hivemind_sections::PublisherRules;
-use hivemind_sections::internal::{ProxyHandle, RouteVerdict, is_server_name_of};
-use tokio::sync::watch;
+use hivemind_sections::internal::{
+    MissingRecords, ProxyHandle, RouteContent, RouteState, RouteVerdict, is_server_name_of,
+};
+use tokio::sync::{Notify, watch};
 
-use crate::data::HostRoutes;
+use crate::data::{HostRoutes, NearRoutes};
 use crate::route_faults::RouteFaults;
 
 /// The routes of the configuration that nginx uses.
 pub(crate) struct InstalledRoutes {
     pub(crate) hosts: Vec<Arc<HostRoutes>>,
+    pub(crate) near: NearRoutes,
     pub(crate) faults: RouteFaults,
 }
 
 /// What the task of the role shares with its node.
 #[derive(Clone, Default)]
 pub(crate) struct Handle {
-    pub(crate) listen: Vec<SocketAddr>,
-    pub(crate) listen_tls: Vec<SocketAddr>,
+    listen: Vec<SocketAddr>,
+    listen_tls: Vec<SocketAddr>,
     /// `None` while the setting is as at the start.
     pub(crate) publishers: watch::Sender<Option<PublisherRules>>,
-    pub(crate) installed: watch::Sender<Option<Arc<InstalledRoutes>>>,
+    /// Why the last installation has failed, if it has.
+    pub(crate) failure: watch::Sender<Option<String>>,
+    /// Notified after each installation.
+    has_installed: Arc<Notify>,
+    installed: watch::Sender<Option<Arc<InstalledRoutes>>>,
     pub(crate) outdated_services: watch::Sender<Vec<String>>,
+}
+
+impl Handle {
+    pub(crate) fn new(listen: Vec<SocketAddr>, listen_tls: Vec<SocketAddr>) -> Self {
+        Handle {
+            listen,
+            listen_tls,
+            ..Handle::default()
+        }
+    }
+
+    pub(crate) fn set_installed(&self, routes: InstalledRoutes) {
+        self.installed.send_replace(Some(Arc::new(routes)));
+        self.failure.send_replace(None);
+        self.outdated_services.send_replace(Vec::new());
+        self.has_installed.notify_one();
+    }
 }
 
 impl ProxyHandle for Handle {
@@ -49,37 +75,100 @@ impl ProxyHandle for Handle {
     fn outdated_services(&self) -> Vec<String> {
         self.outdated_services.borrow().clone()
     }
+
+    fn route_states(&self) -> Result<Vec<RouteState>, String> {
+        if let Some(failure) = self.failure.borrow().clone() {
+            return Err(failure);
+        }
+        let installed = self.installed.borrow().clone();
+        let installed = installed.ok_or("it has not configured nginx since its start")?;
+        Ok(installed.states())
+    }
+
+    fn missing_records(&self) -> Pin<Box<dyn Future<Output = MissingRecords> + Send + '_>> {
+        Box::pin(async {
+            self.has_installed.notified().await;
+            let installed = self.installed.borrow().clone();
+            installed.map_or_else(MissingRecords::new, |installed| {
+                installed.faults.missing_records.clone()
+            })
+        })
+    }
+}
+
+/// The route of one host at one server name.
+pub(crate) struct PublishedRoute<'a> {
+    host: &'a HostRoutes,
+    server_name: &'a String,
+    content: RouteContent<'a>,
+    /// The server name and the path without escapes, as in [`RouteFaults`].
+    pub(crate) key: String,
 }
 
 impl InstalledRoutes {
+    pub(crate) fn published(&self) -> impl Iterator<Item = PublishedRoute<'_>> {
+        let of_hosts = self.hosts.iter().flat_map(|host| {
+            let contents = self.near.contents_of(host);
+            contents.map(move |content| (&**host, content))
+        });
+        of_hosts.flat_map(|(host, content)| {
+            let path = content.route.decoded_path().unwrap_or_default();
+            let names = content.route.names.iter();
+            names.map(move |server_name| PublishedRoute {
+                host,
+                server_name,
+                content,
+                key: format!("{server_name}{path}"),
+            })
+        })
+    }
+
+    /// Why a route has not got its name or path, if it has not.
+    fn lost_because(&self, route: &PublishedRoute<'_>) -> Option<&String> {
+        self.faults.left_out.get(&route.host.host)?.get(&route.key)
+    }
+
+    fn states(&self) -> Vec<RouteState> {
+        let mut states = BTreeMap::new();
+        for route in self.published() {
+            let digest = route.content.digest();
+            let lost = self.lost_because(&route);
+            let id = (route.key.clone(), digest.clone());
+            // `publishers` can leave out one host of a route that others keep.
+            if lost.is_some() && states.contains_key(&id) {
+                continue;
+            }
+            let certificate = route.content.route.certificate.as_ref();
+            let expiry = certificate.and_then(|name| self.faults.certificate_expiries.get(name));
+            let state = RouteState {
+                server_name: route.server_name.clone(),
+                path: route.key[route.server_name.len()..].to_owned(),
+                digest,
+                left_out: lost.or(self.faults.unavailable.get(&route.key)).cloned(),
+                certificate_expiry: expiry.copied(),
+            };
+            states.insert(id, state);
+        }
+        states.into_values().collect()
+    }
+
     fn verdicts(&self, name: &str) -> Vec<RouteVerdict> {
         let mut verdicts = Vec::new();
         let mut server_names = Vec::new();
-        for host in &self.hosts {
-            for route in &host.section.routes {
-                for server_name in route
-                    .names
-                    .iter()
-                    .filter(|server_name| is_server_name_of(server_name, name))
-                {
-                    let key = format!("{server_name}{}", route.decoded_path().unwrap_or_default());
-                    let lost = self
-                        .faults
-                        .left_out
-                        .get(&host.host)
-                        .and_then(|routes| routes.get(&key));
-                    if lost.is_none() {
-                        server_names.push(server_name);
-                    }
-                    verdicts.push(RouteVerdict {
-                        host: host.host.clone(),
-                        server_name: server_name.clone(),
-                        path: route.path.clone(),
-                        service: route.service.clone(),
-                        left_out: lost.or_else(|| self.faults.unavailable.get(&key)).cloned(),
-                    });
-                }
+        let routes = self.published();
+        for route in routes.filter(|route| is_server_name_of(route.server_name, name)) {
+            let lost = self.lost_because(&route);
+            if lost.is_none() {
+                server_names.push(route.server_name);
             }
+            let service = route.content.service;
+            verdicts.push(RouteVerdict {
+                host: route.host.host.clone(),
+                server_name: route.server_name.clone(),
+                path: route.content.route.path.clone(),
+                service: service.map_or_else(|| route.content.target(), str::to_owned),
+                left_out: lost.or(self.faults.unavailable.get(&route.key)).cloned(),
+            });
         }
         // nginx takes the exact name, or else the longest wildcard.
         let closeness = |server_name: &str| server_name.trim_start_matches('*').len();

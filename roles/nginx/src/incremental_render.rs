@@ -13,6 +13,7 @@ use hivemind_template::{LazyList, Template};
 use crate::config::ProxyConfig;
 use crate::config::servers::Server;
 use crate::config::upstreams::Service;
+use crate::include::with_functions;
 use crate::render::{
     ConfigText, DEFAULT_TEMPLATE, RenderError, load_template, render, with_generation,
 };
@@ -72,7 +73,8 @@ impl Default for IncrementalRenderer {
 }
 
 fn template(text: String) -> Template {
-    Template::new("nginx.conf.j2", text).expect("the parts of the built-in template are valid")
+    let template = Template::new("nginx.conf.j2", text);
+    with_functions(template.expect("the parts of the built-in template are valid"))
 }
 
 impl IncrementalRenderer {

@@ -19,9 +19,12 @@ mod descriptor;
 #[cfg(feature = "io")]
 mod handle;
 mod hash;
+mod include;
 mod incremental_render;
 #[cfg(feature = "io")]
 mod install;
+#[doc(hidden)]
+pub mod internal;
 mod options;
 #[cfg(feature = "io")]
 mod private_nginx;
@@ -33,6 +36,9 @@ mod route_faults;
 #[cfg(feature = "io")]
 mod service;
 mod settings;
+mod syntax;
+#[cfg(feature = "io")]
+mod working_routes;
 
 pub use config::ProxyConfig;
 pub use data::{HostRoutes, Instance, LocalInstance, NearRoutes, ProxyData};

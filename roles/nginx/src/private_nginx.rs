@@ -121,6 +121,10 @@ impl PrivateNginx {
             format!("nginx.main_file={}", main_file.display()),
             format!("nginx.config={}", config.display()),
             format!("nginx.certificates={}", certificates.display()),
+            format!(
+                "nginx.includes={}",
+                main_file.with_file_name("includes").display()
+            ),
             format!("nginx.webroot={}", webroot.display()),
         ]
     }

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 use std::convert::Infallible;
+use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
@@ -15,10 +16,11 @@ use hivemind_types::role::{
 };
 use tokio::sync::watch;
 use tokio::task::JoinHandle;
-use tokio::time::{Instant, sleep, sleep_until};
+use tokio::time::{Instant, Interval, MissedTickBehavior, interval, sleep, sleep_until};
 
 use crate::data::{Instance, NearRoutes, ProxyData};
 use crate::handle::{Handle, InstalledRoutes};
+use crate::install::include_files::{DirectoryVersion, directory_version};
 use crate::install::program::ProgramError;
 use crate::install::{InstallError, Installed, Installer};
 use crate::options::ClientSettings;
@@ -27,6 +29,7 @@ use crate::role::ProxyState;
 use crate::route_faults::{RouteFaults, of_all_proxies};
 use crate::service::{ServiceClient, check_service};
 use crate::settings::ConfigSettings;
+use crate::working_routes::WorkingRoutes;
 
 /// A removed instance may fail requests, so nginx gets a lone removal at once, whatever the settings
 /// say. Soon after a reload, it waits this long for further changes.
@@ -34,6 +37,8 @@ const REMOVAL_DELAY: Duration = Duration::from_millis(20);
 /// After a reload, the old workers of nginx accept requests for about 100 ms. This leaves room for
 /// a busy machine.
 const WORKER_OVERLAP: Duration = Duration::from_secs(1);
+/// How often the directory of the includes is compared, if a route has one.
+const INCLUDES_POLL: Duration = Duration::from_secs(1);
 /// The delays before retries after errors.
 const RETRIES: Backoff = Backoff::new(Duration::from_millis(250), MAX_BACKOFF);
 /// Longest delay between two retries. Also the time after which refused hosts and certificates are
@@ -68,6 +73,8 @@ pub struct Proxy {
     installed_by: Option<InstalledBy>,
     /// For the service. An [`Installer`] has its own.
     pub(crate) clients: ClientSettings,
+    /// The setting `includes`. Without it, an edit applies at the next check.
+    pub(crate) includes: Option<PathBuf>,
     running: Option<(watch::Sender<Arc<ProxyState>>, JoinHandle<()>)>,
     counters: Arc<Mutex<Counters>>,
     /// Gets the [problems](ProxyState::problems) of each state.
@@ -94,15 +101,12 @@ impl Proxy {
             InstalledBy::Daemon(installer) => &installer.content,
             InstalledBy::Service(content) => content,
         };
-        let handle = Handle {
-            listen: content.listen.clone(),
-            listen_tls: content.listen_tls.clone(),
-            ..Handle::default()
-        };
+        let handle = Handle::new(content.listen.clone(), content.listen_tls.clone());
         Proxy {
             delays,
             installed_by: Some(installed_by),
             clients: ClientSettings::default(),
+            includes: None,
             running: None,
             counters: Arc::default(),
             state_problems: ProblemReporter::new(drop),
@@ -120,7 +124,8 @@ impl Apply<ProxyState> for Proxy {
             InstalledBy::Service(content) => Target::Service(Box::new(ServiceClient::new(
                 content,
                 self.clients.clone(),
-                &node.data_dir.unwrap_or_default(),
+                self.includes.clone(),
+                &node.data_dir.clone().unwrap_or_default(),
             ))),
         };
         let (sender, states) = watch::channel(Arc::default());
@@ -130,6 +135,8 @@ impl Apply<ProxyState> for Proxy {
             handle: self.handle.clone(),
             delays: self.delays,
             target,
+            includes: self.includes.clone(),
+            working: WorkingRoutes::load(node.data_dir.as_deref()),
             states,
             problems: sources.source(),
             counters: Arc::clone(&self.counters),
@@ -360,11 +367,27 @@ impl Target {
     }
 }
 
+/// Returns when the directory of the includes no longer has this version.
+async fn includes_edited(
+    directory: Option<&Path>,
+    known: Option<&DirectoryVersion>,
+    poll: &mut Interval,
+) {
+    loop {
+        poll.tick().await;
+        if directory.map(directory_version).as_ref() != known {
+            return;
+        }
+    }
+}
+
 /// The task that installs one configuration after the other.
 struct Task {
     handle: Handle,
     delays: Delays,
     target: Target,
+    includes: Option<PathBuf>,
+    working: WorkingRoutes,
     states: watch::Receiver<Arc<ProxyState>>,
     problems: ProblemReporter,
     counters: Arc<Mutex<Counters>>,
@@ -381,8 +404,20 @@ impl Task {
         let mut publishers = self.handle.publishers.subscribe();
         // The settings may have been reloaded before this task ran.
         publishers.mark_changed();
+        let mut includes_version = None;
+        let mut poll = interval(INCLUDES_POLL);
+        poll.set_missed_tick_behavior(MissedTickBehavior::Delay);
         loop {
+            let has_includes = installed
+                .as_ref()
+                .is_some_and(|installed| !installed.near.includes().is_empty());
+            let edited = includes_edited(
+                self.includes.as_deref(),
+                includes_version.as_ref(),
+                &mut poll,
+            );
             tokio::select! {
+                () = edited, if has_includes => next_attempt = Instant::now(),
                 changed = self.states.changed() => if changed.is_err() { return },
                 Ok(()) = publishers.changed() => {
                     let Some(rules) = publishers.borrow_and_update().clone() else { continue };
@@ -406,6 +441,7 @@ impl Task {
             self.handle
                 .outdated_services
                 .send_replace(routing.changed_services(installed.as_ref()));
+            includes_version = self.includes.as_deref().map(directory_version);
             let result = self.target.install(&routing).await;
             retry = match result {
                 Ok(result) => {
@@ -421,20 +457,14 @@ impl Task {
                     self.count(|counters| counters.pending = None);
                     self.count(|counters| counters.first_expiry = self.target.first_expiry());
                     let has_problems = !result.problems.is_empty();
-                    let faults = self.target.take_faults();
-                    self.problems.report(
-                        result
-                            .problems
-                            .into_iter()
-                            .map(|message| faults.symptom(message))
-                            .collect(),
-                    );
                     let routes = InstalledRoutes {
                         hosts: routing.data.hosts.clone(),
-                        faults,
+                        near: routing.near.clone(),
+                        faults: self.target.take_faults(),
                     };
-                    self.handle.installed.send_replace(Some(Arc::new(routes)));
-                    self.handle.outdated_services.send_replace(Vec::new());
+                    self.problems
+                        .report(self.working.judge(&routes, result.problems));
+                    self.handle.set_installed(routes);
                     installed = Some(routing);
                     backoff = if has_problems {
                         Backoff::new(MAX_BACKOFF, MAX_BACKOFF)
@@ -445,6 +475,7 @@ impl Task {
                 }
                 Err(error) => {
                     self.count(|counters| counters.failures += 1);
+                    self.handle.failure.send_replace(Some(error.clone()));
                     // nginx is down, or keeps sending requests to instances that have failed since.
                     self.problems.report(vec![
                         Symptom::new(ProblemKind::Role, "nginx", error)

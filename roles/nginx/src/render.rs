@@ -8,6 +8,7 @@ use thiserror::Error;
 
 use crate::config::ProxyConfig;
 use crate::hash::short_hash;
+use crate::include::with_functions;
 
 /// The server name at which nginx returns the generation of its configuration.
 pub(crate) const GENERATION_NAME: &str = "hivemind-generation.invalid";
@@ -42,13 +43,15 @@ pub enum RenderError {
 /// Reads the operator's template. `None`: the built-in one.
 pub fn load_template(path: Option<&Path>) -> Result<Template, RenderError> {
     let Some(path) = path else {
-        return Ok(Template::new("nginx.conf.j2", DEFAULT_TEMPLATE.to_owned())?);
+        return Template::new("nginx.conf.j2", DEFAULT_TEMPLATE.to_owned())
+            .map(with_functions)
+            .map_err(Into::into);
     };
     let text = hivemind_atomic_file::read_text(path).map_err(|error| RenderError::Unreadable {
         path: path.to_owned(),
         error,
     })?;
-    Ok(Template::of_file(path, text)?)
+    Ok(with_functions(Template::of_file(path, text)?))
 }
 
 /// Renders the configuration. Equal input gives equal text.

@@ -6,7 +6,9 @@ use std::net::IpAddr;
 use std::sync::Arc;
 
 use hivemind_sections::catalog::{CatalogHost, HostServices, Viewpoint, nearest};
-use hivemind_sections::internal::{RouteHistory, readable_routes};
+use hivemind_sections::internal::{
+    RouteExtension, RouteHistory, has_passing_instance, readable_routes, withheld_services,
+};
 use hivemind_sections::{
     HostSection, HttpRoutes, HttpSection, Readiness, RouteOptions, Section as _, ServiceInstance,
     ServiceInstances,
@@ -16,7 +18,7 @@ use hivemind_types::role::{Role, RoleSpec};
 use hivemind_types::view::{View, ViewChanges};
 use hivemind_types::wire::host_config::HostConfig;
 use hivemind_types::wire::member_info::MemberInfo;
-use imbl::OrdMap;
+use imbl::{OrdMap, OrdSet};
 
 use crate::data::{HostRoutes, Instance, Layout, LocalInstance, NearRoutes, ProxyData};
 
@@ -39,7 +41,9 @@ pub struct ProxyState {
     hosts_by_age: OrdMap<(u64, NodeName, NodeId), Arc<HostRoutes>>,
     /// The options of the routes, for the hosts that have some.
     route_options: OrdMap<NodeId, HostOptions>,
-    /// The number of routes that name each service.
+    /// The hosts with routes that are down or unreachable.
+    down_hosts: OrdSet<NodeId>,
+    /// The number of routes that name each service, without those in `route_options`.
     route_counts: OrdMap<String, usize>,
     instances: ServiceInstances,
     /// The same instances, as this proxy uses them.
@@ -58,8 +62,10 @@ pub struct ProxyState {
 struct HostOptions {
     near: BTreeSet<usize>,
     others: BTreeMap<usize, RouteOptions>,
+    extensions: BTreeMap<usize, RouteExtension>,
     history: Arc<RouteHistory>,
     is_down_without_history: bool,
+    is_behind_nat: bool,
     /// Whether the routes are only the names and paths of an invalid section.
     is_placeholder: bool,
 }
@@ -72,6 +78,8 @@ struct ProxiedService {
     backups: Vec<Instance>,
     local: Vec<LocalInstance>,
     layout: Layout,
+    /// Whether an instance is known to work.
+    passes: bool,
 }
 
 impl ProxyState {
@@ -81,11 +89,8 @@ impl ProxyState {
             hosts: self.hosts_by_age.values().cloned().collect(),
             ..ProxyData::default()
         };
-        for service in self
-            .route_counts
-            .keys()
-            .filter_map(|service| self.services.get(service))
-        {
+        let routed = self.routed_services();
+        for service in routed.iter().filter_map(|name| self.services.get(*name)) {
             data.instances.extend_from_slice(&service.served);
             data.local_instances.extend_from_slice(&service.local);
         }
@@ -107,6 +112,9 @@ impl ProxyState {
             if options.is_down_without_history {
                 near.down_without_history.insert(host.host.clone());
             }
+            if options.is_behind_nat {
+                near.hosts_behind_nat.insert(host.host.clone());
+            }
             if options.is_placeholder {
                 near.placeholders.insert(host.host.clone());
             }
@@ -118,21 +126,36 @@ impl ProxyState {
                 near.options
                     .insert(host.host.clone(), options.others.clone());
             }
-            services.extend(
-                options
-                    .near
-                    .iter()
-                    .filter_map(|position| host.section.routes.get(*position))
-                    .map(|route| &route.service),
-            );
+            if !options.extensions.is_empty() {
+                near.extensions
+                    .insert(host.host.clone(), options.extensions.clone());
+            }
+            services.extend(options.near.iter().filter_map(|position| {
+                match options.extensions.get(position) {
+                    Some(extension) => extension.service.as_ref(),
+                    None => Some(&host.section.routes.get(*position)?.service),
+                }
+            }));
         }
-        for service in self
-            .route_counts
-            .keys()
-            .filter_map(|service| self.services.get(service))
-        {
+        let down = self.down_hosts.iter();
+        near.down_hosts = down
+            .filter_map(|node| Some(self.hosts.get(node)?.host.clone()))
+            .collect();
+        let mut unserved = BTreeSet::new();
+        for name in self.routed_services() {
+            let Some(service) = self.services.get(name) else {
+                unserved.insert(name);
+                continue;
+            };
             near.layout.extend(&service.layout);
+            if !service.passes && !service.served.is_empty() {
+                near.failing_services.insert(name.clone());
+            }
         }
+        near.withheld_services = withheld_services(&self.instances)
+            .filter(|name| unserved.contains(name))
+            .cloned()
+            .collect();
         for service in services
             .into_iter()
             .filter_map(|service| self.services.get(service))
@@ -141,6 +164,14 @@ impl ProxyState {
             near.backups.extend_from_slice(&service.backups);
         }
         near
+    }
+
+    /// The services that routes name.
+    fn routed_services(&self) -> BTreeSet<&String> {
+        let options = self.route_options.values();
+        let extensions = options.flat_map(|options| options.extensions.values());
+        let of_extensions = extensions.filter_map(|extension| extension.service.as_ref());
+        self.route_counts.keys().chain(of_extensions).collect()
     }
 
     /// The hosts whose services are missing in the [data](Self::data). Each text says what to do.
@@ -207,6 +238,7 @@ impl ProxyState {
                 backups: convert(&backups),
                 local,
                 layout,
+                passes: has_passing_instance(&self.instances, service),
             };
             self.services.insert(service.to_owned(), Arc::new(proxied));
         }
@@ -234,6 +266,11 @@ impl ProxyState {
             last.map(|last| &last.section)
         };
         let (mut host, options) = host_routes(view, node, last_valid).unzip();
+        if host.is_some() && is_down(view, node) {
+            self.down_hosts.insert(node);
+        } else if self.down_hosts.contains(&node) {
+            self.down_hosts.remove(&node);
+        }
         // The last valid routes keep their options.
         if last_valid.is_none() || host.as_ref().is_none_or(|host| host.error.is_none()) {
             match options.filter(|options| *options != HostOptions::default()) {
@@ -277,6 +314,12 @@ impl ProxyState {
             .insert((host.joined, host.host.clone(), node), Arc::clone(&host));
         self.hosts.insert(node, host);
     }
+}
+
+/// Whether a host cannot change its routes now. A restart that it has announced does not count.
+fn is_down(view: &View, node: NodeId) -> bool {
+    let is_silent = !view.is_reachable(node) || view.has_failed(node);
+    view.member(node).is_none() || (is_silent && !view.is_restarting(node))
 }
 
 /// Why the services of a host that is up cannot get requests, if so.
@@ -325,8 +368,10 @@ fn host_routes(
             HostOptions {
                 near: routes.near,
                 others: routes.options,
+                extensions: routes.extensions,
                 history,
                 is_down_without_history,
+                is_behind_nat: member.is_behind_nat(),
                 is_placeholder: false,
             },
             None,

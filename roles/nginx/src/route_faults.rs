@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use hivemind_sections::internal::{MissingRecords, RouteUse};
 use hivemind_types::ids::NodeName;
 use hivemind_types::internal::{ProblemSubject, Symptom};
 use hivemind_types::problem::ProblemKind;
@@ -16,6 +17,16 @@ pub(crate) struct RouteFaults {
     pub(crate) left_out: BTreeMap<NodeName, BTreeMap<String, String>>,
     /// The routes that have got both, but cannot be served.
     pub(crate) unavailable: BTreeMap<String, String>,
+    /// The routes that hosts publish, but whose clients get an error or another route, although no
+    /// operator has drained their service. Each has the text of its problem.
+    #[serde(default)]
+    pub(crate) failing: BTreeMap<String, String>,
+    /// The records that hosts should add to their history.
+    #[serde(default)]
+    pub(crate) missing_records: MissingRecords,
+    /// When each certificate expires, by its name, in seconds since 1970.
+    #[serde(default)]
+    pub(crate) certificate_expiries: BTreeMap<String, u64>,
     /// The problems with an id of their own, by their texts. The result of an installation has room
     /// only for texts.
     #[serde(default)]
@@ -53,20 +64,31 @@ impl Findings {
 
     /// Notes that the service of a route has no instance. The voters report a lost service with the
     /// same id.
-    pub(crate) fn add_missing_service(&mut self, claim: &Claim<'_>, message: String) {
+    pub(crate) fn add_missing_service(
+        &mut self,
+        claim: &Claim<'_>,
+        service: &str,
+        message: String,
+    ) {
         let symptom = Symptom::new(ProblemKind::Role, "unhealthy", message)
-            .about(ProblemSubject::Service(claim.route.service.clone()));
+            .about(ProblemSubject::Service(service.to_owned()));
         self.add(symptom.explained_by([ProblemSubject::Host(claim.host.host.to_string())]));
+    }
+
+    /// Notes a problem that only this proxy has. Readers see its name in place of "this host".
+    pub(crate) fn add_own_problem(&mut self, name: &str, message: String) {
+        self.add(Symptom::new(ProblemKind::Role, name, message));
     }
 
     /// Notes that a route has not got its name or path, which is a problem.
     pub(crate) fn leave_out(&mut self, claim: &Claim<'_>, reason: String) {
-        let route = format!("{}{}", claim.name, claim.path);
+        let route = claim.key();
         let message = format!(
             "the route `{route}` of host {} is left out: {reason}",
             claim.host.host
         );
-        self.add(of_all_proxies(&format!("route/{route}"), message));
+        self.add(of_all_proxies(&format!("route/{route}"), message.clone()));
+        self.faults.failing.entry(route.clone()).or_insert(message);
         self.faults
             .left_out
             .entry(claim.host.host.clone())
@@ -74,11 +96,27 @@ impl Findings {
             .insert(route, reason);
     }
 
-    /// Notes that a route cannot be served. The caller adds the problem, since many routes can
-    /// share one.
-    pub(crate) fn set_unavailable(&mut self, claim: &Claim<'_>, reason: String) {
-        self.faults
-            .unavailable
-            .insert(format!("{}{}", claim.name, claim.path), reason);
+    /// Notes that a route has got its name and path, whichever others were left out there.
+    pub(crate) fn set_winner(&mut self, claim: &Claim<'_>) {
+        if !self.faults.failing.is_empty() {
+            self.faults.failing.remove(&claim.key());
+        }
+    }
+
+    /// Notes that a route cannot be served. The caller adds the `problem`, since many routes can
+    /// share one. `None` if the operator wants it so.
+    pub(crate) fn set_unavailable(&mut self, route: String, reason: String, problem: Option<&str>) {
+        if let Some(problem) = problem {
+            self.faults
+                .failing
+                .insert(route.clone(), problem.to_owned());
+        }
+        self.faults.unavailable.insert(route, reason);
+    }
+
+    pub(crate) fn add_missing_record(&mut self, claim: &Claim<'_>, record: RouteUse) {
+        let records = &mut self.faults.missing_records;
+        let of_host = records.entry(claim.host.host.clone()).or_default();
+        of_host.push(record);
     }
 }

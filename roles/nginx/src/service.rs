@@ -54,6 +54,9 @@ struct Request {
     data: ProxyData,
     #[serde(default)]
     near: NearRoutes,
+    /// The setting `includes`.
+    #[serde(default)]
+    includes: Option<PathBuf>,
 }
 
 #[derive(Debug, Serialize, Deserialize)]
@@ -73,6 +76,7 @@ struct Response {
 pub(crate) struct ServiceClient {
     pub(crate) content: ConfigSettings,
     clients: ClientSettings,
+    includes: Option<PathBuf>,
     request_file: PathBuf,
     /// From the last response.
     pub(crate) first_expiry: Option<u64>,
@@ -80,10 +84,16 @@ pub(crate) struct ServiceClient {
 }
 
 impl ServiceClient {
-    pub(crate) fn new(content: ConfigSettings, clients: ClientSettings, data_dir: &Path) -> Self {
+    pub(crate) fn new(
+        content: ConfigSettings,
+        clients: ClientSettings,
+        includes: Option<PathBuf>,
+        data_dir: &Path,
+    ) -> Self {
         ServiceClient {
             content,
             clients,
+            includes,
             request_file: data_dir.join(REQUEST_FILE),
             first_expiry: None,
             faults: RouteFaults::default(),
@@ -104,6 +114,7 @@ impl ServiceClient {
             clients: self.clients.clone(),
             data: data.clone(),
             near: near.clone(),
+            includes: self.includes.clone(),
         };
         let bytes =
             serde_json::to_vec(&request).expect("a request consists of strings, numbers and lists");
@@ -121,10 +132,19 @@ impl ServiceClient {
 async fn await_response(request_file: &Path, response_file: &Path, id: u64) -> Option<Response> {
     let start = Instant::now();
     let mut next_signal = REPEAT;
+    let mut read_version = None;
     loop {
-        let response = read_response(response_file).filter(|response| response.id == id);
-        if response.is_some() {
-            return response;
+        // The former response can be large, so it is read only once.
+        let metadata = fs::metadata(response_file).ok();
+        let version =
+            metadata.map(|file| (file.ino(), file.len(), file.ctime(), file.ctime_nsec()));
+        if version != read_version
+            && let Some(response) = read_response(response_file)
+        {
+            if response.id == id {
+                return Some(response);
+            }
+            read_version = version;
         }
         let waited = start.elapsed();
         if waited >= RESPONSE_TIMEOUT
@@ -190,6 +210,9 @@ pub async fn serve_requests(
             Ok(()) => {
                 let mut installer = Installer::new(files.clone(), request.content)
                     .with_client_settings(request.clients);
+                if let Some(directory) = request.includes {
+                    installer.include_files.set_requested_directory(directory);
+                }
                 let result = installer
                     .install_with_near_routes(&request.data, &request.near)
                     .await;
@@ -373,6 +396,10 @@ mod tests {
             (
                 "/near",
                 json!({ "positions": {}, "instances": [], "backups": [{ "service": bad, "address": "10.0.0.1:80", "weight": 1 }] }),
+            ),
+            (
+                "/near",
+                json!({ "positions": {}, "instances": [], "backups": [], "extensions": { "web1": { "0": { "include": "../key" } } } }),
             ),
             ("/content/zone", json!(bad)),
             ("/content/listen", json!([])),

@@ -2,9 +2,11 @@
 //! `tests/system/nginx`.
 #![allow(clippy::unwrap_used, reason = "a test's helpers fail as tests do")]
 
+mod cluster;
 mod configuration;
 mod incremental_updates;
 mod local_addresses;
 mod ownership;
+mod ownership_stories;
 mod sites;
 mod upstreams;

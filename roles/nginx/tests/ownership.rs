@@ -1,216 +1,15 @@
 //! Which route gets a server name and path. In each step, a new proxy must decide like a running
 //! one.
 
-use std::path::Path;
-use std::sync::Arc;
-
-use hivemind_nginx::{Certificate, ConfigSettings, Exclusions, Nginx, ProxyConfig, ProxyState};
 use hivemind_sections::PublisherRules;
 use hivemind_sections::internal::{Moment, RouteHistory};
 use hivemind_sections::limits::MAX_ROUTES;
-use hivemind_types::ids::{Index, Seq};
-use hivemind_types::keys::Signature;
-use hivemind_types::role::Role as _;
-use hivemind_types::testing::fixture::{apply, id, in_site, kind, named_member, view_of};
-use hivemind_types::view::{View, ViewChanges};
+use hivemind_types::testing::fixture::{apply, in_site};
 use hivemind_types::wire::codec::SECTION_LIMIT;
-use hivemind_types::wire::event::{Event, LeaveReason};
-use hivemind_types::wire::feature;
-use hivemind_types::wire::host_config::{HostConfig, Section, SignedConfig};
-use hivemind_types::wire::member_info::MemberInfo;
-use serde_json::{Value, json};
+use hivemind_types::wire::event::Event;
+use serde_json::json;
 
-/// The proxy `h1`, and the hosts `h2` to `h4`, which have joined in this order.
-struct Cluster {
-    view: View,
-    state: ProxyState,
-    settings: ConfigSettings,
-    now: Moment,
-}
-
-fn member(number: u64) -> MemberInfo {
-    MemberInfo {
-        first_joined: Index(number),
-        features: feature::known(),
-        ..named_member(number, &format!("h{number}"))
-    }
-}
-
-/// A section with routes of the form `NAME PATH SERVICE [CERTIFICATE]`.
-fn http(routes: &[&str]) -> Vec<u8> {
-    let route = |text: &&str| {
-        let words: Vec<&str> = text.split(' ').collect();
-        json!({ "names": [words[0]], "path": words[1], "service": words[2], "certificate": words.get(3) })
-    };
-    json!({ "routes": routes.iter().map(route).collect::<Vec<_>>() })
-        .to_string()
-        .into()
-}
-
-impl Cluster {
-    fn new() -> Self {
-        Self::of((1..=4).map(member))
-    }
-
-    fn of(members: impl IntoIterator<Item = MemberInfo>) -> Self {
-        let view = view_of(members);
-        let settings = ConfigSettings::new(
-            vec!["0.0.0.0:80".parse().unwrap()],
-            vec!["0.0.0.0:443".parse().unwrap()],
-        );
-        Cluster {
-            state: Nginx.desired(&view),
-            view,
-            settings,
-            now: Moment {
-                index: 10,
-                time: 1000,
-            },
-        }
-    }
-
-    fn publish(&mut self, host: u64, routes: &[&str]) {
-        self.now.time += 1;
-        let last = self
-            .view
-            .configs
-            .get(&id(host))
-            .map(|signed| signed.config.sections[1].body.clone())
-            .unwrap_or_default();
-        let plain = http(routes);
-        self.publish_section(
-            host,
-            RouteHistory::add_to(&plain, &last, self.now, SECTION_LIMIT).unwrap_or(plain),
-        );
-    }
-
-    /// The host also runs the services of its routes, except `typo`.
-    fn publish_section(&mut self, host: u64, section: Vec<u8>) {
-        let parsed: Value = serde_json::from_slice(&section).unwrap();
-        let routes = parsed["routes"]
-            .as_array()
-            .unwrap()
-            .iter()
-            .filter(|route| route["service"] != "typo");
-        let services: Vec<Value> = routes
-            .zip(80..)
-            .map(|(route, port)| json!({ "name": route["service"], "port": port }))
-            .collect();
-        let sections = vec![
-            Section {
-                kind: kind("host"),
-                body: json!({ "addresses": [format!("192.0.2.{host}")] })
-                    .to_string()
-                    .into(),
-            },
-            Section {
-                kind: kind("http"),
-                body: section.into(),
-            },
-            Section {
-                kind: kind("service"),
-                body: json!({ "services": services }).to_string().into(),
-            },
-        ];
-        let config = HostConfig {
-            node: id(host),
-            seq: Seq(1),
-            sections,
-        };
-        self.view.configs.insert(
-            id(host),
-            Arc::new(SignedConfig {
-                config,
-                signature: Signature([0; 64]),
-            }),
-        );
-        self.update(host);
-    }
-
-    fn fail(&mut self, host: u64) {
-        let reason = LeaveReason::Failed {
-            reporters: vec![id(1)],
-        };
-        apply(
-            &mut self.view.cluster_state,
-            &Event::Left {
-                node: id(host),
-                reason,
-                listed: Vec::new(),
-            },
-        );
-        let last = self.view.configs.remove_with_key(&id(host));
-        self.view.set_last_configs(last.into_iter().collect());
-        self.update(host);
-    }
-
-    fn update(&mut self, host: u64) {
-        let changed = ViewChanges {
-            configs: [id(host)].into_iter().collect(),
-            ..ViewChanges::default()
-        };
-        self.state = Nginx.update(&self.view, &changed, &self.state);
-    }
-
-    /// Compares all locations, in the form of [`http`]. `503` stands for the service if there is
-    /// none.
-    #[track_caller]
-    fn expect(&self, expected: &[&str], problem_count: usize) {
-        let files = |name: &str| {
-            (
-                name.to_owned(),
-                Ok(Certificate {
-                    certificate: name.into(),
-                    key: name.into(),
-                }),
-            )
-        };
-        let certificates = [
-            files("good"),
-            files("other"),
-            ("lost".to_owned(), Err(String::new())),
-        ]
-        .into();
-        let exclusions = Exclusions {
-            certificates,
-            ..Exclusions::default()
-        };
-        for state in [&self.state, &Nginx.desired(&self.view)] {
-            let (config, problems) = ProxyConfig::with_near_routes(
-                &state.data(),
-                &state.near_routes(),
-                &self.settings,
-                &exclusions,
-                Path::new("/"),
-            );
-            let mut found = Vec::new();
-            for server in json!(config)["servers"].as_array().unwrap() {
-                for location in server["locations"].as_array().unwrap() {
-                    let service = if location["target"] == "none" {
-                        &json!("503")
-                    } else {
-                        &location["service"]
-                    };
-                    let words = [
-                        &server["name"],
-                        &location["path"],
-                        service,
-                        &server["certificate"]["key"],
-                    ];
-                    found.push(
-                        words
-                            .into_iter()
-                            .filter_map(Value::as_str)
-                            .collect::<Vec<_>>()
-                            .join(" "),
-                    );
-                }
-            }
-            assert_eq!(found, expected);
-            assert_eq!(problems.len(), problem_count, "{problems:?}");
-        }
-    }
-}
+use crate::cluster::{Cluster, http, member};
 
 #[test]
 fn a_host_that_is_down_keeps_its_names_paths_and_certificates_until_it_is_evicted() {
@@ -397,4 +196,76 @@ fn the_history_is_bounded_and_changes_only_with_the_routes() {
         let name = history.name("a.org").unwrap();
         assert_eq!((name.since.index, name.former.len()), (1, former));
     }
+}
+
+#[test]
+fn each_path_stays_with_its_hosts_when_the_first_one_leaves() {
+    for (second, third) in [("/ web", "/api/ api"), ("/api/ api", "/ web")] {
+        let mut cluster = Cluster::of((1..=5).map(member));
+        cluster.publish(2, &["a.org / web", "a.org /api/ api"]);
+        cluster.publish(5, &["a.org / shop", "a.org /login shop"]);
+        cluster.publish(3, &[&format!("a.org {second}")]);
+        cluster.publish(4, &[&format!("a.org {third}")]);
+        cluster.record_uses();
+        cluster.leave(2);
+        cluster.expect(&["a.org / web", "a.org /api/ api"], 2);
+    }
+}
+
+#[test]
+fn a_switch_without_one_host_stays_after_its_return_and_further_changes() {
+    for (absent, present) in [(2, 3), (3, 2)] {
+        let mut cluster = Cluster::new();
+        cluster.publish(2, &["a.org / blue"]);
+        cluster.publish(3, &["a.org / blue"]);
+        cluster.record_uses();
+        cluster.set_reachable(absent, false);
+        cluster.publish(present, &["a.org / green", "a.org /new/ api"]);
+        cluster.record_uses();
+        cluster.set_reachable(absent, true);
+        cluster.expect(&["a.org / green", "a.org /new/ api"], 1);
+        cluster.publish(present, &["a.org / red"]);
+        cluster.expect(&["a.org / red"], 1);
+        cluster.set_reachable(present, false);
+        cluster.expect(&["a.org / red"], 1);
+    }
+}
+
+#[test]
+fn a_replaced_route_stands_in_for_a_broken_one_only_if_it_protects_as_much() {
+    for (broken, expected, problems) in [
+        ("a.org / typo", "a.org / blue", 1),
+        ("a.org / typo good", "a.org / 503 good", 2),
+    ] {
+        let mut cluster = Cluster::new();
+        cluster.publish(2, &["a.org / blue"]);
+        cluster.publish(3, &["a.org / blue"]);
+        cluster.record_uses();
+        cluster.set_reachable(2, false);
+        cluster.publish(3, &["a.org / green"]);
+        cluster.record_uses();
+        cluster.set_reachable(2, true);
+        cluster.publish(3, &[broken]);
+        cluster.record_uses();
+        cluster.expect(&[expected], problems);
+        cluster.publish(3, &["a.org / green"]);
+        cluster.expect(&["a.org / green"], 1);
+    }
+}
+
+#[test]
+fn the_advised_rule_shares_a_name_and_takes_no_route_from_any_host() {
+    let mut cluster = Cluster::of((1..=7).map(member));
+    cluster.publish(2, &["shop.a.org / web"]);
+    cluster.publish(3, &["shop.a.org / web"]);
+    cluster.publish(4, &["shop.a.org /api/ api"]);
+    cluster.publish(5, &["eu.shop.a.org / web"]);
+    cluster.publish(6, &["*.a.org / web"]);
+    cluster.publish(7, &["blog.a.org / web"]);
+    let (_, problems) = cluster.served();
+    let rule = problems[0].split('"').nth(1).unwrap();
+    assert_eq!(rule, "shop.a.org h2 h3 h4 h5 h6");
+    cluster.settings.publishers = PublisherRules::parse(&[rule]).unwrap();
+    let (served, problems) = cluster.served();
+    assert_eq!((served.len(), problems), (5, Vec::new()));
 }

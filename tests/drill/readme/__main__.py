@@ -23,11 +23,12 @@ from .cluster import ThreeMachines
 from .hosts import ApplicationKilled, Drain, MissedRollouts, PowerLoss, Reboot
 from .layout import API, APPLICATIONS, DATABASE, README, SHOP, WEB
 from .rollouts import BrokenRollout, Rollback, Rollout, RolloutsOverlap
+from .routes import BlueGreenSwitch
 
 COMMAND = "tests/drill/run --readme"
 Event = BaseEvent[ThreeMachines]
 ROLLOUTS: list[type[Event]] = [Rollout, RolloutsOverlap, Rollback, BrokenRollout]
-MACHINE_EVENTS: list[type[Event]] = [ApplicationKilled, MissedRollouts, Drain, Reboot, PowerLoss]
+MACHINE_EVENTS: list[type[Event]] = [ApplicationKilled, MissedRollouts, Drain, Reboot, PowerLoss, BlueGreenSwitch]
 
 
 def draw(seed: int) -> list[list[Event]]:

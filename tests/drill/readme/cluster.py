@@ -164,7 +164,10 @@ class ThreeMachines(Reader):
         if name in self.primaries:
             tag = "primary"
             (root / "srv/db/primary").touch()
-        _write(root / "etc/hivemind/hosts.d/db.toml", host_file(DATABASE, tag))
+        self.publish(name, DATABASE.name, host_file(DATABASE, tag))
+
+    def publish(self, name: str, file: str, text: str) -> None:
+        _write(self.machines[name].root / f"etc/hivemind/hosts.d/{file}.toml", text)
 
     def in_dns(self, service: Service, server: str) -> frozenset[str]:
         [office] = self.offices

@@ -98,6 +98,11 @@ fn a_setting_means_the_same_in_each_spelling_or_gets_a_message_that_names_the_ca
     fs::write(host.path("conf.d/y.toml.txt"), "").unwrap();
     host.spawn_daemon(&[])
         .wait_for_log("y.toml.txt is not read");
+    fs::create_dir_all(host.path("hosts.d")).unwrap();
+    fs::write(host.path("hosts.d/web.toml"), "# not yet\n").unwrap();
+    fs::write(host.path("hosts.d/shop.JSON"), "{}").unwrap();
+    let checked = tool(&host, "check --host eu1 hosts.d");
+    assert!(checked.status == 0 && checked.stderr.contains("shop.JSON is not read"));
 
     for (line, cause) in [
         ("site =\u{a0}\"oslo\"", "no-break space"),

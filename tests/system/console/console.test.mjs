@@ -232,6 +232,31 @@ story("an instance that has stopped listening says why it is skipped", "", async
   await tool("service", "delete", "shop");
 });
 
+story(
+  "a service links its routes, which show their publishers and why a proxy does not serve them",
+  "#/services?name=web",
+  async (page) => {
+    await page.getByRole("link", { name: "www.example.org/" }).click();
+    await see(row(page, "www.example.org/"), "web1, web2, web3");
+    await see(page, "no proxy serves these routes");
+    await visit(page, "routes");
+    await see(row(page, "redirect to"), "http://www.example.org");
+
+    // The demo needs no nginx, so its proxies are added to the response.
+    await page.route("**/http-routes", async (request) => {
+      const list = await send("GET", "api/v1/http-routes");
+      list.routes[0].certificate = "shop";
+      list.routes[0].proxies = [
+        { proxy: "eu1", served: true, certificate_expires_ms: Date.UTC(2041, 5, 15) },
+        { proxy: "eu2", served: false, reason: "the include `<b>office</b>` is not usable" },
+      ];
+      await request.fulfill({ json: list });
+    });
+    await see(row(page, "on 1 of 2 proxies"), "eu2: the include <b>office</b> is not usable");
+    await see(row(page, "on 1 of 2 proxies"), /expires Jun 1\d 2041/);
+  },
+);
+
 story("a key is edited, conflicts, and is rolled back", "#/keys?name=settings/colour", async (page) => {
   const value = page.getByLabel("Value");
   await value.fill("red");

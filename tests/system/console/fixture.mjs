@@ -126,6 +126,7 @@ export const views = (run) => [
   "timeline",
   "services",
   "services?name=web",
+  "routes",
   "hosts",
   "hosts?name=web1",
   "keys?name=settings/colour",

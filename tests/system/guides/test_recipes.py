@@ -51,6 +51,7 @@ listen www
 """
 #: An instance that shows what it learns about the client.
 ECHO_SERVER = 'server { listen 8080; return 200 "<$http_x_forwarded_for $http_x_forwarded_proto>"; }'
+API_SERVER = 'server { listen 8090; return 200 "Hello from the API\\n"; }'
 
 
 def save_first_file(reader: Reader, page: str, directory: str) -> None:
@@ -99,22 +100,25 @@ def test_the_image_joins_with_the_documented_options_and_a_new_container_is_the_
         reader.wait("eu1", "hivemind members | grep 'web1 .* reachable'")
 
 
-def test_a_proxy_behind_a_load_balancer_redirects_and_shows_a_maintenance_page() -> None:
+def test_each_recipe_for_the_proxy_works_behind_a_load_balancer() -> None:
     with Reader("docs/guides/proxy-recipes.md") as reader:
         start_proxy(reader)
         save_first_file(reader, "docs/guides/quickstart.md", "/etc/hivemind/hosts.d")
         reader.sh("eu1", "systemctl enable --now /usr/share/hivemind/web.service")
         create_public_certificate(reader, "eu1")
         reader.sh("eu1", "export CURL_CA_BUNDLE=/run/shared/public.pem")
-        reader.sh("eu1", "install -D /run/shared/public.pem /etc/letsencrypt/live/example.org/fullchain.pem")
-        reader.sh("eu1", "install -m 600 /run/shared/public.key /etc/letsencrypt/live/example.org/privkey.pem")
+        reader.sh("eu1", "mkdir -p /srv/shop/static; echo 'body { margin: 0 }' > /srv/shop/static/site.css")
+        reader.sh("eu1", f"echo '{API_SERVER}' > /etc/nginx/conf.d/orders.conf; hivemind service create api --port 8090")
 
         network = reader.plug_in("balancer")
         (reader.shared / "public.crt").symlink_to("public.pem")
         (reader.shared / "haproxy.cfg").write_text(LOAD_BALANCER)
         with network.entered():
             reader.spawn("haproxy", "haproxy", "-f", "haproxy.cfg", cwd=reader.shared)
-        reader.sh("eu1", f"printf '{network.address} www.example.org\\n192.0.2.1 example.org\\n' >> /etc/hosts")
+        reader.sh("eu1", f"echo '{network.address} www.example.org example.org' >> /etc/hosts")
+        reader.follow(until="Allow only some IP addresses")
+        # The application has no such page.
+        reader.wait("eu1", "curl --user ann:secret --head https://www.example.org/admin/", "404")
         reader.follow()
 
         reader.sh("eu1", "systemctl disable --now web")

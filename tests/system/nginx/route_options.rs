@@ -99,3 +99,46 @@ async fn the_next_site_gets_what_the_only_near_host_fails_with_each_version() {
         }
     }
 }
+
+#[tokio::test]
+async fn a_template_that_lacks_a_key_gives_503_for_only_that_route() {
+    let fixture = Fixture::new().await;
+    let one = Backend::start("one");
+    let includes = fixture.folder.path().join("includes");
+    std::fs::create_dir(&includes).unwrap();
+    std::fs::write(includes.join("office.conf"), "deny all;").unwrap();
+    let routes = [
+        route("a.org", "/", "web"),
+        route("a.org", "/admin/", "needs-newer-proxy"),
+        route("b.org", "/", "needs-newer-proxy"),
+    ];
+    let data = ProxyData {
+        hosts: vec![host("web1", 1, &routes)],
+        instances: vec![instance("web", one.address)],
+        ..ProxyData::default()
+    };
+    let mut near = json!(NearRoutes::default());
+    near["extensions"] = json!({ "web1": {
+        "1": { "service": "web", "include": "office" },
+        "2": { "redirect": "https://a.org" },
+    } });
+    let near: NearRoutes = serde_json::from_value(near).unwrap();
+    for (template, statuses, problems) in [
+        (DEFAULT_TEMPLATE, [200, 403, 403, 308], 0),
+        (include_str!("template-0.1.2.j2"), [200, 503, 503, 503], 2),
+    ] {
+        let mut installer = fixture.strict_installer(template);
+        let installed = installer.install_with_near_routes(&data, &near).await;
+        assert_eq!(installed.unwrap().problems.len(), problems);
+        let requests = [
+            ("a.org", "/"),
+            ("a.org", "/admin/"),
+            ("a.org", "/admin"),
+            ("b.org", "/"),
+        ];
+        assert_eq!(
+            requests.map(|(name, path)| fixture.get(name, path).0),
+            statuses
+        );
+    }
+}

@@ -81,7 +81,10 @@ pub use host_services::{
     DrainBody, HostServicesResult, InstanceBody, InstanceRegistration, ReportBody, ReportedStatus,
     ServiceBody, ServiceChangeResult, ServiceCheck, ServiceRegistration,
 };
-pub use http_routes::{ProxyRoute, ProxyRoutes};
+pub use http_routes::{
+    HttpRouteList, ListedRoute, ProxyRoute, ProxyRouteState, ProxyRouteStates, ProxyRoutes,
+    RouteOnProxy,
+};
 pub use listeners::{HostListeners, Listeners, OutdatedProxy};
 pub use located::Located;
 pub use member_history::{

@@ -264,7 +264,7 @@ fn origin(listed: &ListedInstance) -> Option<String> {
     (*id != format!("{}:{}", instance.name, instance.port)).then(|| format!("id {id}"))
 }
 
-fn note_if_incomplete(printer: &Printer, is_complete: bool, items: &str) {
+pub(super) fn note_if_incomplete(printer: &Printer, is_complete: bool, items: &str) {
     if !is_complete {
         printer.note(&format!(
             "this node may not know all {items}, and no other node has answered it. The cluster needs a member with the role observer or dns_processor"

@@ -4,5 +4,6 @@ mod checked_resume;
 pub(crate) mod configs;
 pub(crate) mod explain;
 pub(crate) mod own_services;
+pub(crate) mod routes;
 mod similar_name;
 pub(crate) mod watch;

@@ -9,6 +9,7 @@ use std::path::PathBuf;
 use clap::Args;
 use hivemind_core::ids::NodeName;
 use hivemind_core::role::SettingValue;
+use hivemind_daemon::internal::mistaken_files;
 use hivemind_daemon::roles::{
     HOST_ROLE, HostFileRules, REGISTERED_SERVICES_FILE, check as check_separate_hosts,
     check_merged, file_rules, foreign_address, host_settings,
@@ -77,7 +78,7 @@ pub(crate) fn check(
                 .to_owned(),
         ));
     }
-    let mut warnings = Vec::new();
+    let mut warnings: Vec<String> = files.iter().flat_map(|path| mistaken_files(path)).collect();
     if let Some(path) = registered_services {
         match File::open(&path) {
             Ok(_) => files.push(path),

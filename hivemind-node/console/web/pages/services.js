@@ -1,19 +1,23 @@
 // All services, and one with its instances and history.
 
 import { h } from "../dom.js";
-import { matches } from "../format.js";
+import { count, matches } from "../format.js";
 import { dnsZones, followDescriptions } from "../parts/descriptions.js";
 import { historyCard } from "../parts/entries.js";
 import { NO_SERVICES, healthOf, instanceTable, liveInstances } from "../parts/instances.js";
+import { followRoutes, routeLink, servedBadge } from "../parts/route-list.js";
 import { dnsNames, healthyShare, serviceOf, serviceTable, servicesOf } from "../parts/service-list.js";
-import { param } from "../router.js";
+import { href, param } from "../router.js";
 import { advice, badge, card, facts, field, heading, hint, pending } from "../widgets.js";
+
+const LINKED_ROUTES = 8;
 
 /** @type {Page} */
 export function services(signal) {
   const name = param("name");
   const list = liveInstances(signal);
   const history = name && historyCard(signal, "History", { service: name });
+  const routes = name ? followRoutes(signal, name) : undefined;
   followDescriptions(signal);
   return () => {
     const all = [...(list.items?.values() ?? [])];
@@ -37,19 +41,25 @@ export function services(signal) {
     );
     return [
       heading(name),
-      own.length > 0 && summary(serviceOf(own[0].name, own)),
+      own.length > 0 && summary(serviceOf(own[0].name, own), routes?.data?.routes ?? []),
       card("Instances", [incomplete, list.items ? rows : pending(list)], field("Host or tag", "search")),
       history(),
     ];
   };
 }
 
-/** @param {import("../parts/service-list.js").Service} service */
-function summary(service) {
+/** @param {import("../parts/service-list.js").Service} service @param {HttpRoute[]} routes */
+function summary(service, routes) {
   const { zones, reason } = dnsZones();
   const entries = {
     State: [badge(service.state), `${healthyShare(service)} healthy`],
     "DNS name": zones.length ? dnsNames(service.name, zones) : h("span.note", {}, advice(reason)),
+    ...(routes.length > 0 && {
+      Routes: routes.slice(0, LINKED_ROUTES).map((route) => h("p", {}, routeLink(route), " ", servedBadge(route))),
+    }),
+    ...(routes.length > LINKED_ROUTES && {
+      "All routes": h("a", { href: href("routes", { search: service.name }) }, count(routes.length, "route")),
+    }),
   };
   return h("section.card", {}, facts(entries));
 }

@@ -27,6 +27,7 @@ use super::offline::OfflineSettings;
 use super::schema::{TOKEN_FILE, WEB_HOOK_PROXY};
 use super::sources::{KEPT_FILE, SettingsSources};
 use super::toml_document::SettingsDocument;
+use crate::mistaken_files::mistaken_files;
 
 /// The settings of a host.
 #[derive(Debug)]
@@ -137,7 +138,11 @@ impl EffectiveSettings {
 
     /// What is valid, but probably a mistake, and what to do about it.
     pub fn warnings(&self) -> Vec<String> {
-        self.sources.warnings()
+        let mut warnings = self.sources.warnings();
+        if let Some(directory) = self.settings.host_files_directory() {
+            warnings.extend(mistaken_files(&directory));
+        }
+        warnings
     }
 
     /// Writes the [`warnings`](Self::warnings) to the log.

@@ -136,6 +136,14 @@ const LEVELS: &[(&str, LogLevel)] = &[
 const FORMATS: &[(&str, LogFormat)] = &[("text", LogFormat::Text), ("json", LogFormat::Json)];
 
 impl NodeSettings {
+    /// The directory of the host files, if the node has the role `host`.
+    pub(crate) fn host_files_directory(&self) -> Option<PathBuf> {
+        let settings = self.roles.get(crate::roles::HOST_ROLE)?;
+        settings
+            .get("folder", hivemind_core::role::SettingValue::path)
+            .ok()
+    }
+
     /// Parses the text of a settings file that has the name and the addresses of its host.
     ///
     /// # Errors

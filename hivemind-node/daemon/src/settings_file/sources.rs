@@ -20,22 +20,12 @@ use super::node_settings::{SOCKET_FILE, read_seeds};
 use super::schema::{DEFAULT_CONFIG, DEFAULT_DATA_DIR, SERVICE_SOCKET, TOKEN_FILE};
 use super::template::settings_template;
 use super::toml_document::SettingsDocument;
+use crate::mistaken_files::mistaken_files;
 
 /// The file in the data folder with the options of `hivemind join`.
 pub(super) const KEPT_FILE: &str = "settings.toml";
 /// The folder with further settings files, beside `node.toml`.
 const FOLDER: &str = "conf.d";
-/// The ends of the names of files in that folder that look like settings, but are not read.
-const MISTAKEN_ENDINGS: [&str; 8] = [
-    ".toml.txt",
-    ".tml",
-    ".conf",
-    ".ini",
-    ".json",
-    ".hcl",
-    ".yaml",
-    ".yml",
-];
 /// The container image sets this variable, because only its data folder is in a volume.
 const VOLUME_VARIABLE: &str = "HIVEMIND_OPTIONS_IN_DATA_DIR";
 /// The origin of options.
@@ -48,8 +38,8 @@ pub struct SettingsSources {
     files: Vec<(PathBuf, String)>,
     /// Each with the name of its variable, or [`OPTIONS`].
     overrides: Vec<(String, Assignment)>,
-    /// The files in `conf.d` that are not read, although they look like settings.
-    mistaken_files: Vec<PathBuf>,
+    /// The warnings about files in `conf.d` that are not read, although they look like settings.
+    mistaken_files: Vec<String>,
     /// The names of the variables that have no text.
     empty_variables: BTreeSet<String>,
     /// Members of the cluster. The default address is the one on the way to them.
@@ -103,11 +93,7 @@ impl SettingsSources {
         let further = files_in(&config.with_file_name(FOLDER))
             .map_err(|error| errors.push(error))
             .unwrap_or_default();
-        let mistaken_files = further
-            .iter()
-            .filter(|path| is_mistaken(path))
-            .cloned()
-            .collect();
+        let mistaken_files = mistaken_files(&config.with_file_name(FOLDER));
         for path in further.into_iter().filter(|path| is_toml_file(path)) {
             match read_text(&path) {
                 Ok(text) => files.push((path, text)),
@@ -153,13 +139,7 @@ impl SettingsSources {
 
     /// What is valid, but probably a mistake, and what to do about it.
     pub(super) fn warnings(&self) -> Vec<String> {
-        let ignored = |path: &PathBuf| {
-            format!(
-                "{} is not read, because its name does not end with .toml; rename or remove it",
-                path.display()
-            )
-        };
-        let mut warnings: Vec<String> = self.mistaken_files.iter().map(ignored).collect();
+        let mut warnings = self.mistaken_files.clone();
         // A shell or a container file passes an empty text for a variable of its own that is not
         // set.
         let of_files = SettingsSources {
@@ -303,13 +283,4 @@ fn files_in(folder: &Path) -> Result<BTreeSet<PathBuf>, SettingsFileError> {
         entries => entries.map_err(|error| unreadable(folder, &error))?,
     };
     Ok(entries.flatten().map(|entry| entry.path()).collect())
-}
-
-fn is_mistaken(path: &Path) -> bool {
-    let name = path
-        .file_name()
-        .unwrap_or_default()
-        .to_string_lossy()
-        .to_ascii_lowercase();
-    !name.starts_with('.') && MISTAKEN_ENDINGS.iter().any(|ending| name.ends_with(ending))
 }

@@ -522,15 +522,9 @@ impl DriverTask {
             self.machine.handle_input(connected, now);
         }
         if let Some(section) = self.route_ages.completed_section(&self.machine, now) {
-            let (response, _unread) = oneshot::channel();
             // First, so that it replaces no newer routes.
-            self.batch.insert(
-                0,
-                self.pending.accept(Request::Publish {
-                    sections: vec![section],
-                    response,
-                }),
-            );
+            self.batch
+                .insert(0, self.pending.accept_own_section(section));
         }
         let has_timeout = matches!(
             self.batch.last(),
@@ -555,6 +549,15 @@ impl DriverTask {
                     drop(response.send(self.machine.handle_input(input, now)))
                 }
                 AcceptedRequest::Query(query) => query.answer(&mut self.machine),
+                AcceptedRequest::RecordRouteUses(uses) => {
+                    let section = self.route_ages.section_with(&uses, &self.machine, now);
+                    // At once, so that it replaces no newer routes.
+                    if let Some(AcceptedRequest::Input(input)) =
+                        section.map(|section| self.pending.accept_own_section(section))
+                    {
+                        self.machine.handle_input(input, now);
+                    }
+                }
             }
         }
         let mut effects = std::mem::take(&mut self.effects);

@@ -18,6 +18,7 @@ use hivemind_core::wire::event::LogEvent;
 use hivemind_core::wire::host_config::Section;
 use hivemind_core::wire::recovery::SignedRecovery;
 use hivemind_core::wire::run_order::{RunQuestion, RunResponse};
+use hivemind_sections::internal::RouteUse;
 use rustc_hash::{FxHashMap, FxHashSet};
 use tokio::sync::oneshot;
 use tokio::time::Instant;
@@ -38,6 +39,8 @@ pub(crate) enum Request {
         sections: Vec<Section>,
         response: oneshot::Sender<Result<Seq, PublishError>>,
     },
+    /// Records in the history of this node's HTTP routes that a proxy uses them.
+    RecordRouteUses(Vec<RouteUse>),
     Propose {
         operation: Box<ControlOperation>,
         response: oneshot::Sender<Outcome>,
@@ -163,6 +166,8 @@ pub(super) enum AcceptedRequest {
     },
     /// The driver answers it at once.
     Query(MachineQuery),
+    /// See [`Request::RecordRouteUses`].
+    RecordRouteUses(Vec<RouteUse>),
 }
 
 impl AcceptedRequest {
@@ -223,6 +228,15 @@ impl PendingRequests {
     pub(super) fn has_capacity(&self) -> bool {
         self.senders.len() - self.local_queries.len() < MAX_PENDING
             && self.local_queries.len() < MAX_LOCAL_QUERIES
+    }
+
+    /// Like [`accept`](Self::accept), for a section that the driver itself publishes.
+    pub(super) fn accept_own_section(&mut self, section: Section) -> AcceptedRequest {
+        let (response, _unread) = oneshot::channel();
+        self.accept(Request::Publish {
+            sections: vec![section],
+            response,
+        })
     }
 
     /// Gives a request an id and keeps the channel for its response.
@@ -332,6 +346,7 @@ impl PendingRequests {
                     response,
                 };
             }
+            Request::RecordRouteUses(uses) => return AcceptedRequest::RecordRouteUses(uses),
             Request::Query(query) => return AcceptedRequest::Query(query),
         };
         self.senders.insert(id, (sender, self.now));

@@ -6,7 +6,7 @@ use hivemind_core::machine::Machine;
 use hivemind_core::time::Now;
 use hivemind_core::wire::codec::SECTION_LIMIT;
 use hivemind_core::wire::host_config::{CONFIG_LIMIT, Section};
-use hivemind_sections::internal::{Moment, RouteHistory};
+use hivemind_sections::internal::{Moment, RouteHistory, RouteUse};
 use hivemind_sections::{HttpSection, Section as _};
 
 /// Dates the routes of this node.
@@ -47,9 +47,25 @@ impl RouteAges {
         }
     }
 
+    /// The section to publish again, if a proxy has sent records that its history lacks.
+    pub(super) fn section_with(
+        &mut self,
+        uses: &[RouteUse],
+        machine: &Machine,
+        now: Now,
+    ) -> Option<Section> {
+        let last = machine.own_section(&HttpSection::kind())?;
+        self.written = moment(machine, now);
+        let body = RouteHistory::record(&last, uses, self.written, SECTION_LIMIT)?;
+        (last != body).then(|| Section {
+            kind: HttpSection::kind(),
+            body: body.into(),
+        })
+    }
+
     /// The section to publish again, if the node has learned what its history lacks.
     pub(super) fn completed_section(&mut self, machine: &Machine, now: Now) -> Option<Section> {
-        if self.written.index != Moment::UNKNOWN && self.written.time != Moment::UNKNOWN {
+        if self.written.is_known() {
             return None;
         }
         let current = moment(machine, now);

@@ -13,6 +13,7 @@ use hivemind_core::wire::codec;
 use hivemind_core::wire::command::Refusal;
 use hivemind_core::wire::region::RegionName;
 use hivemind_core::wire::target_tree::TargetProof;
+use hivemind_sections::internal::RouteUse;
 use quinn::{Connection, RecvStream, SendStream, WriteError};
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
@@ -89,6 +90,9 @@ pub(crate) enum EnrollmentRequest {
         key: PublicKey,
         signature: Signature,
     },
+    /// Record that the client, a proxy, uses these HTTP routes of this host. A proxy sends it only to
+    /// a host whose config says that it keeps such records.
+    RouteUses(Vec<RouteUse>),
 }
 
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -254,6 +258,10 @@ mod tests {
             .with_added_variant("EnrollmentRequest::RunFile", "it needs the feature v0-1-3")
             .with_added_variant(
                 "EnrollmentRequest::Distrust",
+                "an older node closes the connection",
+            )
+            .with_added_variant(
+                "EnrollmentRequest::RouteUses",
                 "an older node closes the connection",
             )
             .assert_unchanged();

@@ -20,7 +20,6 @@ use tokio::time::{Instant, timeout};
 
 pub(crate) use self::limiter::MAX_CONCURRENT_CONNECTIONS;
 use self::limiter::{ConnectionLimiter, ConnectionPermit, ConnectionSource};
-use crate::NodeHandle;
 use crate::backup::remote_region;
 use crate::enroll::ca_key_store::CaKeyStore;
 use crate::enroll::{Issuer, distrust};
@@ -31,6 +30,7 @@ use crate::rpc::protocol::{
 };
 use crate::rpc::tunnel::accept_tunnels;
 use crate::runs::file_sharing::share_files;
+use crate::{NodeHandle, route_uses};
 
 /// Maximum time for a client to send its request, and to read the response.
 const CLIENT_TIMEOUT: Duration = Duration::from_secs(2);
@@ -245,6 +245,15 @@ impl RpcServer {
             EnrollmentRequest::RegionBackup(_)
             | EnrollmentRequest::RunFile(_)
             | EnrollmentRequest::Tunnel => EnrollmentResponse::RetryLater,
+            EnrollmentRequest::RouteUses(uses) => {
+                let client = peer_public_key(connection)
+                    .and_then(|key| view.cluster_state.member_by_key(&key));
+                if client.is_some_and(|client| client.performs(route_uses::PROXY_ROLE)) {
+                    route_uses::record(&self.handle, uses).await;
+                }
+                // The proxy learns the result from the next config of this host.
+                EnrollmentResponse::RetryLater
+            }
             EnrollmentRequest::Distrust { key, signature } => {
                 if channel_binding(connection).is_some_and(|channel| {
                     self.keys

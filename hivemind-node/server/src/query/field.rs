@@ -106,6 +106,15 @@ pub(crate) const CHECKED: Field<bool> = Field {
     default: || false,
 };
 
+pub(crate) const TO_SERVICE: Field<Option<String>> = Field {
+    parameter: Parameter::in_query(
+        "service",
+        "Only the routes to this service, in any of its spellings.",
+        &[],
+    ),
+    ..OF_SERVICE
+};
+
 pub(crate) const OF_SERVICE: Field<Option<String>> = Field {
     parameter: Parameter::in_query(
         "service",

@@ -52,6 +52,7 @@ static RESOURCES: &[&[Route]] = &[
     timing::ROUTES,
     status::health::ROUTES,
     services::host_services::ROUTES,
+    services::route_list::ROUTES,
     services::http_routes::ROUTES,
     services::listeners::ROUTES,
     member_actions::ROUTES,

@@ -63,7 +63,7 @@ impl std::error::Error for HostFileError {}
 #[derive(Clone, Debug, PartialEq, Eq, Error)]
 #[expect(missing_docs, reason = "the message shows the meaning of each field")]
 pub enum FileProblem {
-    /// The file has no keys.
+    /// The file has only white space.
     #[error("the file is empty; write at least `addresses = [\"10.0.0.11\"]`, or remove the file")]
     Empty,
     /// The file exceeds [`MAX_FILE`](super::MAX_FILE).

@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use hivemind_sections::catalog::HostServices;
+use hivemind_sections::internal::RouteExtension;
 use hivemind_sections::{HttpRoutes, RouteOptions, Section, SectionError};
 use hivemind_types::ids::NodeName;
 use hivemind_types::wire::codec::SECTION_LIMIT;
@@ -19,24 +20,44 @@ pub struct HostDefinition {
     /// released functions lend out.
     pub(crate) file: HostFile,
     pub(crate) services: ServiceDefinitions,
-    /// The positions of the routes with `near = true`.
-    pub(crate) near_routes: BTreeSet<usize>,
-    /// The other options of the routes, by position.
-    pub(crate) route_options: BTreeMap<usize, RouteOptions>,
+    pub(crate) route_details: RouteDetails,
+}
+
+/// The keys of routes for which the released [`HostFile`] has no fields, by the position of the
+/// route.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub(crate) struct RouteDetails {
+    /// The routes with `near = true`.
+    pub(crate) near: BTreeSet<usize>,
+    pub(crate) options: BTreeMap<usize, RouteOptions>,
+    pub(crate) extensions: BTreeMap<usize, RouteExtension>,
+}
+
+impl RouteDetails {
+    /// Adds the keys of the route at `index` in `other`, for the route at `position`.
+    pub(super) fn copy_from(&mut self, other: &RouteDetails, index: usize, position: usize) {
+        if other.near.contains(&index) {
+            self.near.insert(position);
+        }
+        if let Some(options) = other.options.get(&index) {
+            self.options.insert(position, *options);
+        }
+        if let Some(extension) = other.extensions.get(&index) {
+            self.extensions.insert(position, extension.clone());
+        }
+    }
 }
 
 impl HostDefinition {
     pub(crate) fn new(
         file: HostFile,
         services: ServiceDefinitions,
-        near_routes: BTreeSet<usize>,
-        route_options: BTreeMap<usize, RouteOptions>,
+        route_details: RouteDetails,
     ) -> Self {
         HostDefinition {
             file: file.with_services(&services),
             services,
-            near_routes,
-            route_options,
+            route_details,
         }
     }
 
@@ -64,17 +85,14 @@ impl HostDefinition {
         self.services
             .checks
             .retain(|(_, check)| check.probe != Probe::Report);
-        HostDefinition::new(
-            self.file,
-            self.services,
-            self.near_routes,
-            self.route_options,
-        )
+        HostDefinition::new(self.file, self.services, self.route_details)
     }
 
-    fn routes(&self) -> HttpRoutes {
-        let mut routes = HttpRoutes::new(self.file.http.clone(), self.near_routes.clone());
-        routes.options.clone_from(&self.route_options);
+    pub(crate) fn routes(&self) -> HttpRoutes {
+        let details = self.route_details.clone();
+        let mut routes = HttpRoutes::new(self.file.http.clone(), details.near);
+        routes.options = details.options;
+        routes.extensions = details.extensions;
         routes
     }
 
@@ -120,8 +138,7 @@ impl From<HostFile> for HostDefinition {
         HostDefinition {
             services: file.service_definitions(),
             file,
-            near_routes: BTreeSet::new(),
-            route_options: BTreeMap::new(),
+            route_details: RouteDetails::default(),
         }
     }
 }

@@ -3,12 +3,14 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use hivemind_sections::catalog::names;
+use hivemind_sections::internal::RouteExtension;
 use hivemind_sections::limits::{MAX_HEADERS, MAX_ROUTES, MAX_SERVER_NAMES};
-use hivemind_sections::{HttpRoute, HttpRoutes, RouteOptions, SectionError};
+use hivemind_sections::{HttpRoute, HttpSection, RouteOptions, SectionError, Url};
 use toml::de::DeValue;
 
 use super::error::FileProblem;
 use super::error_list::ErrorList;
+use super::host_definition::RouteDetails;
 use super::table_reader::TableReader;
 
 /// The keys of a route, by which the proxies send requests to a service's instances on any host.
@@ -18,8 +20,13 @@ const KEYS: &[&str] = &[
     "names",
     // string: The path prefix. The longest matching one wins. Default: `/`.
     "path",
-    // string, required: The name of the service.
+    // string: The name of the service. Required, unless the route has `include` or `redirect`.
     "service",
+    // string: The name of a file of nginx directives on the proxies, without `.conf`. It applies to
+    // this route, for example to require a password.
+    "include",
+    // string: Respond with 308 and this URL, followed by the path and query of the request.
+    "redirect",
     // string: The name of a TLS certificate on the proxies. HTTP is then redirected to HTTPS.
     // Default: plain HTTP.
     "certificate",
@@ -35,6 +42,9 @@ const KEYS: &[&str] = &[
     "sticky",
     // boolean: Proxy gRPC calls. Requires `certificate`. Default: `false`.
     "grpc",
+    // boolean: Buffer responses, so that a slow client holds no worker of the instance. Default:
+    // `false`.
+    "buffering",
 ];
 const EXAMPLE: &str =
     "`[[http]]` with `names = [\"www.example.org\"]` and `service = \"web\"` below it";
@@ -42,15 +52,24 @@ const NAMES_EXAMPLE: &str = "`names = [\"www.example.org\"]`";
 const PATH_EXAMPLE: &str = "`path = \"/shop/\"`";
 const SERVICE_EXAMPLE: &str = "`service = \"web\"`";
 const CERTIFICATE_EXAMPLE: &str = "`certificate = \"example.org\"`";
+const INCLUDE_EXAMPLE: &str = "`include = \"office\"`";
+const REDIRECT_EXAMPLE: &str = "`redirect = \"https://www.example.org\"`";
 const HEADERS_EXAMPLE: &str = "`headers = { X-Frame-Options = \"DENY\" }`";
 
-/// Returns the byte offsets of the routes of a file, and the routes.
-pub(super) fn read(table: &TableReader<'_>, errors: &mut ErrorList) -> (Vec<usize>, HttpRoutes) {
+/// The routes of one file.
+#[derive(Default)]
+pub(super) struct FileRoutes {
+    pub(super) section: HttpSection,
+    pub(super) details: RouteDetails,
+    /// The byte offset of each route.
+    pub(super) offsets: Vec<usize>,
+}
+
+pub(super) fn read(table: &TableReader<'_>, errors: &mut ErrorList) -> FileRoutes {
+    let mut routes = FileRoutes::default();
     let Some(field) = table.optional("http") else {
-        return Default::default();
+        return routes;
     };
-    let mut offsets = Vec::new();
-    let mut routes = HttpRoutes::default();
     let mut seen = BTreeSet::new();
     for entry in field.entries(MAX_ROUTES, EXAMPLE, errors) {
         let Some(table) = entry.table(KEYS, EXAMPLE, errors) else {
@@ -60,7 +79,8 @@ pub(super) fn read(table: &TableReader<'_>, errors: &mut ErrorList) -> (Vec<usiz
             .optional("near")
             .and_then(|field| field.boolean("`near = true`", errors));
         let options = read_options(&table, errors);
-        let Some(route) = read_route(&table, errors) else {
+        let extension = read_extension(&table, errors);
+        let Some(mut route) = read_route(&table, errors) else {
             continue;
         };
         for name in &route.names {
@@ -74,16 +94,65 @@ pub(super) fn read(table: &TableReader<'_>, errors: &mut ErrorList) -> (Vec<usiz
                 );
             }
         }
+        let position = routes.offsets.len();
         if is_near == Some(true) {
-            routes.near.insert(offsets.len());
+            routes.details.near.insert(position);
         }
         if !options.is_default() {
-            routes.options.insert(offsets.len(), options);
+            routes.details.options.insert(position, options);
         }
-        offsets.push(entry.offset);
+        if let Some(mut extension) = extension {
+            let placeholder = RouteExtension::PLACEHOLDER_SERVICE.to_owned();
+            let service = std::mem::replace(&mut route.service, placeholder);
+            match &extension.redirect {
+                Some(url) => check_redirect_loop(&table, &route, url, errors),
+                None if table.optional("service").is_some() => extension.service = Some(service),
+                None => {}
+            }
+            routes.details.extensions.insert(position, extension);
+        }
+        routes.offsets.push(entry.offset);
         routes.section.routes.push(route);
     }
-    (offsets, routes)
+    routes
+}
+
+/// The keys `include` and `redirect`. `None` if the route has neither.
+fn read_extension(table: &TableReader<'_>, errors: &mut ErrorList) -> Option<RouteExtension> {
+    let mut text = |key, example| table.optional(key)?.string(example, errors);
+    let include = text("include", INCLUDE_EXAMPLE);
+    let redirect = text("redirect", REDIRECT_EXAMPLE);
+    include.or(redirect)?;
+    let extension = RouteExtension {
+        service: None,
+        include: include.map(|name| name.strip_suffix(".conf").unwrap_or(name).to_owned()),
+        // The path of a request brings its own slash.
+        redirect: redirect.map(|url| url.trim_end_matches('/').to_owned()),
+    };
+    if let Err(problem) = extension.check() {
+        table.error(key_of(&problem), problem, errors);
+    }
+    Some(extension)
+}
+
+/// Browsers remember a permanent redirect, so a loop would outlast its correction.
+fn check_redirect_loop(
+    table: &TableReader<'_>,
+    route: &HttpRoute,
+    url: &str,
+    errors: &mut ErrorList,
+) {
+    let target = Url::split(url);
+    let is_own_name = |name: &String| name.eq_ignore_ascii_case(target.authority());
+    let is_own_path = target.rest().is_empty() || target.rest().starts_with(&route.path);
+    let is_own_scheme = target.has_scheme("http") || route.certificate.is_some();
+    if route.names.iter().any(is_own_name) && is_own_path && is_own_scheme {
+        let problem = SectionError::InvalidRedirect {
+            url: url.to_owned(),
+            reason: "it leads back to this route; remove that name from `names`",
+        };
+        table.error("redirect", problem, errors);
+    }
 }
 
 fn read_options(table: &TableReader<'_>, errors: &mut ErrorList) -> RouteOptions {
@@ -97,6 +166,7 @@ fn read_options(table: &TableReader<'_>, errors: &mut ErrorList) -> RouteOptions
     options.keepalive = is_on("keepalive", "`keepalive = true`");
     options.sticky = is_on("sticky", "`sticky = true`");
     options.grpc = is_on("grpc", "`grpc = true`");
+    options.buffering = is_on("buffering", "`buffering = true`");
     if options.grpc && table.optional("certificate").is_none() {
         let example = "`certificate = \"example.org\"`, because proxies accept gRPC only over TLS";
         table.error("certificate", FileProblem::MissingKey { example }, errors);
@@ -106,9 +176,14 @@ fn read_options(table: &TableReader<'_>, errors: &mut ErrorList) -> RouteOptions
 
 fn read_route(table: &TableReader<'_>, errors: &mut ErrorList) -> Option<HttpRoute> {
     let names = read_names(table, errors);
-    let service = table
-        .required("service", SERVICE_EXAMPLE, errors)
-        .and_then(|field| field.string(SERVICE_EXAMPLE, errors));
+    let has = |key| table.optional(key).is_some();
+    let service = if !has("service") && (has("include") || has("redirect")) {
+        Some(RouteExtension::PLACEHOLDER_SERVICE)
+    } else {
+        table
+            .required("service", SERVICE_EXAMPLE, errors)
+            .and_then(|field| field.string(SERVICE_EXAMPLE, errors))
+    };
     let mut optional = |key, example| match table.optional(key) {
         Some(field) => field
             .string(example, errors)
@@ -242,6 +317,8 @@ fn key_of(error: &SectionError) -> &'static str {
         SectionError::InvalidPath { .. } | SectionError::InvalidEscape { .. } => "path",
         SectionError::InvalidCertificateName { .. } => "certificate",
         SectionError::InvalidHeader { .. } => "headers",
+        SectionError::InvalidIncludeName { .. } => "include",
+        SectionError::InvalidRedirect { .. } => "redirect",
         _ => "service",
     }
 }

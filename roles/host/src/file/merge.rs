@@ -1,7 +1,7 @@
 //! Merges several host files into one host. Files that are valid one by one can still conflict with
 //! each other.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
 use hivemind_types::text_file;
@@ -11,13 +11,14 @@ use hivemind_sections::limits::{
     MAX_ADDRESSES, MAX_DNS_TAGS, MAX_HEADERS_PER_HOST, MAX_INSTANCES, MAX_RECORDS, MAX_ROUTES,
     MAX_SERVER_NAMES_PER_HOST,
 };
-use hivemind_sections::{DnsRecord, DnsSection, HostSection, HttpRoutes, RouteOptions};
+use hivemind_sections::{DnsRecord, DnsSection, HostSection, HttpSection};
 use hivemind_toml_reader::line_and_column;
 use hivemind_types::ids::NodeName;
 
 use super::derived_names::{DerivedNames, RecordConflict};
 use super::dns_records::describe;
 use super::error::{FileProblem, HostFileError};
+use super::host_definition::RouteDetails;
 use super::rules::HostFileRules;
 use super::service_definitions::ServiceDefinitions;
 use super::services::repeated_id;
@@ -35,8 +36,7 @@ pub(crate) struct ParsedFile {
     text: String,
     host: HostFile,
     services: ServiceDefinitions,
-    near_routes: BTreeSet<usize>,
-    route_options: BTreeMap<usize, RouteOptions>,
+    route_details: RouteDetails,
     offsets: EntryOffsets,
 }
 
@@ -58,8 +58,7 @@ impl ParsedFile {
             text: text.into_owned(),
             host: host.file,
             services: host.services,
-            near_routes: host.near_routes,
-            route_options: host.route_options,
+            route_details: host.route_details,
             offsets,
         })
     }
@@ -118,7 +117,7 @@ pub(crate) fn merge(
     let mut errors = Vec::new();
     let host = merge_addresses(files, &mut errors);
     let services = merge_services(files, &mut errors);
-    let http = merge_routes(files, &mut errors);
+    let (http, route_details) = merge_routes(files, &mut errors);
     let (origins, records): (Vec<RecordOrigin<'_>>, Vec<&DnsRecord>) =
         merge_records(files, &mut errors).into_iter().unzip();
     let derived_names = DerivedNames::new(name, rules);
@@ -153,13 +152,12 @@ pub(crate) fn merge(
     let host = HostDefinition::new(
         HostFile {
             host,
-            http: http.section,
+            http,
             dns,
             ..HostFile::empty(name.clone())
         },
         services,
-        http.near,
-        http.options,
+        route_details,
     );
     for (key, problem) in host.oversized_parts() {
         let last_file = files.iter().rfind(|file| file.offsets.has(key));
@@ -253,8 +251,12 @@ fn merge_services(files: &[&ParsedFile], errors: &mut Vec<HostFileError>) -> Ser
     services
 }
 
-fn merge_routes(files: &[&ParsedFile], errors: &mut Vec<HostFileError>) -> HttpRoutes {
-    let mut merged = HttpRoutes::default();
+fn merge_routes(
+    files: &[&ParsedFile],
+    errors: &mut Vec<HostFileError>,
+) -> (HttpSection, RouteDetails) {
+    let mut merged = HttpSection::default();
+    let mut details = RouteDetails::default();
     let mut name_count = 0;
     let mut header_count = 0;
     let mut seen: BTreeMap<(&str, &str), (&ParsedFile, usize)> = BTreeMap::new();
@@ -268,7 +270,7 @@ fn merge_routes(files: &[&ParsedFile], errors: &mut Vec<HostFileError>) -> HttpR
             .enumerate()
         {
             let key = format!("http[{index}]");
-            if merged.section.routes.len() == MAX_ROUTES {
+            if merged.routes.len() == MAX_ROUTES {
                 errors.push(file.error(
                     *offset,
                     key,
@@ -277,7 +279,7 @@ fn merge_routes(files: &[&ParsedFile], errors: &mut Vec<HostFileError>) -> HttpR
                         max: MAX_ROUTES,
                     },
                 ));
-                return merged;
+                return (merged, details);
             }
             name_count += route.names.len();
             header_count += route.names.len() * route.headers.len();
@@ -291,7 +293,7 @@ fn merge_routes(files: &[&ParsedFile], errors: &mut Vec<HostFileError>) -> HttpR
             ];
             if let Some((what, _, max)) = limits.into_iter().find(|(_, count, max)| count > max) {
                 errors.push(file.error(*offset, key, FileProblem::TooManyInHost { what, max }));
-                return merged;
+                return (merged, details);
             }
             for name in &route.names {
                 if let Some((first_file, first_offset)) =
@@ -306,16 +308,11 @@ fn merge_routes(files: &[&ParsedFile], errors: &mut Vec<HostFileError>) -> HttpR
                     ));
                 }
             }
-            if file.near_routes.contains(&index) {
-                merged.near.insert(merged.section.routes.len());
-            }
-            if let Some(options) = file.route_options.get(&index) {
-                merged.options.insert(merged.section.routes.len(), *options);
-            }
-            merged.section.routes.push(route.clone());
+            details.copy_from(&file.route_details, index, merged.routes.len());
+            merged.routes.push(route.clone());
         }
     }
-    merged
+    (merged, details)
 }
 
 fn merge_records<'a>(

@@ -33,6 +33,8 @@ use toml::de::DeTable;
 
 pub use error::{FileProblem, HostFileError};
 pub use host_definition::HostDefinition;
+#[cfg(feature = "io")]
+pub(crate) use host_definition::RouteDetails;
 pub use released::{CheckTarget, HealthCheck, HostFile, HttpTarget, Verification};
 pub use rules::{HostFileRules, ZoneError};
 
@@ -180,7 +182,8 @@ pub(crate) fn parse_host(
     if !errors.is_empty() {
         return Err(errors.into_errors(file, text));
     }
-    if document.get_ref().is_empty() {
+    // An editor may have truncated the file in order to save it. A file with comments is intended.
+    if text.trim().is_empty() {
         return Err(vec![file_error(FileProblem::Empty)]);
     }
     let table = TableReader::new(document.get_ref(), 0, String::new(), &KEYS, &mut errors);
@@ -229,7 +232,7 @@ fn read_host(
     let (address_offsets, addresses): (Vec<usize>, Vec<_>) =
         read_addresses(table, errors).into_iter().unzip();
     let services = services::read(table, rules, errors);
-    let (route_offsets, routes) = http_routes::read(table, errors);
+    let routes = http_routes::read(table, errors);
     let records = dns_records::read(table, rules, errors);
     let name = name?;
     let derived_names = DerivedNames::new(&name, rules);
@@ -238,7 +241,7 @@ fn read_host(
     let offsets = EntryOffsets {
         addresses: address_offsets,
         services: services.offsets,
-        routes: route_offsets,
+        routes: routes.offsets,
         records: record_offsets,
     };
     let records = records.into_iter().map(|entry| entry.record).collect();
@@ -248,7 +251,7 @@ fn read_host(
         dns: DnsSection { records },
         ..HostFile::empty(name)
     };
-    let host = HostDefinition::new(file, services.definitions, routes.near, routes.options);
+    let host = HostDefinition::new(file, services.definitions, routes.details);
     if errors.is_empty() {
         for (key, problem) in host.oversized_parts() {
             table.error(key, problem, errors);

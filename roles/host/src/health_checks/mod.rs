@@ -21,7 +21,7 @@ use std::time::Duration;
 use hivemind_sections::catalog::{
     CheckKey, CheckSpec, HostServices, Probe, ServiceEntry, ServiceKey,
 };
-use hivemind_sections::{Health, HealthStatus, HttpRoute, ServiceSelector};
+use hivemind_sections::{Health, HealthStatus, HttpRoutes, ServiceSelector};
 use hivemind_supervisor::ProblemSources;
 use hivemind_types::internal::{ExpectedDuring, ProblemSubject, Symptom};
 use hivemind_types::problem::ProblemKind;
@@ -81,7 +81,7 @@ pub(crate) struct HealthChecks {
     /// The first address that the host publishes. The next [`set`](Self::set) uses it.
     pub(crate) address: Option<IpAddr>,
     /// The routes in the host files.
-    pub(crate) routes: Vec<HttpRoute>,
+    pub(crate) routes: HttpRoutes,
     probes: BTreeMap<CheckKey, RunningProbe>,
     links: BTreeMap<CheckKey, Arc<CheckLink>>,
     /// Since when each check is awaited. It has no accepted result.
@@ -160,7 +160,7 @@ impl HealthChecks {
         let (latest, changes) = watch::channel(Results::new());
         HealthChecks {
             address: None,
-            routes: Vec::new(),
+            routes: HttpRoutes::default(),
             probes: BTreeMap::new(),
             links: BTreeMap::new(),
             awaited: BTreeMap::new(),

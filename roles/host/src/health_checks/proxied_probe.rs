@@ -7,7 +7,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use hivemind_sections::HttpRoute;
+use hivemind_sections::HttpRoutes;
 use hivemind_sections::catalog::{CheckSpec, Probe, names};
 use hivemind_sections::limits::short_line;
 use tokio::sync::watch;
@@ -75,11 +75,15 @@ impl ProxiedProbe {
 
 /// A name under which clients reach the service. A wildcard does not say which names the application
 /// knows.
-pub(super) fn server_name<'a>(routes: &'a [HttpRoute], service: &str) -> Option<&'a str> {
+pub(super) fn server_name<'a>(routes: &'a HttpRoutes, service: &str) -> Option<&'a str> {
     routes
-        .iter()
-        .filter(|route| names::is_same_service(&route.service, service))
-        .flat_map(|route| &route.names)
+        .contents()
+        .filter(|content| {
+            content
+                .service
+                .is_some_and(|own| names::is_same_service(own, service))
+        })
+        .flat_map(|content| &content.route.names)
         .find(|name| !name.starts_with('*'))
         .map(String::as_str)
 }

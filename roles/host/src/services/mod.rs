@@ -264,7 +264,7 @@ impl OwnServices {
         )?;
         self.store.save_last_valid(host).await;
         self.checks.address = address;
-        self.checks.routes.clone_from(&host.file.http.routes);
+        self.checks.routes = host.routes();
         self.size_bound = None;
         let before = self
             .in_files

@@ -10,6 +10,7 @@ use std::{fs, io};
 
 use hivemind_atomic_file as atomic_file;
 use hivemind_sections::catalog::{CheckKey, Probe, Redirects, ServiceKey};
+use hivemind_sections::internal::RouteExtension;
 use hivemind_sections::internal::{ServicesSize, check_services};
 use hivemind_sections::{CheckDefinition, Health, Instance, RouteOptions, ServiceRequestError};
 use hivemind_types::ids::Digest256;
@@ -21,7 +22,7 @@ use tokio::time::Instant;
 
 use super::registrations::{Registrations, validate_check};
 use super::rollout_drains::RolloutDrains;
-use crate::file::{HostDefinition, HostFile, ServiceDefinitions};
+use crate::file::{HostDefinition, HostFile, RouteDetails, ServiceDefinitions};
 use crate::health_checks::{Report, Reports};
 
 /// The instances that were registered with an id, with their checks and drains.
@@ -284,6 +285,8 @@ struct LastValidFile {
     near_routes: BTreeSet<usize>,
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     route_options: BTreeMap<usize, RouteOptions>,
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    route_extensions: BTreeMap<usize, RouteExtension>,
 }
 
 /// The content of the host files when they were last valid. `None` if that is not known.
@@ -298,9 +301,15 @@ pub(crate) fn read_last_valid(folder: &Path) -> Option<HostDefinition> {
         model,
         near_routes,
         route_options,
+        route_extensions,
     } = stored?;
+    let route_details = RouteDetails {
+        near: near_routes,
+        options: route_options,
+        extensions: route_extensions,
+    };
     Some(match model {
-        Some(services) => HostDefinition::new(file, services, near_routes, route_options),
+        Some(services) => HostDefinition::new(file, services, route_details),
         None => file.into(),
     })
 }
@@ -468,8 +477,9 @@ impl Store {
         let file = LastValidFile {
             file: host.file.clone(),
             model: Some(host.services.clone()),
-            near_routes: host.near_routes.clone(),
-            route_options: host.route_options.clone(),
+            near_routes: host.route_details.near.clone(),
+            route_options: host.route_details.options.clone(),
+            route_extensions: host.route_details.extensions.clone(),
         };
         let bytes =
             serde_json::to_vec(&file).expect("a host consists of strings, numbers and lists");

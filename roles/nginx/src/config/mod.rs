@@ -3,8 +3,11 @@
 //!
 //! Equal input gives an equal configuration.
 
+mod advice;
 mod backends;
+pub(crate) mod locations;
 mod ownership;
+mod path_guards;
 mod second_try;
 pub(crate) mod servers;
 pub(crate) mod upstreams;
@@ -19,6 +22,7 @@ use self::ownership::winning_claims;
 use self::servers::{Server, servers};
 use self::upstreams::{Service, Upstreams};
 use crate::data::{LocalInstance, NearRoutes, ProxyData};
+use crate::include::Includes;
 use crate::options::{Build, ClientSettings, TemplateOptions};
 use crate::route_faults::Findings;
 use crate::settings::{ConfigSettings, Exclusions};
@@ -81,6 +85,15 @@ impl ProxyConfig {
             .any(|location| location.path == path)
     }
 
+    /// All locations, each with its server name.
+    #[cfg(feature = "io")]
+    pub(crate) fn locations(&self) -> impl Iterator<Item = (&str, &locations::Location)> {
+        self.servers.iter().flat_map(|server| {
+            let locations = server.locations.iter();
+            locations.map(|location| (server.name.as_str(), location))
+        })
+    }
+
     /// Computes the configuration. Also returns the lasting problems that the hosts have to solve.
     /// `webroot` is the folder with the files of ACME clients such as Certbot.
     pub fn new(
@@ -100,7 +113,9 @@ impl ProxyConfig {
         exclusions: &Exclusions,
         webroot: &Path,
     ) -> (Self, Vec<String>) {
-        let (config, findings) = Self::with_findings(data, near, settings, exclusions, webroot);
+        let includes = Includes::default();
+        let (config, findings) =
+            Self::with_findings(data, near, settings, exclusions, &includes, webroot);
         (config, findings.problems)
     }
 
@@ -110,6 +125,7 @@ impl ProxyConfig {
         near: &NearRoutes,
         settings: &ConfigSettings,
         exclusions: &Exclusions,
+        includes: &Includes,
         webroot: &Path,
     ) -> (Self, Findings) {
         let mut findings = Findings::default();
@@ -126,7 +142,7 @@ impl ProxyConfig {
             ));
         }
         let mut upstreams = Upstreams::new(data, near, settings);
-        let servers = servers(&claims, exclusions, &mut upstreams, &mut findings);
+        let servers = servers(&claims, exclusions, includes, &mut upstreams, &mut findings);
         let resolvers: Vec<String> = settings.resolvers.iter().map(ToString::to_string).collect();
         let services = upstreams.into_services();
         let config = ProxyConfig {

@@ -1,75 +1,267 @@
 //! Decides which route gets a server name and path, if several hosts publish them.
 //!
-//! 1. A server name belongs to the host that has published it longest. If `publishers` has a rule
-//!    for the name, each path has its own owner.
-//! 2. A route that the owner has changed or removed stays while other hosts still publish it,
-//!    unless only the new one works.
-//! 3. If the certificate of that route is not usable, a route to the same service with a usable one
-//!    replaces it.
+//! **A path belongs to the hosts that have served it. Its route changes when none of them that is up
+//! publishes it any more, or when only the newer one works.** A new path needs the senior host of
+//! its server name, or all of the name's hosts that are up. If `publishers` has a rule for the name,
+//! each path has a senior host of its own.
 //!
-//! The ages come from the [history](hivemind_sections::internal::RouteHistory) that each host
-//! publishes. They do not depend on what this proxy has seen before.
+//! A proxy has no memory, so all proxies decide alike. It reads the
+//! [history](hivemind_sections::internal::RouteHistory) that each host publishes, and asks the hosts
+//! whose routes it uses to add a [`UseRecord`]. That record keeps a path theirs when the senior host
+//! leaves, and marks the routes of absent hosts as replaced.
 
-use std::collections::{BTreeMap, HashSet};
+use std::collections::{BTreeMap, BTreeSet, HashMap};
 
 use hivemind_sections::PublisherRules;
-use hivemind_sections::internal::Moment;
+use hivemind_sections::internal::{Moment, RouteUse, UseRecord};
 use hivemind_types::ids::NodeName;
 
+use super::advice::{Conflict, SharingAdvice, absolute};
 use crate::claim::Claim;
 use crate::data::{NearRoutes, ProxyData};
 use crate::route_faults::Findings;
 use crate::settings::Exclusions;
 
+/// How well a route works. Better ones sort first.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+enum Fitness {
+    Works,
+    /// Its service has instances, but they fail or are drained.
+    Impaired,
+    /// It lacks a service or a certificate.
+    Broken,
+}
+
 /// What a route needs in order to work on this proxy.
+///
+/// A missing include does not count: it must not hand a path to a route without it.
 struct Resources<'a> {
-    /// The services with instances.
-    services: HashSet<&'a str>,
+    services: HashMap<&'a str, Fitness>,
     exclusions: &'a Exclusions,
 }
 
-impl Resources<'_> {
+impl<'a> Resources<'a> {
+    fn new(data: &'a ProxyData, near: &'a NearRoutes, exclusions: &'a Exclusions) -> Self {
+        let served = data.instances.chunk_by(|a, b| a.service == b.service);
+        let served = served.map(|group| (&*group[0].service, Fitness::Works));
+        let impaired = near.failing_services.iter().chain(&near.withheld_services);
+        let impaired = impaired.map(|service| (service.as_str(), Fitness::Impaired));
+        Resources {
+            services: served.chain(impaired).collect(),
+            exclusions,
+        }
+    }
+
     fn is_usable(&self, claim: &Claim<'_>) -> bool {
         let certificate = claim
-            .route
-            .certificate
-            .as_ref()
+            .certificate()
             .and_then(|name| self.exclusions.certificates.get(name));
         !claim.is_placeholder && certificate.is_none_or(Result::is_ok)
     }
 
-    fn works(&self, claim: &Claim<'_>) -> bool {
-        self.is_usable(claim) && self.services.contains(claim.route.service.as_str())
+    fn fitness(&self, claim: &Claim<'_>) -> Fitness {
+        if !self.is_usable(claim) {
+            return Fitness::Broken;
+        }
+        let Some(service) = claim.content.service else {
+            return Fitness::Works;
+        };
+        let fitness = self.services.get(service).copied();
+        fitness.unwrap_or(Fitness::Broken)
     }
 
-    /// Chooses among the claims for one path, which are sorted by age. `None` if no host may add
-    /// this path.
-    fn choose<'c, 'a>(&self, claims: &'c [Claim<'a>], owner: &Claim<'_>) -> Option<&'c Claim<'a>> {
-        let own = claims
-            .iter()
-            .find(|claim| claim.host.host == owner.host.host);
-        let mut continued: Vec<&Claim<'a>> = claims
-            .iter()
-            .filter(|claim| claim.continues_route_of(owner))
-            .collect();
-        continued.sort_by_key(|claim| claim.unchanged_since());
-        let working = continued
-            .iter()
-            .copied()
-            .chain(own)
-            .find(|claim| self.works(claim));
-        let chosen = working.or(continued.first().copied()).or(own)?;
+    /// The chosen route, or if its certificate is not usable, one that differs only in that.
+    fn with_usable_certificate<'c, 'b>(
+        &self,
+        chosen: &'c Claim<'b>,
+        claims: &'c [Claim<'b>],
+    ) -> &'c Claim<'b> {
         if self.is_usable(chosen) {
-            return Some(chosen);
+            return chosen;
         }
-        // A missing certificate must not open a site to plain HTTP.
-        let keeps_tls = |claim: &Claim<'_>| {
-            claim.route.certificate.is_some() || chosen.route.certificate.is_none()
-        };
         let can_replace = |claim: &&Claim<'_>| {
-            claim.route.service == chosen.route.service && self.is_usable(claim) && keeps_tls(claim)
+            claim.content.service == chosen.content.service
+                && claim.content.redirect == chosen.content.redirect
+                && claim.protects_like(chosen)
+                && self.is_usable(claim)
         };
-        Some(claims.iter().find(can_replace).unwrap_or(chosen))
+        claims.iter().find(can_replace).unwrap_or(chosen)
+    }
+}
+
+/// The hosts that have served a server name, or one path of a shared name.
+#[derive(Clone)]
+struct Owners<'a> {
+    /// When the first of them published it. Records with another date are from a rival site, which
+    /// a proxy has served before it knew this one.
+    since: Moment,
+    /// A claim of the one that has published it longest.
+    senior: Claim<'a>,
+    /// While that one is down, those that are up. Together, they can add a path.
+    deputies: BTreeSet<&'a NodeName>,
+    /// Whether a proxy has made any of them keep a record.
+    has_records: bool,
+}
+
+impl<'a> Owners<'a> {
+    /// `claims` has the oldest members first, and is not empty.
+    fn of(claims: &[Claim<'a>], own_since: fn(&Claim<'a>) -> Moment) -> Self {
+        let inherited_since = |claim: &Claim<'a>| match claim.record() {
+            Some(record) => record.name_since.min(own_since(claim)),
+            None => own_since(claim),
+        };
+        let rank = |claim: &&Claim<'a>| (inherited_since(claim), own_since(claim));
+        let senior = claims.iter().min_by_key(rank).expect("there is a claim");
+        let since = inherited_since(senior);
+        let mut deputies = BTreeSet::new();
+        if senior.is_down {
+            let is_deputy = |claim: &&Claim<'a>| !claim.is_down && inherited_since(claim) == since;
+            deputies.extend(
+                claims
+                    .iter()
+                    .filter(is_deputy)
+                    .map(|claim| &claim.host.host),
+            );
+        }
+        Owners {
+            since,
+            senior: senior.clone(),
+            deputies,
+            has_records: claims.iter().any(|claim| claim.record().is_some()),
+        }
+    }
+
+    fn record_of(&self, claim: &Claim<'_>) -> Option<UseRecord> {
+        claim
+            .record()
+            .filter(|record| record.name_since == self.since)
+    }
+
+    /// The age of a route. One that is in use is as old as on its first host.
+    fn route_since(&self, claim: &Claim<'_>) -> Moment {
+        match self.record_of(claim) {
+            Some(record) if record.is_current => record.route_since,
+            _ => claim.unchanged_since(),
+        }
+    }
+
+    /// Those of the claims for one path that may get it.
+    fn candidates<'c>(&self, claims: &'c [Claim<'a>]) -> Vec<&'c Claim<'a>> {
+        let has_served = |claim: &&Claim<'a>| {
+            // Without records, the history of the senior host is the best evidence.
+            let would_have_record = self.has_records && claim.always_gets_records();
+            claim.host.host == self.senior.host.host
+                || self.record_of(claim).is_some()
+                || (!would_have_record && claim.continues_route_of(&self.senior))
+        };
+        let candidates: Vec<&Claim<'a>> = claims.iter().filter(has_served).collect();
+        if !candidates.is_empty() {
+            return candidates;
+        }
+        let is_of_deputy = |claim: &&Claim<'a>| self.deputies.contains(&claim.host.host);
+        let of_deputies: Vec<&Claim<'a>> = claims.iter().filter(is_of_deputy).collect();
+        if of_deputies.len() < self.deputies.len() {
+            return Vec::new();
+        }
+        of_deputies
+    }
+}
+
+/// The decision about one path.
+struct Contest<'c, 'a> {
+    owners: &'c Owners<'a>,
+    /// The claims of its owners. The oldest route that has not been replaced is first.
+    candidates: Vec<&'c Claim<'a>>,
+    /// The age of the newest route that has been in use.
+    replaced_before: Moment,
+}
+
+impl<'c, 'a> Contest<'c, 'a> {
+    /// `None` if no host may add this path.
+    fn new(owners: &'c Owners<'a>, claims: &'c [Claim<'a>]) -> Option<Self> {
+        let mut candidates = owners.candidates(claims);
+        if candidates.is_empty() {
+            return None;
+        }
+        let records = candidates
+            .iter()
+            .filter_map(|claim| owners.record_of(claim));
+        let newest = records.map(|record| record.route_since).max();
+        let replaced_before = newest.unwrap_or_default();
+        candidates.sort_by_cached_key(|claim| {
+            let since = owners.route_since(claim);
+            (since < replaced_before, since)
+        });
+        Some(Contest {
+            owners,
+            candidates,
+            replaced_before,
+        })
+    }
+
+    fn is_replaced(&self, claim: &Claim<'_>) -> bool {
+        self.owners.route_since(claim) < self.replaced_before
+    }
+
+    fn choose(&self, resources: &Resources<'_>) -> &'c Claim<'a> {
+        let oldest = self.candidates[0];
+        let rank = |claim: &&Claim<'a>| {
+            let fitness = resources.fitness(claim);
+            let is_broken = fitness == Fitness::Broken;
+            let gives_way = claim.is_down && !is_broken;
+            // A replaced route is the last resort, because its release may no longer fit the data.
+            (is_broken, self.is_replaced(claim), fitness, gives_way)
+        };
+        let candidates = self.candidates.iter().copied();
+        candidates
+            .filter(|claim| !self.is_replaced(claim) || claim.protects_like(oldest))
+            .min_by_key(rank)
+            .unwrap_or(oldest)
+    }
+
+    /// Notes the records that the hosts of the chosen route lack.
+    fn find_missing_records(
+        &self,
+        chosen: &Claim<'_>,
+        claims: &[Claim<'_>],
+        resources: &Resources<'_>,
+        findings: &mut Findings,
+    ) {
+        // A record is lasting, so a route must work before it replaces another one.
+        let is_established = chosen.has_same_route(self.candidates[0])
+            || resources.fitness(chosen) == Fitness::Works;
+        let first_of_route = self
+            .candidates
+            .iter()
+            .find(|claim| claim.has_same_route(chosen) && !self.is_replaced(claim));
+        let Some(first_of_route) = first_of_route else {
+            return;
+        };
+        if !is_established || !self.owners.since.is_known() {
+            return;
+        }
+        let record = UseRecord {
+            name_since: self.owners.since,
+            route_since: self.owners.route_since(first_of_route),
+            is_current: true,
+        };
+        let is_disputed = claims.iter().any(|claim| !claim.has_same_route(chosen));
+        for claim in claims.iter().filter(|claim| claim.has_same_route(chosen)) {
+            // Each record makes its host publish, so one that decides nothing is not renewed.
+            let is_needed = self
+                .owners
+                .record_of(claim)
+                .is_none_or(|known| known != record && (is_disputed || self.is_replaced(claim)));
+            if let Some(history) = claim.history
+                && is_needed
+                && history.used.is_some()
+                && !claim.is_down
+                && !claim.is_placeholder
+            {
+                let version = history.version(claim.name, &claim.path);
+                findings.add_missing_record(claim, RouteUse { version, record });
+            }
+        }
     }
 }
 
@@ -81,42 +273,59 @@ pub(crate) fn winning_claims<'a>(
     exclusions: &Exclusions,
     findings: &mut Findings,
 ) -> Vec<Claim<'a>> {
-    let services = data
-        .instances
-        .chunk_by(|a, b| a.service == b.service)
-        .map(|group| &*group[0].service)
-        .collect();
-    let resources = Resources {
-        services,
-        exclusions,
-    };
+    let resources = Resources::new(data, near, exclusions);
+    let mut sharing = SharingAdvice::new(data);
     let mut winners = Vec::new();
     for (name, mut claims) in allowed_claims(data, near, publishers, findings) {
         keep_former_successors(&mut claims, near);
-        let name_owner = claims
-            .iter()
-            .min_by_key(|claim| claim.name_since())
-            .expect("each name has a claim")
-            .clone();
+        let of_name = Owners::of(&claims, Claim::name_since);
         let is_shared = publishers.covers(&absolute(name));
+        let has_one_host = claims
+            .iter()
+            .all(|claim| claim.host.host == of_name.senior.host.host);
         claims.sort_by_cached_key(|claim| (claim.path.clone(), claim.path_since()));
         for claims in claims.chunk_by(|a, b| a.path == b.path) {
-            let owner = if is_shared { &claims[0] } else { &name_owner };
-            let mut winner = resources.choose(claims, owner).cloned();
-            for claim in claims {
-                match &mut winner {
-                    Some(winner) if winner.has_same_route(claim) => {
-                        winner.is_near |= claim.is_near;
-                        winner.options.include(claim.options);
-                    }
-                    Some(winner) => findings.leave_out(claim, conflict(claim, winner, &resources)),
-                    None => findings.leave_out(claim, foreign_name(claim, &owner.host.host)),
+            let of_path = is_shared.then(|| Owners::of(claims, Claim::path_since));
+            let owners = of_path.as_ref().unwrap_or(&of_name);
+            let Some(contest) = Contest::new(owners, claims) else {
+                let reason = sharing.foreign_name(name, &owners.senior.host.host);
+                for claim in claims {
+                    findings.leave_out(claim, reason.to_owned());
                 }
+                continue;
+            };
+            let chosen = contest.choose(&resources);
+            if !has_one_host {
+                contest.find_missing_records(chosen, claims, &resources, findings);
             }
-            winners.extend(winner);
+            let winner = resources.with_usable_certificate(chosen, claims);
+            winners.push(settle(winner, claims, &contest, exclusions, findings));
         }
     }
     winners
+}
+
+/// Gives the winner of a path the options of the equal claims, and leaves out the others.
+fn settle<'a>(
+    winner: &Claim<'a>,
+    claims: &[Claim<'a>],
+    contest: &Contest<'_, 'a>,
+    exclusions: &Exclusions,
+    findings: &mut Findings,
+) -> Claim<'a> {
+    let mut settled = winner.clone();
+    let mut conflict = None;
+    for claim in claims {
+        if claim.has_same_route(winner) {
+            settled.is_near |= claim.is_near;
+            settled.content.options.include(claim.content.options);
+        } else {
+            let conflict = conflict.get_or_insert_with(|| Conflict::new(winner, claims));
+            let reason = conflict.reason(claim, contest.is_replaced(claim), exclusions);
+            findings.leave_out(claim, reason);
+        }
+    }
+    settled
 }
 
 /// Version 0.1.2 passed a name on while its host was down, and an upgrade must not undo that. So a
@@ -158,18 +367,16 @@ fn allowed_claims<'a>(
             ));
         }
         let near_positions = near.positions.get(&host.host);
-        let host_options = near.options.get(&host.host);
+        let is_down = near.down_hosts.contains(&host.host);
+        let is_behind_nat = near.hosts_behind_nat.contains(&host.host);
         let earliest = Moment {
             index: host.joined,
             time: 0,
         };
         let histories = near.histories.get(&host.host);
-        for (position, route) in host.section.routes.iter().enumerate() {
+        for (position, content) in near.contents_of(host).enumerate() {
+            let route = content.route;
             let is_near = near_positions.is_some_and(|positions| positions.contains(&position));
-            let options = host_options
-                .and_then(|options| options.get(&position))
-                .copied()
-                .unwrap_or_default();
             // All sections were checked.
             let Some(path) = route.decoded_path() else {
                 continue;
@@ -180,9 +387,10 @@ fn allowed_claims<'a>(
                     name,
                     path: path.clone(),
                     host,
-                    route,
-                    options,
+                    content,
                     is_near,
+                    is_down,
+                    is_behind_nat,
                     is_placeholder,
                     history,
                     earliest,
@@ -211,45 +419,4 @@ fn may_publish(publishers: &PublisherRules, host: &NodeName, name: &str) -> bool
     } else {
         publishers.allows(host, &absolute(name))
     }
-}
-
-fn absolute(server_name: &str) -> String {
-    format!("{}.", server_name.trim_start_matches("*."))
-}
-
-fn conflict(claim: &Claim<'_>, winner: &Claim<'_>, resources: &Resources<'_>) -> String {
-    let host = &winner.host.host;
-    if let Some(certificate) = &claim.route.certificate
-        && claim.route.service == winner.route.service
-        && let Some(Err(reason)) = resources.exclusions.certificates.get(certificate)
-    {
-        return format!(
-            "the route of {host} is used, because the certificate `{certificate}` is not usable: {reason}"
-        );
-    }
-    format!(
-        "there are different routes for `{}{}`, and {host} has priority; make them equal, or choose with `roles.nginx.publishers`. {}",
-        claim.name,
-        claim.path,
-        how_to_free(host)
-    )
-}
-
-fn foreign_name(claim: &Claim<'_>, owner: &NodeName) -> String {
-    let rule = format!(
-        "{} {owner} {}",
-        claim.name.trim_start_matches("*."),
-        claim.host.host
-    );
-    format!(
-        "the server name belongs to {owner}; to share it, add \"{rule}\" to `roles.nginx.publishers`. {}",
-        how_to_free(owner)
-    )
-}
-
-/// How the routes of a host end.
-pub(crate) fn how_to_free(host: &NodeName) -> String {
-    format!(
-        "To free the name, remove the route on {host}, or if that host is gone, run `hivemind member delete {host}`"
-    )
 }

@@ -3,12 +3,13 @@
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 
 use hivemind_sections::internal::is_server_name_of;
-use hivemind_types::ids::NodeName;
 use serde::Serialize;
 
-use super::ownership::how_to_free;
-use super::upstreams::{Target, Upstreams};
+use super::locations::{Location, LocationBuilder};
+use super::path_guards::{PathGuards, path_guards};
+use super::upstreams::Upstreams;
 use crate::claim::Claim;
+use crate::include::Includes;
 use crate::route_faults::Findings;
 use crate::settings::{Certificate, Exclusions, RefusedRoutes};
 
@@ -25,6 +26,8 @@ pub(crate) struct Server {
     /// For a wildcard, regular expressions for the names below it that nginx refuses as servers of
     /// their own.
     refused_names: Vec<String>,
+    /// `None` if no route of the name has an include.
+    guards: Option<PathGuards>,
 }
 
 /// The path of a route without its final slash, if no route has exactly that path.
@@ -33,7 +36,8 @@ struct Folder {
     path: String,
     /// The path with the slash, as it is written in a URL.
     url: String,
-    /// The route with the longest path that matches.
+    /// The route with the slash if it has an include, or else the one with the longest path that
+    /// matches.
     location: Option<Location>,
 }
 
@@ -46,194 +50,80 @@ impl Server {
                 .all(|location| location.path != folder.path)
         });
         for folder in &mut self.folders {
-            let matching = locations
-                .iter()
-                .filter(|location| folder.path.starts_with(&location.path));
+            // Many applications serve `/admin` like `/admin/`.
+            let matching = locations.iter().filter(|location| {
+                let is_own = location.path.strip_suffix('/') == Some(&folder.path);
+                folder.path.starts_with(&location.path) || (is_own && location.has_include)
+            });
             folder.location = matching.max_by_key(|location| location.path.len()).cloned();
         }
     }
-}
-
-#[derive(Clone, Debug, PartialEq, Serialize)]
-pub(crate) struct Location {
-    /// The host that published the route.
-    host: NodeName,
-    pub(crate) path: String,
-    /// Whether only HTTPS is allowed.
-    tls: bool,
-    #[serde(flatten)]
-    target: Target,
-    headers: BTreeMap<String, String>,
 }
 
 /// Turns the winning routes into servers, and notes which upstreams these need.
 pub(crate) fn servers<'a>(
     claims: &[Claim<'a>],
     exclusions: &'a Exclusions,
+    includes: &'a Includes,
     upstreams: &mut Upstreams<'a>,
     findings: &mut Findings,
 ) -> BTreeMap<&'a str, Server> {
-    let mut builder = ServerBuilder {
-        exclusions,
-        upstreams,
-        findings,
-        missing_services: BTreeSet::new(),
-        lacking_certificate: BTreeSet::new(),
-    };
-    builder.servers(claims)
-}
-
-struct ServerBuilder<'a, 'b> {
-    exclusions: &'a Exclusions,
-    upstreams: &'b mut Upstreams<'a>,
-    findings: &'b mut Findings,
-    /// The services without instances. Each is one problem.
-    missing_services: BTreeSet<&'a str>,
-    /// The server names with a certificate that is not usable.
-    lacking_certificate: BTreeSet<&'a str>,
-}
-
-impl<'a> ServerBuilder<'a, '_> {
-    fn servers(&mut self, claims: &[Claim<'a>]) -> BTreeMap<&'a str, Server> {
-        let mut servers = BTreeMap::new();
-        let mut refused = BTreeSet::new();
-        for claims in claims.chunk_by(|a, b| a.name == b.name) {
-            let Claim { name, host, .. } = claims[0];
-            let Some(reason) = self.exclusions.refused.reason_without(name) else {
-                servers.insert(name, self.server(claims));
-                continue;
-            };
-            refused.insert(name);
-            self.findings.problems.push(format!(
-                "the server name `{name}` of host {} is left out: {reason}",
-                host.host
-            ));
-            for claim in claims {
-                self.findings.set_unavailable(claim, reason.to_owned());
-            }
-        }
-        set_refused_names(&mut servers, &refused);
-        set_wildcard_certificates(&mut servers, &self.lacking_certificate);
-        servers
+    for claim in claims {
+        findings.set_winner(claim);
     }
-
-    fn server(&mut self, claims: &[Claim<'a>]) -> Server {
-        let certificate = certificate_of_name(claims, self.exclusions);
-        let mut server = Server {
-            name: claims[0].name.to_owned(),
-            certificate: certificate.cloned(),
-            ..Server::default()
+    let mut builder = LocationBuilder::new(exclusions, includes, upstreams, findings);
+    let mut servers = BTreeMap::new();
+    let mut refused = BTreeSet::new();
+    for claims in claims.chunk_by(|a, b| a.name == b.name) {
+        let Claim { name, host, .. } = claims[0];
+        let Some(reason) = exclusions.refused.reason_without(name) else {
+            servers.insert(name, server(claims, exclusions, &mut builder));
+            continue;
         };
+        refused.insert(name);
+        let problem = format!(
+            "the server name `{name}` of host {} is left out: {reason}",
+            host.host
+        );
         for claim in claims {
-            if let Some(folder) = claim
-                .path
-                .strip_suffix('/')
-                .filter(|folder| !folder.is_empty())
-            {
-                server.folders.push(Folder {
-                    path: folder.to_owned(),
-                    url: claim.route.path.clone(),
-                    location: None,
-                });
-            }
-            server.locations.push(self.location(claim, certificate));
+            let findings = &mut builder.findings;
+            findings.set_unavailable(claim.key(), reason.to_owned(), Some(&problem));
         }
-        server.find_folder_routes();
-        server
+        builder.findings.problems.push(problem);
     }
+    set_refused_names(&mut servers, &refused);
+    set_wildcard_certificates(&mut servers, &builder.lacking_certificate);
+    servers
+}
 
-    fn location(
-        &mut self,
-        claim: &Claim<'a>,
-        server_certificate: Option<&Certificate>,
-    ) -> Location {
-        let Claim {
-            name,
-            path,
-            host,
-            route,
-            ..
-        } = claim;
-        let certificate = route
-            .certificate
-            .as_ref()
-            .and_then(|name| self.exclusions.certificates.get_key_value(name));
-        let mut unusable = None;
-        match certificate {
-            Some((certificate, Err(reason))) => {
-                self.lacking_certificate.insert(name);
-                unusable = Some(format!(
-                    "the certificate `{certificate}` is not usable: {reason}"
-                ));
-            }
-            Some((_, Ok(files))) if Some(files) != server_certificate => {
-                self.findings.problems.push(format!(
-                    "the routes of `{name}` name different certificates; the one of `{path}` from host {} is not used; give all routes of a \
-                 server name the same certificate",
-                    host.host
-                ))
-            }
-            Some(_) | None => {}
-        }
-        if claim.is_placeholder {
-            unusable = Some("the routes of this host are not valid".to_owned());
-        } else if let Some(reason) = self
-            .exclusions
-            .refused
-            .paths
-            .get(&((*name).to_owned(), path.to_string()))
+fn server<'a>(
+    claims: &[Claim<'a>],
+    exclusions: &Exclusions,
+    builder: &mut LocationBuilder<'a, '_>,
+) -> Server {
+    let certificate = certificate_of_name(claims, exclusions);
+    let mut server = Server {
+        name: claims[0].name.to_owned(),
+        certificate: certificate.cloned(),
+        guards: path_guards(claims),
+        ..Server::default()
+    };
+    for claim in claims {
+        if let Some(folder) = claim
+            .path
+            .strip_suffix('/')
+            .filter(|folder| !folder.is_empty())
         {
-            unusable = Some(format!("nginx refuses the route: {reason}"));
+            server.folders.push(Folder {
+                path: folder.to_owned(),
+                url: claim.content.route.path.clone(),
+                location: None,
+            });
         }
-        Location {
-            host: host.host.clone(),
-            path: path.to_string(),
-            tls: matches!(certificate, Some((_, Ok(_)))),
-            target: self.target(claim, unusable),
-            // The values are written in quotes.
-            headers: route
-                .headers
-                .iter()
-                .map(|(name, value)| (name.clone(), value.replace('"', "\\\"")))
-                .collect(),
-        }
+        server.locations.push(builder.location(claim, certificate));
     }
-
-    /// Where the requests of a route go. `unusable` says why they cannot go to its service.
-    fn target(&mut self, claim: &Claim<'a>, unusable: Option<String>) -> Target {
-        let service = &claim.route.service;
-        let host = &claim.host.host;
-        let problem = |reason: &str| {
-            format!(
-                "clients get the status 503 for `{}{}` of host {host}: {reason}",
-                claim.name, claim.path
-            )
-        };
-        if let Some(reason) = unusable {
-            self.findings.problems.push(problem(&reason));
-            self.findings.set_unavailable(
-                claim,
-                format!("clients get the status 503, because {reason}"),
-            );
-            return Target::none(service);
-        }
-        let target = self.upstreams.target(service, claim.is_near, claim.options);
-        if target.is_none() {
-            let reason = format!(
-                "clients get the status 503, because `{service}` has no instance that they can use"
-            );
-            self.findings.set_unavailable(claim, reason);
-            if self.missing_services.insert(service) {
-                let message = problem(&format!(
-                    "the service `{service}` has no usable instance: none exists, or all are down, drained or failing; see \
-                     `hivemind services`. {}",
-                    how_to_free(host)
-                ));
-                self.findings.add_missing_service(claim, message);
-            }
-        }
-        target
-    }
+    server.find_folder_routes();
+    server
 }
 
 impl RefusedRoutes {
@@ -303,7 +193,7 @@ fn certificate_of_name<'a>(
     let files = |claim: &Claim<'_>| {
         exclusions
             .certificates
-            .get(claim.route.certificate.as_ref()?)?
+            .get(claim.certificate()?)?
             .as_ref()
             .ok()
     };

@@ -1,7 +1,7 @@
 //! Decides how the requests of a route reach its service: through which upstream of nginx, or
 //! through DNS.
 
-use std::collections::{BTreeMap, HashMap, HashSet};
+use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet};
 
 use hivemind_sections::RouteOptions;
 use serde::Serialize;
@@ -83,6 +83,8 @@ fn limit_weights(instances: &mut [Backend]) {
 enum TargetKind {
     Upstream,
     Dns,
+    /// The include of the route has a directive that responds.
+    Include,
     /// Clients get the status 503.
     #[default]
     None,
@@ -102,7 +104,7 @@ pub(crate) struct Target {
     dns_ipv6: bool,
     tries: usize,
     #[serde(flatten)]
-    options: RouteOptions,
+    pub(crate) options: RouteOptions,
 }
 
 impl Target {
@@ -112,6 +114,22 @@ impl Target {
             service: service.to_owned(),
             tries: TRIES,
             ..Target::default()
+        }
+    }
+
+    /// The target of a route that cannot be served, and keeps its options.
+    pub(crate) fn none_with(service: &str, options: RouteOptions) -> Self {
+        Target {
+            options,
+            ..Target::none(service)
+        }
+    }
+
+    /// The target of an include that responds itself.
+    pub(crate) fn of_include() -> Self {
+        Target {
+            kind: TargetKind::Include,
+            ..Target::none("")
         }
     }
 
@@ -130,6 +148,8 @@ pub(crate) struct Upstreams<'a> {
     near_backups: HashMap<&'a str, Vec<Backend>>,
     /// The services whose DNS answers contain addresses that must get no requests.
     unfit_for_dns: HashSet<&'a str>,
+    /// See [`NearRoutes::withheld_services`].
+    pub(super) withheld: &'a BTreeSet<String>,
     used: BTreeMap<String, Service>,
 }
 
@@ -153,17 +173,16 @@ impl<'a> Upstreams<'a> {
                 .chain(&near.layout.multihomed_services)
                 .map(String::as_str)
                 .collect(),
+            withheld: &near.withheld_services,
             used: BTreeMap::new(),
         }
     }
 
     /// The target of a route. Adds the upstream that it needs.
     pub(crate) fn target(&mut self, service: &str, is_near: bool, options: RouteOptions) -> Target {
-        let name = upstream_name(service, is_near, options);
-        let none = Target {
-            options,
-            ..Target::none(&name)
-        };
+        let none = Target::none_with(&upstream_name(service, is_near, options), options);
+        // Buffering belongs to a location, so routes with and without it share an upstream.
+        let options = of_upstream(options);
         let instances = if is_near { &self.near } else { &self.all };
         let Some(instances) = instances.get(service) else {
             return none;
@@ -198,7 +217,10 @@ impl<'a> Upstreams<'a> {
                 self.layout,
             )
         };
-        let upstream = self.used.entry(name).or_insert_with_key(create);
+        let upstream = self
+            .used
+            .entry(none.service.clone())
+            .or_insert_with_key(create);
         Target {
             kind: TargetKind::Upstream,
             group_variable: upstream.group_variable.clone(),
@@ -230,12 +252,17 @@ impl<'a> Upstreams<'a> {
 ///
 /// The label of a service has no underscore, so the name is unique.
 fn upstream_name(service: &str, is_near: bool, options: RouteOptions) -> String {
-    let mut parts: Vec<&str> = options.names().collect();
+    let mut parts: Vec<&str> = of_upstream(options).names().collect();
     parts.insert(0, service);
     if is_near {
         parts.push("near");
     }
     parts.join("_")
+}
+
+fn of_upstream(mut options: RouteOptions) -> RouteOptions {
+    options.buffering = false;
+    options
 }
 
 /// No list is empty.

@@ -2,23 +2,16 @@
 //! and where the process id is.
 
 use std::ffi::OsStr;
-use std::ops::Range;
 use std::path::{Path, PathBuf};
 use std::{fs, io};
+
+use crate::syntax::{End, Statement, statements};
 
 /// The main configuration file, usually `/etc/nginx/nginx.conf`.
 #[derive(Clone, Debug)]
 pub(crate) struct MainFile {
     path: PathBuf,
     text: String,
-}
-
-/// A directive that ends with `;`.
-#[derive(Debug)]
-struct Directive {
-    words: Vec<String>,
-    /// Its bytes in the file, with the semicolon.
-    range: Range<usize>,
 }
 
 impl MainFile {
@@ -53,7 +46,7 @@ impl MainFile {
     /// Whether this file, or one that it includes, sets the size of the hash table of server names.
     /// Ignores the file of hivemind.
     pub(crate) fn sets_server_names_hash(&self, file: &Path) -> bool {
-        let sets = |directives: &[Directive]| {
+        let sets = |directives: &[Statement]| {
             directives
                 .iter()
                 .any(|directive| directive.words[0].starts_with("server_names_hash_"))
@@ -117,48 +110,14 @@ fn read(path: &Path) -> io::Result<String> {
 }
 
 /// The simple directives of a configuration file. Directives that open a block are left out.
-fn directives(text: &str) -> Vec<Directive> {
-    let mut found = Vec::new();
-    let mut words = Vec::new();
-    let mut word = None::<String>;
-    let mut start = 0;
-    let mut quote = None;
-    let mut chars = text.char_indices().peekable();
-    while let Some((position, char)) = chars.next() {
-        if words.is_empty() && word.is_none() {
-            start = position;
-        }
-        match (quote, char) {
-            (Some(end), _) if char == end => quote = None,
-            (_, '\\') => word
-                .get_or_insert_default()
-                .extend(chars.next().map(|(_, char)| char)),
-            (None, '"' | '\'') if word.is_none() => {
-                quote = Some(char);
-                word = Some(String::new());
-            }
-            (None, '#') if word.is_none() => {
-                while chars.next_if(|(_, char)| *char != '\n').is_some() {}
-            }
-            (None, ';' | '{' | '}') => {
-                words.extend(word.take());
-                if char == ';' && !words.is_empty() {
-                    found.push(Directive {
-                        words: std::mem::take(&mut words),
-                        range: start..position + 1,
-                    });
-                }
-                words.clear();
-            }
-            (None, _) if char.is_whitespace() => words.extend(word.take()),
-            (_, _) => word.get_or_insert_default().push(char),
-        }
-    }
-    found
+fn directives(text: &str) -> Vec<Statement> {
+    let mut all = statements(text);
+    all.retain(|statement| statement.end == End::Semicolon && !statement.words.is_empty());
+    all
 }
 
 /// The files that match a pattern with `*` and `?` in its last component.
-fn matching_files(pattern: &Path) -> io::Result<Vec<PathBuf>> {
+pub(super) fn matching_files(pattern: &Path) -> io::Result<Vec<PathBuf>> {
     let paths =
         fs::read_dir(pattern.parent().unwrap_or(Path::new("/")))?.map(|entry| Ok(entry?.path()));
     paths

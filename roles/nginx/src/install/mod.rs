@@ -6,9 +6,11 @@
 
 mod certificates;
 mod ignored_options;
+pub(crate) mod include_files;
 mod main_file;
 mod old_workers;
 pub(crate) mod program;
+mod refusals;
 mod sandbox;
 mod taken_port;
 
@@ -20,16 +22,20 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
 
+use hivemind_atomic_file::Rewrite;
 use hivemind_template::Template;
 use serde::{Deserialize, Serialize};
 use thiserror::Error;
 
 use self::certificates::Certificates;
+use self::include_files::IncludeFiles;
 use self::main_file::MainFile;
 use self::program::{Program, ProgramError};
+use self::refusals::RefusalSearch;
 use self::taken_port::TakenPort;
 use crate::config::ProxyConfig;
 use crate::data::{HostRoutes, NearRoutes, ProxyData};
+use crate::include::Includes;
 use crate::incremental_render::IncrementalRenderer;
 use crate::options::{ClientSettings, TemplateOptions};
 use crate::render::{ConfigText, RenderError, load_template, render};
@@ -42,9 +48,8 @@ const RELOAD_TIMEOUT: Duration = Duration::from_secs(10);
 const RESTART_TIME: Duration = Duration::from_secs(5);
 /// The number of server names that a problem of a certificate lists.
 const LISTED_NAMES: usize = 3;
-/// How many routes and certificates are excluded because an error message names them. After that, a
-/// binary search finds the others.
-const MAX_GUESSES: usize = 16;
+/// The mode of a configuration that may have secrets.
+const PRIVATE_MODE: u32 = 0o600;
 
 /// The paths of nginx and its files.
 #[derive(Clone, Debug)]
@@ -137,6 +142,9 @@ pub struct Installer {
     /// Belongs to the data of the current installation.
     near: NearRoutes,
     certificates: Certificates,
+    pub(crate) include_files: IncludeFiles,
+    /// Belongs to the data of the current installation.
+    includes: Includes,
     /// Set while the configuration has no HTTPS, because nginx cannot get its port.
     taken_port: Option<TakenPort>,
     /// Whether the operator's own files set the size of the hash table of server names.
@@ -153,6 +161,8 @@ impl Installer {
             files.config.with_extension("certificates"),
         );
         Installer {
+            include_files: IncludeFiles::new(&files.main_file),
+            includes: Includes::default(),
             files,
             content,
             clients: ClientSettings::default(),
@@ -204,6 +214,7 @@ impl Installer {
     pub fn retry_refused(&mut self) {
         self.nginx = None;
         self.refused = RefusedRoutes::default();
+        self.includes.refused.clear();
         self.certificates.retry_refused();
     }
 
@@ -226,6 +237,7 @@ impl Installer {
         near: &NearRoutes,
     ) -> Result<Installed, InstallError> {
         self.near.clone_from(near);
+        self.read_includes();
         let last = fs::read_to_string(&self.files.config).unwrap_or_default();
         self.taken_port = TakenPort::remembered_in(&last, &self.content.listen_tls);
         let result = self.try_install(data).await;
@@ -246,6 +258,21 @@ impl Installer {
             }
         }
         result
+    }
+
+    /// Reads the includes that routes name. nginx tests a refused one again once it has changed.
+    fn read_includes(&mut self) {
+        self.include_files.has_read_private_file = false;
+        let names = self.near.includes().into_iter();
+        let files = names
+            .map(|name| (name.to_owned(), self.include_files.read(name)))
+            .collect();
+        if self.includes.files != files {
+            self.includes = Includes {
+                files,
+                ..Includes::default()
+            };
+        }
     }
 
     async fn try_install(&mut self, data: &ProxyData) -> Result<Installed, InstallError> {
@@ -287,23 +314,32 @@ impl Installer {
             .await?
         {
             Ok(rendered) => rendered,
-            Err(reason) => match self
-                .exclude_refused(data, &template, &candidate, reason)
-                .await
-            {
-                Ok(()) => self.render(data, &template)?,
-                Err(error) => {
-                    // The search may have ended with routes that it had only left out for a test.
+            Err(reason) => {
+                let search = RefusalSearch {
+                    installer: self,
+                    data,
+                    template: &template,
+                    candidate: &candidate,
+                };
+                if let Err(error) = search.run(reason).await {
+                    // The search may have ended with parts that it had only left out for a test.
                     self.refused = RefusedRoutes::default();
+                    self.includes.refused.clear();
                     return Err(error);
                 }
-            },
+                self.render(data, &template)?
+            }
         };
         // While nginx refuses the same routes, there is nothing new.
         if is_installed(&rendered) && program::serves(listen, &rendered.text.generation).await {
             return Ok(rendered.installed(false, workers_problem));
         }
-        candidate.install(&rendered.text)?;
+        // The configuration has a copy of each include, so it must keep their secrets.
+        let mode = self
+            .include_files
+            .has_read_private_file
+            .then_some(PRIVATE_MODE);
+        replace_file(&self.files.config, rendered.text.text.as_bytes(), mode)?;
         let reloaded = match program::reload(&pid_file) {
             Ok(()) => {
                 program::wait_for_generation(listen, &rendered.text.generation, RELOAD_TIMEOUT)
@@ -313,7 +349,7 @@ impl Installer {
         };
         if let (Err(ProgramError::NotReloaded(_)), Some(last)) = (&reloaded, installed) {
             // Otherwise, the next start of nginx could fail.
-            replace_file(&self.files.config, &last)?;
+            replace_file(&self.files.config, &last, None)?;
         }
         reloaded?;
         self.certificates.remove_unused(&rendered.text.text);
@@ -323,7 +359,7 @@ impl Installer {
     fn render(&mut self, data: &ProxyData, template: &Template) -> Result<Rendered, InstallError> {
         let mut problems = Vec::new();
         let mut certificates = BTreeMap::new();
-        let mut expiries = Vec::new();
+        let mut expiries = BTreeMap::new();
         for (name, sites) in data.certificates() {
             if let Some(taken) = &self.taken_port {
                 certificates.insert(name.to_owned(), Err(taken.reason()));
@@ -336,19 +372,20 @@ impl Installer {
                     .map(|problem| format!("the certificate of {}: {problem}", list(&sites))),
             );
             certificates.insert(name.to_owned(), found.files);
-            expiries.extend(found.expiry);
+            expiries.extend(found.expiry.map(|expiry| (name.to_owned(), expiry)));
         }
-        self.first_expiry = expiries.into_iter().min();
+        self.first_expiry = expiries.values().copied().min();
         let exclusions = Exclusions {
             refused: self.refused.clone(),
             certificates,
             server_names_hash: self.has_server_names_hash,
         };
-        let (mut config, findings) = ProxyConfig::with_findings(
+        let (mut config, mut findings) = ProxyConfig::with_findings(
             data,
             &self.near,
             &self.content,
             &exclusions,
+            &self.includes,
             &self.files.webroot,
         );
         config.options = TemplateOptions::new(
@@ -358,8 +395,6 @@ impl Installer {
                 .map(|nginx| nginx.build)
                 .unwrap_or_default(),
         );
-        problems.extend(findings.problems);
-        self.faults = findings.faults;
         let mut text = if self.files.template.is_some() {
             render(&config, template)?
         } else {
@@ -373,25 +408,15 @@ impl Installer {
         } else {
             None
         };
-        problems.extend(ignored_options::problems(&config, own_text));
+        ignored_options::find(&config, own_text, &mut findings);
+        problems.extend(findings.problems);
+        self.faults = findings.faults;
+        self.faults.certificate_expiries = expiries;
         Ok(Rendered {
             text,
             config,
             problems,
         })
-    }
-
-    /// Renders the configuration, and lets nginx test it like
-    /// [`test_rendered`](Self::test_rendered).
-    async fn test(
-        &mut self,
-        data: &ProxyData,
-        template: &Template,
-        candidate: &Candidate,
-    ) -> Result<Result<Rendered, String>, InstallError> {
-        let rendered = self.render(data, template)?;
-        self.test_rendered(rendered, data, template, candidate)
-            .await
     }
 
     /// Lets nginx test the configuration, and leaves out the server names that other sites have.
@@ -418,107 +443,6 @@ impl Installer {
             self.refused.taken_names.extend(taken);
             rendered = self.render(data, template)?;
         }
-    }
-
-    /// Finds the certificates and routes that make nginx refuse the configuration.
-    async fn exclude_refused(
-        &mut self,
-        data: &ProxyData,
-        template: &Template,
-        candidate: &Candidate,
-        mut reason: String,
-    ) -> Result<(), InstallError> {
-        // Usually, the message names the certificate or the line.
-        for _ in 0..MAX_GUESSES {
-            if self
-                .certificates
-                .refuse(data.certificates().into_keys(), &reason)
-            {
-                // The next test uses the last valid copy, or leaves out the routes.
-            } else if let Some((name, path)) = self
-                .render(data, template)
-                .map(|rendered| self.named_route(&rendered, &reason))?
-            {
-                let path = path
-                    .map(|path| (name.clone(), path))
-                    .filter(|route| !self.refused.paths.contains_key(route));
-                match path {
-                    Some(route) => drop(self.refused.paths.insert(route, reason)),
-                    // nginx refuses even the status 503 at this path, or another part of the
-                    // server.
-                    None => drop(self.refused.names.insert(name, reason)),
-                }
-            } else {
-                break;
-            }
-            match self.test(data, template, candidate).await? {
-                Ok(_) => return Ok(()),
-                Err(next) => reason = next,
-            }
-        }
-        // Otherwise, a binary search: leave out all server names, add them again in groups, and
-        // divide each group that nginx refuses.
-        self.refused.paths.clear();
-        self.refused.names.clear();
-        let names: Vec<String> = self
-            .render(data, template)?
-            .config
-            .names()
-            .map(str::to_owned)
-            .collect();
-        self.refused.names = names
-            .iter()
-            .map(|name| (name.clone(), String::new()))
-            .collect();
-        if let Err(reason) = self.test(data, template, candidate).await? {
-            return Err(InstallError::Refused(reason));
-        }
-        let mut groups = vec![names];
-        while let Some(mut group) = groups.pop() {
-            for name in &group {
-                self.refused.names.remove(name);
-            }
-            let Err(reason) = self.test(data, template, candidate).await? else {
-                continue;
-            };
-            self.refused
-                .names
-                .extend(group.iter().map(|name| (name.clone(), reason.clone())));
-            if group.len() > 1 {
-                let second = group.split_off(group.len() / 2);
-                groups.extend([second, group]);
-            }
-        }
-        Ok(())
-    }
-
-    /// The server name whose part of the configuration contains the line that a message of nginx
-    /// names, and the path if it is in a location.
-    fn named_route(&self, rendered: &Rendered, reason: &str) -> Option<(String, Option<String>)> {
-        let (before, line) = reason.rsplit_once(':')?;
-        let line: usize = line
-            .trim()
-            .parse()
-            .ok()
-            .filter(|_| before.ends_with(&self.files.config.display().to_string()))?;
-        let mut name = None;
-        let mut path = None;
-        for line in rendered.text.text.lines().take(line).map(str::trim) {
-            if line.starts_with("server {") {
-                name = None;
-                path = None;
-            } else if let Some(value) = line.strip_prefix("server_name ") {
-                name = Some(value.trim_matches([';', '"']));
-            } else if let Some(value) = line.strip_prefix("location ") {
-                path = Some(value.trim_end_matches(" {").trim_matches('"'));
-            }
-        }
-        let name = name.filter(|name| rendered.config.has_name(name))?;
-        Some((
-            name.to_owned(),
-            path.filter(|path| rendered.config.has_path(name, path))
-                .map(str::to_owned),
-        ))
     }
 }
 
@@ -586,22 +510,14 @@ impl Candidate {
             main_copy,
         };
         // The main file may have secrets that only its owner can read.
-        let _ = fs::remove_file(&candidate.main_copy);
-        let created = OpenOptions::new()
-            .write(true)
-            .create_new(true)
-            .mode(0o600)
-            .open(&candidate.main_copy);
-        let written = created.and_then(|mut file| file.write_all(text.as_bytes()));
-        written.map_err(|error| file_error("write", &candidate.main_copy, error))?;
+        write_private(&candidate.main_copy, &text)?;
         Ok(candidate)
     }
 
     /// Lets nginx test a configuration. Returns the server names that several sites have. The inner
     /// error is the reason why nginx refuses it.
     async fn test(&self, config: &ConfigText) -> Result<Result<Vec<String>, String>, InstallError> {
-        fs::write(&self.config, &config.text)
-            .map_err(|error| file_error("write", &self.config, error))?;
+        write_private(&self.config, &config.text)?;
         let tested = self.nginx.test(&self.main_copy).await?;
         Ok(tested.map_err(|reason| {
             sandbox::explain_rejection(reason).replace(
@@ -609,10 +525,6 @@ impl Candidate {
                 &self.installed.display().to_string(),
             )
         }))
-    }
-
-    fn install(&self, config: &ConfigText) -> Result<(), InstallError> {
-        replace_file(&self.installed, config.text.as_bytes())
     }
 }
 
@@ -625,9 +537,23 @@ impl Drop for Candidate {
     }
 }
 
-/// Replaces a file durably. It keeps what the operator has set, such as its mode.
-fn replace_file(path: &Path, bytes: &[u8]) -> Result<(), InstallError> {
-    hivemind_atomic_file::rewrite(path, bytes).map_err(|error| file_error("write", path, error))
+/// Replaces a file durably. It keeps what the operator has set, and without `mode` also its mode.
+fn replace_file(path: &Path, bytes: &[u8], mode: Option<u32>) -> Result<(), InstallError> {
+    Rewrite::begin_with_mode(path, bytes, mode)
+        .and_then(Rewrite::commit)
+        .map_err(|error| file_error("write", path, error))
+}
+
+/// Creates a file that only its owner can read, in place of any former one.
+fn write_private(path: &Path, text: &str) -> Result<(), InstallError> {
+    let _ = fs::remove_file(path);
+    let created = OpenOptions::new()
+        .write(true)
+        .create_new(true)
+        .mode(PRIVATE_MODE)
+        .open(path);
+    let written = created.and_then(|mut file| file.write_all(text.as_bytes()));
+    written.map_err(|error| file_error("write", path, error))
 }
 
 fn file_error(action: &'static str, path: &Path, error: io::Error) -> InstallError {

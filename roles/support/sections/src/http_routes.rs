@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 
+use crate::route_content::{RouteContent, RouteExtension};
 use crate::{HttpSection, Section, SectionError};
 
 /// The routes of a host with all their options. A proxy with version 0.1.1 reads only the routes,
@@ -23,6 +24,11 @@ pub struct HttpRoutes {
     /// them.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub options: BTreeMap<usize, RouteOptions>,
+    /// The includes and redirects, by position. A proxy with version 0.1.4 responds to these routes
+    /// with 503.
+    #[doc(hidden)]
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub extensions: BTreeMap<usize, RouteExtension>,
 }
 
 /// How a proxy passes the requests of a route to the instances. By default, all options are off.
@@ -36,6 +42,8 @@ pub struct RouteOptions {
     pub sticky: bool,
     /// Whether the instances get gRPC instead of HTTP/1.1.
     pub grpc: bool,
+    /// Whether the proxy stores a response for a slow client, so that the instance is free sooner.
+    pub buffering: bool,
 }
 
 impl RouteOptions {
@@ -50,6 +58,7 @@ impl RouteOptions {
             ("keepalive", self.keepalive),
             ("sticky", self.sticky),
             ("grpc", self.grpc),
+            ("buffering", self.buffering),
         ];
         all.into_iter()
             .filter(|(_, is_on)| *is_on)
@@ -61,6 +70,7 @@ impl RouteOptions {
     pub fn include(&mut self, other: RouteOptions) {
         self.keepalive |= other.keepalive;
         self.sticky |= other.sticky;
+        self.buffering |= other.buffering;
     }
 }
 
@@ -71,7 +81,18 @@ impl HttpRoutes {
             section,
             near,
             options: BTreeMap::new(),
+            extensions: BTreeMap::new(),
         }
+    }
+
+    /// What each route does, in the order of the host file.
+    #[doc(hidden)]
+    pub fn contents(&self) -> impl Iterator<Item = RouteContent<'_>> {
+        let routes = self.section.routes.iter().enumerate();
+        routes.map(|(position, route)| {
+            let options = self.options.get(&position).copied().unwrap_or_default();
+            RouteContent::new(route, options, self.extensions.get(&position))
+        })
     }
 }
 
@@ -83,10 +104,14 @@ impl Section for HttpRoutes {
             .near
             .iter()
             .chain(self.options.keys())
+            .chain(self.extensions.keys())
             .find(|position| **position >= self.section.routes.len())
         {
             return Err(SectionError::Decode(format!("it has no route {position}")));
         }
+        self.extensions
+            .values()
+            .try_for_each(RouteExtension::check)?;
         self.section.check()
     }
 }

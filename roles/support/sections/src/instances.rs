@@ -55,6 +55,8 @@ pub struct ServiceInstances {
     /// For each service, the entries of `hosts` with an instance of it, in the order of their
     /// names.
     services: OrdMap<String, OrdMap<(NodeName, NodeId), HostInstances>>,
+    /// For each host with such instances, the services of those that clients must not get.
+    withheld: OrdMap<NodeId, Arc<[String]>>,
 }
 
 impl ServiceInstances {
@@ -81,7 +83,13 @@ impl ServiceInstances {
     }
 
     fn update_host(&mut self, view: &View, node: NodeId) {
-        let instances = Some(host_instances(view, node)).filter(|instances| !instances.is_empty());
+        let (instances, withheld) = host_instances(view, node);
+        if !withheld.is_empty() {
+            self.withheld.insert(node, withheld.into());
+        } else if self.withheld.contains_key(&node) {
+            self.withheld.remove(&node);
+        }
+        let instances = Some(instances).filter(|instances| !instances.is_empty());
         if instances.as_ref() == self.hosts.get(&node) {
             return;
         }
@@ -167,9 +175,24 @@ impl ServiceInstances {
     }
 }
 
-/// Empty if the host has no address, or if clients never get its services.
-fn host_instances(view: &View, node: NodeId) -> HostInstances {
+/// Whether an instance of the service with this label is known to work.
+pub fn has_passing_instance(instances: &ServiceInstances, service: &str) -> bool {
+    let hosts = instances.services.get(service).into_iter();
+    let mut on_hosts = hosts.flat_map(OrdMap::values).flat_map(|all| all.iter());
+    on_hosts.any(|(health_rank, instance)| health_rank.passes() && instance.service == service)
+}
+
+/// The services with an instance that clients must not get, because of a drain or of
+/// `when_all_fail`. A service can occur twice.
+pub fn withheld_services(instances: &ServiceInstances) -> impl Iterator<Item = &String> {
+    instances.withheld.values().flat_map(|names| names.iter())
+}
+
+/// The instances with an address that clients may get, and the services of those that they must
+/// not.
+fn host_instances(view: &View, node: NodeId) -> (HostInstances, Vec<String>) {
     let mut instances = Vec::new();
+    let mut withheld = Vec::new();
     if let Some(silent) = SilentHost::of(view.into(), node) {
         let kept = silent.kept(view).into_iter();
         instances.extend(kept.filter_map(|(health_rank, instance)| {
@@ -184,11 +207,15 @@ fn host_instances(view: &View, node: NodeId) -> HostInstances {
         let others = host
             .instances()
             .filter(|instance| instance.entry.port != 0 && !kept.contains(&instance.id));
-        instances.extend(others.filter_map(|instance| {
-            Some((HealthRank::of(&instance)?, with_address(&host, instance)?))
-        }));
+        for instance in others {
+            let Some(health_rank) = HealthRank::of(&instance) else {
+                withheld.push(instance.entry.label());
+                continue;
+            };
+            instances.extend(with_address(&host, instance).map(|one| (health_rank, one)));
+        }
     }
-    instances.into()
+    (instances.into(), withheld)
 }
 
 /// `None` if the instance has no IP address.

@@ -17,9 +17,15 @@ pub use crate::catalog::silent_host::{ON_EPHEMERAL_HOST, SilentHost, is_on_loopb
 use crate::catalog::{CatalogHost, HostServices, ServiceEntry};
 pub use crate::dns_handle::DnsHandle;
 pub use crate::encoding::{check_services, size_of_services};
-pub use crate::proxy_handle::{ProxyHandle, RouteVerdict, is_server_name_of};
+pub use crate::instances::{has_passing_instance, withheld_services};
+pub use crate::proxy_handle::{
+    MissingRecords, ProxyHandle, RouteState, RouteVerdict, is_server_name_of,
+};
 pub use crate::readable_routes::readable_routes;
-pub use crate::route_history::{FormerRoute, Moment, NameHistory, RouteHistory};
+pub use crate::route_content::{RouteContent, RouteExtension, describe_target};
+pub use crate::route_history::{
+    FormerRoute, Moment, NameHistory, RouteHistory, RouteUse, UseRecord,
+};
 pub use crate::services_size::ServicesSize;
 
 /// Sets the [dead ports](PortProbes::dead_ports) of a host that was not read from a view.

@@ -29,6 +29,7 @@ mod publishers;
 mod readable_routes;
 mod record_text;
 mod released;
+mod route_content;
 mod route_history;
 mod service_registry;
 mod services_size;

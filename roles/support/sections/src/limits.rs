@@ -140,6 +140,14 @@ pub enum SectionError {
         "the certificate `{name}` is not valid; write the name of a file without its ending: letters, digits and -._"
     )]
     InvalidCertificateName { name: String },
+    /// The name of an include could name a file outside its directory.
+    #[error(
+        "the include `{name}` is not valid; write the name of a file without `.conf`: letters, digits and -._"
+    )]
+    InvalidIncludeName { name: String },
+    /// An HTTP route cannot redirect to this URL.
+    #[error("the redirect to `{url}` is not valid: {reason}")]
+    InvalidRedirect { url: String, reason: &'static str },
     /// A response header of an HTTP route has an invalid name or value.
     #[error("the header `{name}` is not valid: {reason}")]
     InvalidHeader { name: String, reason: &'static str },
@@ -220,7 +228,7 @@ fn check_name(name: &str) -> Result<(), SectionError> {
     check_canonical(name, &dns_names::parse_absolute(name)?)
 }
 
-fn check_service_label(label: &str) -> Result<(), SectionError> {
+pub(crate) fn check_service_label(label: &str) -> Result<(), SectionError> {
     check_canonical(
         label,
         dns_names::parse_label(label, MAX_SERVICE_LABEL)?.as_str(),
@@ -350,8 +358,6 @@ impl HttpRoute {
         self.names
             .iter()
             .try_for_each(|name| check_server_name(name))?;
-        let is_path_character =
-            |char: char| char.is_ascii_alphanumeric() || "-._~%!&'()*+,=:@/".contains(char);
         let is_normal = self.path.starts_with('/') && is_normal_path(&self.path);
         if self.path.len() > MAX_PATH || !is_normal || !self.path.chars().all(is_path_character) {
             return Err(SectionError::InvalidPath {
@@ -364,15 +370,10 @@ impl HttpRoute {
             });
         }
         check_service_label(&self.service)?;
-        if let Some(name) = &self.certificate {
-            let is_valid = |char: char| char.is_ascii_alphanumeric() || "-._".contains(char);
-            if name.is_empty()
-                || name.len() > MAX_NAME
-                || name.starts_with('.')
-                || !name.chars().all(is_valid)
-            {
-                return Err(SectionError::InvalidCertificateName { name: short(name) });
-            }
+        if let Some(name) = &self.certificate
+            && !is_file_name(name)
+        {
+            return Err(SectionError::InvalidCertificateName { name: short(name) });
         }
         check_count("headers of one route", self.headers.len(), MAX_HEADERS)?;
         for (name, value) in &self.headers {
@@ -424,6 +425,17 @@ impl HttpRoute {
     }
 }
 
+/// Whether a character of a URL's path has no meaning in a quoted text of a configuration.
+pub(crate) fn is_path_character(char: char) -> bool {
+    char.is_ascii_alphanumeric() || "-._~%!&'()*+,=:@/".contains(char)
+}
+
+/// Whether a name can only mean a visible file in one directory.
+pub(crate) fn is_file_name(name: &str) -> bool {
+    let is_valid = |char: char| char.is_ascii_alphanumeric() || "-._".contains(char);
+    (1..=MAX_NAME).contains(&name.len()) && !name.starts_with('.') && name.chars().all(is_valid)
+}
+
 /// Whether proxies compare a path as it is written. They remove `.`, `..` and repeated slashes.
 fn is_normal_path(path: &str) -> bool {
     !path.contains("//")
@@ -433,7 +445,7 @@ fn is_normal_path(path: &str) -> bool {
 }
 
 /// The beginning of a text, for an error.
-fn short(text: &str) -> String {
+pub(crate) fn short(text: &str) -> String {
     text.chars().take(100).collect()
 }
 

@@ -1,11 +1,17 @@
 //! What the daemon and its HTTP API can do with a running proxy.
 
+use std::collections::BTreeMap;
 use std::net::SocketAddr;
+use std::pin::Pin;
 
 use hivemind_types::ids::NodeName;
 use serde::{Deserialize, Serialize};
 
 use crate::PublisherRules;
+use crate::route_history::RouteUse;
+
+/// The records that hosts lack, although a proxy uses their routes.
+pub type MissingRecords = BTreeMap<NodeName, Vec<RouteUse>>;
 
 /// A running proxy. Its role offers a `Box<dyn ProxyHandle>`.
 pub trait ProxyHandle: Send + Sync {
@@ -24,6 +30,31 @@ pub trait ProxyHandle: Send + Sync {
 
     /// The services whose current instances the proxy has not loaded yet.
     fn outdated_services(&self) -> Vec<String>;
+
+    /// What the proxy does with each distinct route.
+    ///
+    /// # Errors
+    /// Why nginx lacks the current configuration.
+    fn route_states(&self) -> Result<Vec<RouteState>, String>;
+
+    /// Waits for the next installation, and returns the records that hosts lack after it. Only one
+    /// task may call this.
+    fn missing_records(&self) -> Pin<Box<dyn Future<Output = MissingRecords> + Send + '_>>;
+}
+
+/// What a proxy does with a route that one or more hosts publish at one server name.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct RouteState {
+    /// The server name.
+    pub server_name: String,
+    /// The path, without escapes.
+    pub path: String,
+    /// See [`RouteContent::digest`](crate::internal::RouteContent::digest).
+    pub digest: String,
+    /// Why the proxy does not serve the route. `None` if it does.
+    pub left_out: Option<String>,
+    /// When its certificate expires, in seconds since 1970.
+    pub certificate_expiry: Option<u64>,
 }
 
 /// What a proxy does with the route of one host at one server name.
@@ -35,7 +66,7 @@ pub struct RouteVerdict {
     pub server_name: String,
     /// The path, as it is written.
     pub path: String,
-    /// The name of the service.
+    /// The name of the service. Without one, the [target](crate::internal::RouteContent::target).
     pub service: String,
     /// Why the service gets no requests by this route. `None` if it gets them.
     pub left_out: Option<String>,

@@ -4,6 +4,9 @@
 //! The node adds the field `history` to each section `http` that it publishes, and takes the
 //! earlier entries from its stored config. So they last as long as its data folder. Version 0.1.2
 //! ignores the field, and its routes count as old as their host.
+//!
+//! Dates are not enough once the first host of a name has left, or has missed a change. So a proxy
+//! also tells each host which of its routes are in use, and the host keeps that as a [`UseRecord`].
 
 use std::collections::BTreeMap;
 
@@ -11,7 +14,8 @@ use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value};
 
 use crate::limits::MAX_ROUTES;
-use crate::{HttpRoute, HttpSection};
+use crate::route_content::{RouteContent, number_of};
+use crate::{HttpRoute, HttpRoutes};
 
 /// The field of the section that has the history.
 const FIELD: &str = "history";
@@ -30,6 +34,11 @@ impl Moment {
     /// A part that the node does not know yet. It is later than all known ones, and is exact in
     /// each reader of JSON.
     pub const UNKNOWN: u64 = (1 << 53) - 1;
+
+    /// Whether no part is [unknown](Self::UNKNOWN).
+    pub fn is_known(self) -> bool {
+        self.index != Self::UNKNOWN && self.time != Self::UNKNOWN
+    }
 
     /// This moment, with its unknown parts from `now`.
     #[must_use]
@@ -57,6 +66,34 @@ pub struct NameHistory {
     /// them.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub former: Vec<FormerRoute>,
+    /// When the route of a path last changed, if it has. Version 0.1.4 has only `former`, which
+    /// lacks changes of headers.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub changed: BTreeMap<String, Moment>,
+    /// The paths that the host has served. `None` if it cannot record that: it has version 0.1.4, or
+    /// too many routes.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub used: Option<BTreeMap<String, UseRecord>>,
+}
+
+/// Says that a proxy has used the route of a host at one path.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct UseRecord {
+    /// When the first host published the server name. This date outlives that host.
+    pub name_since: Moment,
+    /// When the first host published that route. It has replaced all older routes.
+    pub route_since: Moment,
+    /// Whether the host still publishes that route, and has not changed it.
+    pub is_current: bool,
+}
+
+/// A record that a proxy asks a host to keep.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct RouteUse {
+    /// Identifies the route: see [`NameHistory::version`].
+    pub version: u64,
+    /// The record for its path.
+    pub record: UseRecord,
 }
 
 /// A route that a host no longer publishes.
@@ -67,6 +104,9 @@ pub struct FormerRoute {
     service: String,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     certificate: Option<String>,
+    /// See [`RouteContent::digest`]. Version 0.1.4 has none.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    digest: Option<String>,
     /// When it ended.
     pub until: Moment,
 }
@@ -78,6 +118,15 @@ impl FormerRoute {
             && self.certificate == route.certificate
             && self.path == path_of(route)
     }
+
+    /// Whether a route is this one, as far as the history can tell.
+    pub fn is(&self, content: &RouteContent<'_>) -> bool {
+        self.is_like(content.route)
+            && self
+                .digest
+                .as_ref()
+                .is_none_or(|digest| *digest == content.digest())
+    }
 }
 
 fn path_of(route: &HttpRoute) -> String {
@@ -86,47 +135,92 @@ fn path_of(route: &HttpRoute) -> String {
         .map_or_else(|| route.path.clone(), Into::into)
 }
 
-fn by_name(section: &HttpSection) -> BTreeMap<&str, Vec<&HttpRoute>> {
-    let mut routes: BTreeMap<&str, Vec<&HttpRoute>> = BTreeMap::new();
-    for route in &section.routes {
-        for name in &route.names {
-            routes.entry(name).or_default().push(route);
+fn by_name(routes: &HttpRoutes) -> BTreeMap<&str, Vec<RouteContent<'_>>> {
+    let mut contents: BTreeMap<&str, Vec<RouteContent<'_>>> = BTreeMap::new();
+    for content in routes.contents() {
+        for name in &content.route.names {
+            contents.entry(name).or_default().push(content);
         }
     }
-    routes
+    contents
 }
 
 impl NameHistory {
+    /// Since when the route of a path has been as it is now.
+    pub fn unchanged_since(&self, path: &str) -> Moment {
+        let former = self.former.iter().filter(|former| former.path == path);
+        let dates = former.map(|former| &former.until);
+        let dates = dates.chain(self.paths.get(path));
+        let last = dates.chain(self.changed.get(path)).max();
+        last.copied().unwrap_or_default()
+    }
+
+    /// A number that identifies the route of a path until it changes. `name` is the server name.
+    pub fn version(&self, name: &str, path: &str) -> u64 {
+        let Moment { index, time } = self.unchanged_since(path);
+        let (index, time) = (index.to_be_bytes(), time.to_be_bytes());
+        number_of(&[&index, &time, name.as_bytes(), path.as_bytes()])
+    }
+
     /// Follows a change of the routes at this name.
-    fn update(&mut self, before: &[&HttpRoute], after: &[&HttpRoute], now: Moment) {
+    fn update(&mut self, before: &[RouteContent<'_>], after: &[RouteContent<'_>], now: Moment) {
         if before.is_empty() {
             self.since = now;
         }
+        let before: BTreeMap<String, &RouteContent<'_>> = before
+            .iter()
+            .map(|content| (path_of(content.route), content))
+            .collect();
         let mut known = std::mem::take(&mut self.paths);
-        for route in before {
+        for (path, content) in &before {
             // A route of 0.1.2 has no entry.
-            known.entry(path_of(route)).or_default();
-            let former = FormerRoute {
-                path: path_of(route),
-                service: route.service.clone(),
-                certificate: route.certificate.clone(),
+            known.entry(path.clone()).or_default();
+            self.former.push(FormerRoute {
+                path: path.clone(),
+                service: content.route.service.clone(),
+                certificate: content.route.certificate.clone(),
+                digest: Some(content.digest()),
                 until: now,
-            };
-            self.former.push(former);
+            });
         }
-        for route in after {
-            let path = path_of(route);
+        let used = self.used.get_or_insert_default();
+        for content in after {
+            let path = path_of(content.route);
+            if before.get(&path).is_some_and(|last| !last.is_like(content)) {
+                self.changed.insert(path.clone(), now);
+                if let Some(record) = used.get_mut(&path) {
+                    record.is_current = false;
+                }
+            }
+            self.former.retain(|former| !former.is_like(content.route));
+            if content.include.is_some() {
+                // A proxy with version 0.1.4 cannot serve this route, and would prefer a former one
+                // that another host still publishes, without the include.
+                self.former.retain(|former| former.path != path);
+            }
             let since = known.get(&path).copied().unwrap_or(now);
             self.paths.insert(path, since);
-            self.former.retain(|former| !former.is_like(route));
         }
-        for moment in self
-            .paths
-            .values_mut()
+        self.changed.retain(|path, _| self.paths.contains_key(path));
+        used.retain(|path, _| self.paths.contains_key(path));
+        let moments = [&mut self.since]
+            .into_iter()
+            .chain(self.paths.values_mut())
+            .chain(self.changed.values_mut())
             .chain(self.former.iter_mut().map(|former| &mut former.until))
-            .chain([&mut self.since])
-        {
+            .chain(used.values_mut().map(|record| &mut record.route_since));
+        for moment in moments {
             *moment = moment.completed(now);
+        }
+    }
+
+    /// Keeps the records that are about a present route. `uses` has them by version.
+    fn record(&mut self, name: &str, uses: &BTreeMap<u64, UseRecord>) {
+        for path in self.paths.keys() {
+            if let Some(record) = uses.get(&self.version(name, path)) {
+                let used = self.used.get_or_insert_default();
+                used.insert(path.clone(), *record);
+            }
         }
     }
 }
@@ -151,23 +245,42 @@ impl RouteHistory {
     /// Adds the history to the section `next`, which replaces `last`. `None` if it has no routes,
     /// or would exceed `limit` bytes.
     pub fn add_to(next: &[u8], last: &[u8], now: Moment, limit: usize) -> Option<Vec<u8>> {
-        let next_routes: HttpSection = serde_json::from_slice(next).ok()?;
-        if next_routes.routes.is_empty() {
+        Self::of(last).continued(next, last, now, limit)
+    }
+
+    /// Adds records to the history of a section. `None` as for [`add_to`](Self::add_to).
+    pub fn record(section: &[u8], uses: &[RouteUse], now: Moment, limit: usize) -> Option<Vec<u8>> {
+        let uses = uses.iter().map(|one| (one.version, one.record)).collect();
+        let mut history = Self::of(section);
+        for (name, entry) in &mut history.0 {
+            entry.record(name, &uses);
+        }
+        history.continued(section, section, now, limit)
+    }
+
+    /// The section `next`, with this history of the section `last` brought up to date.
+    fn continued(mut self, next: &[u8], last: &[u8], now: Moment, limit: usize) -> Option<Vec<u8>> {
+        let next_routes: HttpRoutes = serde_json::from_slice(next).ok()?;
+        if next_routes.section.routes.is_empty() {
             return None;
         }
-        let last_routes: HttpSection = serde_json::from_slice(last).unwrap_or_default();
+        let last_routes: HttpRoutes = serde_json::from_slice(last).unwrap_or_default();
         let before = by_name(&last_routes);
-        let mut known = Self::of(last);
         let mut history = Self::default();
         for (name, after) in by_name(&next_routes) {
-            let mut entry = known.0.remove(name).unwrap_or_default();
+            let mut entry = self.0.remove(name).unwrap_or_default();
             entry.update(before.get(name).map_or(&[], Vec::as_slice), &after, now);
             history.0.insert(name.to_owned(), entry);
         }
         let mut fields: Map<String, Value> = serde_json::from_slice(next).ok()?;
-        // The ages matter more than the former routes.
-        for kept in [MAX_ROUTES, 0] {
+        // The ages matter most, and the former routes least.
+        for (kept, keeps_records) in [(MAX_ROUTES, true), (0, true), (0, false)] {
             history.limit_former_routes(kept);
+            if !keeps_records {
+                for entry in history.0.values_mut() {
+                    entry.used = None;
+                }
+            }
             fields.insert(FIELD.to_owned(), serde_json::to_value(&history).ok()?);
             let section = serde_json::to_vec(&fields).ok()?;
             if section.len() <= limit {

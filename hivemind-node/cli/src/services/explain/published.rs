@@ -199,46 +199,32 @@ pub(super) fn of_config(
         )
     });
     let http = section::<HttpRoutes>(config).unwrap_or_default();
-    let routes = http.section.routes.iter().enumerate();
-    let routes = routes.flat_map(|(position, route)| {
-        route
-            .names
-            .iter()
-            .map(move |server_name| (server_name, position, route))
+    let routes = http.contents().enumerate().flat_map(|(position, content)| {
+        let names = content.route.names.iter();
+        names.map(move |server_name| (server_name, position, content))
     });
     let routes = routes.filter(|(server_name, ..)| is_server_name_of(server_name, name));
-    let routes = routes.map(|(server_name, position, route)| {
+    let routes = routes.map(|(server_name, position, content)| {
         let near = if http.near.contains(&position) {
             ", near first"
         } else {
             ""
         };
-        let options: String = http
-            .options
-            .get(&position)
-            .copied()
-            .unwrap_or_default()
-            .names()
-            .flat_map(|name| [", ", name])
-            .collect();
-        let reason = || {
+        let names = content.options.names();
+        let options: String = names.flat_map(|name| [", ", name]).collect();
+        let missing = content.service.filter(|service| !served.contains(service));
+        let left_out = missing.map(|service| {
             format!(
-                "clients get the status 503, because `{}` has no instance that they can use",
-                route.service
+                "clients get the status 503, because `{service}` has no instance that they can use"
             )
-        };
-        let left_out = (!served.contains(route.service.as_str())).then(reason);
-        let target = (route.path.clone(), route.service.clone());
+        });
+        let (path, target) = (&content.route.path, content.target());
+        let service = content.service.unwrap_or_default();
+        let data = format!("{server_name}{path} to {target}{near}{options}");
         Published {
             left_out,
-            route: Some(target),
-            ..published(
-                "http",
-                format!(
-                    "{server_name}{} to {}{near}{options}",
-                    route.path, route.service
-                ),
-            )
+            route: Some((path.clone(), service.to_owned())),
+            ..published("http", data)
         }
     });
     addresses

@@ -58,6 +58,7 @@ use crate::node::startup::{
     spawn_node, spawn_own_services_report, spawn_port_prober, spawn_registry_tasks,
     spawn_seed_resolver, spawn_transfer_monitor,
 };
+use crate::route_uses;
 use crate::rpc::member_checks::{own_addresses, own_addresses_aboard};
 use crate::seeds::Seed;
 use crate::state_machine::Installation;
@@ -77,6 +78,7 @@ struct Profile {
     is_new_host: bool,
     /// Whether one of its roles subscribes to services.
     reads_services: bool,
+    is_proxy: bool,
 }
 
 impl NodeBuilder {
@@ -262,6 +264,9 @@ impl NodeBuilder {
             is_ephemeral,
             is_new_host,
             reads_services,
+            is_proxy: specs
+                .iter()
+                .any(|role| role.name.as_str() == route_uses::PROXY_ROLE),
         };
         Ok((profile, storage, recovered))
     }
@@ -462,6 +467,14 @@ impl NodeBuilder {
     async fn spawn_data_tasks(&mut self, node: &Node, profile: &Profile) {
         if profile.reads_services && self.keeps_silent_instances {
             spawn_port_prober(node).await;
+        }
+        if profile.is_proxy {
+            node.tasks.supervise(
+                &node.handle,
+                "tells hosts which routes are in use",
+                node.handle.clone(),
+                |node| Box::pin(route_uses::send_missing_records(node)),
+            );
         }
         spawn_registry_tasks(node, profile.reads_services, self.remote_services.clone());
         let copied = CopySettings {

@@ -16,7 +16,7 @@ use imbl::ordset::DiffItem as SetDiffItem;
 use super::names;
 use super::placement::Viewpoint;
 use super::silent_host::{SilentHost, is_heard, last_config};
-use crate::{HostSection, HttpSection, Section as _};
+use crate::{HostSection, HttpRoutes, Section as _};
 
 /// The ports of one view.
 #[derive(Clone, Debug, Default)]
@@ -142,10 +142,10 @@ impl ProbePlanner {
                 published.addresses = HostSection::of(&signed.config)
                     .unwrap_or_default()
                     .addresses;
-                let routes = HttpSection::of(&signed.config).unwrap_or_default().routes;
+                let routes = HttpRoutes::of(&signed.config).unwrap_or_default();
                 published.routed_services = routes
-                    .iter()
-                    .map(|route| names::label(&route.service))
+                    .contents()
+                    .filter_map(|content| content.service.map(names::label))
                     .collect();
             }
             has_other_routes |= published.routed_services != former.routed_services;

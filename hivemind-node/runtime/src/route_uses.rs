@@ -1,0 +1,112 @@
+//! Tells hosts which of their HTTP routes this node's proxy uses. They record that in the
+//! [history](hivemind_sections::internal::RouteHistory) of their routes, where each proxy finds it.
+//!
+//! Nothing is acknowledged. The proxy keeps listing a record as missing until the host's config has
+//! it.
+
+use std::collections::BTreeMap;
+use std::convert::Infallible;
+use std::time::Duration;
+
+use hivemind_core::ids::NodeName;
+use hivemind_sections::internal::{MissingRecords, ProxyHandle, RouteUse};
+use hivemind_supervisor::Backoff;
+use tokio::task::JoinSet;
+use tokio::time::{Instant, sleep, sleep_until};
+
+use crate::NodeHandle;
+use crate::driver::Request;
+use crate::rpc::client::RpcClient;
+use crate::rpc::protocol::EnrollmentRequest;
+
+/// The role of the members that may send records.
+pub(crate) const PROXY_ROLE: &str = "nginx";
+/// The pauses before the same records are sent to a host again.
+const RETRIES: Backoff = Backoff::new(Duration::from_secs(2), Duration::from_mins(10));
+/// How many hosts are called at once.
+const CONCURRENT_CALLS: usize = 16;
+
+/// Passes records to the driver of this node, which publishes them.
+pub(crate) async fn record(node: &NodeHandle, uses: Vec<RouteUse>) {
+    // A node that stops gets them again after its next start.
+    let _ = node.requests.send(Request::RecordRouteUses(uses)).await;
+}
+
+/// The records that one host lacks.
+struct Delivery {
+    uses: Vec<RouteUse>,
+    due: Instant,
+    retries: Backoff,
+}
+
+/// Runs on a proxy until the node stops.
+pub(crate) async fn send_missing_records(node: &NodeHandle) {
+    tokio::select! {
+        _ = node.stopped() => {}
+        never = follow_proxy(node) => match never {},
+    }
+}
+
+async fn follow_proxy(node: &NodeHandle) -> Infallible {
+    let proxy = loop {
+        match node.role_handle::<Box<dyn ProxyHandle>>() {
+            Some(proxy) => break proxy,
+            // The role has not started yet.
+            None => sleep(Duration::from_secs(1)).await,
+        }
+    };
+    let mut deliveries: BTreeMap<NodeName, Delivery> = BTreeMap::new();
+    let mut calls = JoinSet::new();
+    loop {
+        let next = (deliveries.iter()).min_by_key(|(_, delivery)| delivery.due);
+        let next = next.map(|(host, delivery)| (host.clone(), delivery.due));
+        let due = next.as_ref().map_or_else(Instant::now, |(_, due)| *due);
+        tokio::select! {
+            missing = proxy.missing_records() => update(&mut deliveries, missing),
+            Some(_) = calls.join_next() => {}
+            () = sleep_until(due), if next.is_some() && calls.len() < CONCURRENT_CALLS => {
+                if let Some((host, _)) = next
+                    && let Some(delivery) = deliveries.get_mut(&host)
+                {
+                    delivery.due = Instant::now() + delivery.retries.next_delay();
+                    // Not supervised: one call, which this task repeats.
+                    calls.spawn(send(node.clone(), host, delivery.uses.clone()));
+                }
+            }
+        }
+    }
+}
+
+/// New records are due at once. Others keep their time.
+fn update(deliveries: &mut BTreeMap<NodeName, Delivery>, missing: MissingRecords) {
+    deliveries.retain(|host, delivery| missing.get(host) == Some(&delivery.uses));
+    for (host, uses) in missing {
+        deliveries.entry(host).or_insert_with(|| Delivery {
+            uses,
+            due: Instant::now(),
+            retries: RETRIES,
+        });
+    }
+}
+
+async fn send(node: NodeHandle, host: NodeName, uses: Vec<RouteUse>) {
+    let Some(view) = node.view() else { return };
+    let Some(member) = view.member_by_name(&host) else {
+        return;
+    };
+    if member.node == view.node {
+        return record(&node, uses).await;
+    }
+    if !view.cluster_state.can_connect(view.node, member.node) {
+        return;
+    }
+    let Ok(client) = RpcClient::member(&node.identity()) else {
+        return;
+    };
+    let request = EnrollmentRequest::RouteUses(uses);
+    for address in &member.addresses {
+        if client.ask(*address, &request).await.is_some() {
+            return;
+        }
+    }
+}

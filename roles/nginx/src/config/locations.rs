@@ -1,0 +1,226 @@
+//! The location of one route: where its requests go, or why they get the status 503.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use hivemind_types::ids::NodeName;
+use serde::Serialize;
+
+use super::advice::how_to_free;
+use super::upstreams::{Target, Upstreams};
+use crate::claim::Claim;
+use crate::include::{Include, Includes, marker};
+use crate::route_faults::Findings;
+use crate::settings::{Certificate, Exclusions};
+
+#[derive(Clone, Debug, PartialEq, Serialize)]
+pub(crate) struct Location {
+    /// The host that published the route.
+    host: NodeName,
+    pub(crate) path: String,
+    /// Whether only HTTPS is allowed.
+    tls: bool,
+    /// A route with an include or a redirect has none here. So a template that lacks these fields
+    /// responds with 503.
+    #[serde(flatten)]
+    pub(crate) target: Target,
+    headers: BTreeMap<String, String>,
+    /// `None` also if the route cannot be served.
+    pub(crate) include: Option<IncludedFile>,
+    /// The same.
+    pub(crate) redirect: Option<String>,
+    /// Whether the route names an include, even if that is not usable.
+    #[serde(skip)]
+    pub(super) has_include: bool,
+}
+
+/// The include of a route.
+#[derive(Clone, Debug, PartialEq, Serialize)]
+pub(crate) struct IncludedFile {
+    pub(crate) name: String,
+    /// The comment that precedes its directives in the configuration.
+    pub(crate) marker: String,
+    directives: String,
+    /// Where the requests go, unless the directives respond themselves.
+    #[serde(flatten)]
+    pub(crate) target: Target,
+}
+
+/// Creates the locations of a configuration.
+pub(super) struct LocationBuilder<'a, 'b> {
+    exclusions: &'a Exclusions,
+    includes: &'a Includes,
+    upstreams: &'b mut Upstreams<'a>,
+    pub(super) findings: &'b mut Findings,
+    /// The services without instances. Each has one problem.
+    missing_services: BTreeMap<&'a str, String>,
+    /// The server names with a certificate that is not usable.
+    pub(super) lacking_certificate: BTreeSet<&'a str>,
+}
+
+impl<'a, 'b> LocationBuilder<'a, 'b> {
+    pub(super) fn new(
+        exclusions: &'a Exclusions,
+        includes: &'a Includes,
+        upstreams: &'b mut Upstreams<'a>,
+        findings: &'b mut Findings,
+    ) -> Self {
+        LocationBuilder {
+            exclusions,
+            includes,
+            upstreams,
+            findings,
+            missing_services: BTreeMap::new(),
+            lacking_certificate: BTreeSet::new(),
+        }
+    }
+
+    pub(super) fn location(
+        &mut self,
+        claim: &Claim<'a>,
+        server_certificate: Option<&Certificate>,
+    ) -> Location {
+        let content = claim.content;
+        let tls = self.has_tls(claim, server_certificate);
+        let mut location = Location {
+            host: claim.host.host.clone(),
+            path: claim.path.to_string(),
+            tls: tls == Ok(true),
+            target: Target::none_with(&content.route.service, content.options),
+            // The values are written in quotes.
+            headers: (content.route.headers.iter())
+                .map(|(name, value)| (name.clone(), value.replace('"', "\\\"")))
+                .collect(),
+            include: None,
+            redirect: None,
+            has_include: content.include.is_some(),
+        };
+        if let Some(reason) = self.refusal(claim).or(tls.err()) {
+            let problem = problem_of(claim, &reason);
+            self.set_unavailable(claim, &reason, &problem);
+            self.findings.problems.push(problem);
+        } else if let Some(url) = content.redirect {
+            location.redirect = Some(url.to_owned());
+        } else if let Some(name) = content.include {
+            location.include = self.included_file(claim, name);
+        } else if let Some(service) = content.service {
+            location.target = self.target(claim, service);
+        }
+        location
+    }
+
+    /// Whether the route is for HTTPS. The error says why its certificate is not usable.
+    fn has_tls(
+        &mut self,
+        claim: &Claim<'a>,
+        server_certificate: Option<&Certificate>,
+    ) -> Result<bool, String> {
+        let certificates = &self.exclusions.certificates;
+        let certificate = claim
+            .certificate()
+            .and_then(|name| certificates.get_key_value(name));
+        match certificate {
+            None => Ok(false),
+            Some((name, Err(reason))) => {
+                self.lacking_certificate.insert(claim.name);
+                Err(format!("the certificate `{name}` is not usable: {reason}"))
+            }
+            Some((_, Ok(files))) => {
+                if Some(files) != server_certificate {
+                    self.findings.problems.push(format!(
+                        "the routes of `{}` name different certificates; the one of `{}` from host {} is not used; give all routes of a \
+                         server name the same certificate",
+                        claim.name, claim.path, claim.host.host
+                    ));
+                }
+                Ok(true)
+            }
+        }
+    }
+
+    /// Why the route itself is not valid, if it is not.
+    fn refusal(&self, claim: &Claim<'_>) -> Option<String> {
+        if claim.is_placeholder {
+            return Some("the routes of this host are not valid".to_owned());
+        }
+        let route = (claim.name.to_owned(), claim.path.to_string());
+        let reason = self.exclusions.refused.paths.get(&route)?;
+        Some(format!("nginx refuses the route: {reason}"))
+    }
+
+    /// Notes why clients get the status 503. The caller adds the problem.
+    fn set_unavailable(&mut self, claim: &Claim<'_>, reason: &str, problem: &str) {
+        let reason = format!("clients get the status 503, because {reason}");
+        self.findings
+            .set_unavailable(claim.key(), reason, Some(problem));
+    }
+
+    fn included_file(&mut self, claim: &Claim<'a>, name: &str) -> Option<IncludedFile> {
+        let include = match self.usable_include(claim, name) {
+            Ok(include) => include,
+            Err(reason) => {
+                let reason = format!("the include `{name}` is not usable: {reason}");
+                let problem = format!("on this host, {}", problem_of(claim, &reason));
+                self.set_unavailable(claim, &reason, &problem);
+                self.findings
+                    .add_own_problem(&format!("include/{name}"), problem);
+                return None;
+            }
+        };
+        let target = match claim.content.service {
+            Some(service) if !include.responds_itself => self.target(claim, service),
+            _ => Target::of_include(),
+        };
+        Some(IncludedFile {
+            name: name.to_owned(),
+            marker: marker(name, &claim.path),
+            directives: include.directives.clone(),
+            target,
+        })
+    }
+
+    fn usable_include(&self, claim: &Claim<'_>, name: &str) -> Result<&'a Include, &'a str> {
+        let include = self.includes.get(name, &claim.path)?;
+        if claim.content.service.is_none() && !include.responds_itself {
+            return Err(
+                "it has no `root`, `alias` or `return`; add one, or give the route a `service`",
+            );
+        }
+        Ok(include)
+    }
+
+    /// Where the requests for a service go.
+    fn target(&mut self, claim: &Claim<'a>, service: &'a str) -> Target {
+        let options = claim.content.options;
+        let target = self.upstreams.target(service, claim.is_near, options);
+        if !target.is_none() {
+            return target;
+        }
+        let problem = self.missing_services.entry(service).or_insert_with(|| {
+            let reason = format!(
+                "the service `{service}` has no usable instance: none exists, or all are down, drained or failing; see \
+                 `hivemind services`. {}",
+                how_to_free(claim.host.host.as_str())
+            );
+            let problem = problem_of(claim, &reason);
+            self.findings
+                .add_missing_service(claim, service, problem.clone());
+            problem
+        });
+        let reason = format!(
+            "clients get the status 503, because `{service}` has no instance that they can use"
+        );
+        // The voters know whether such a service is drained, or lost.
+        let is_withheld = self.upstreams.withheld.contains(service);
+        let problem = (!is_withheld).then_some(problem.as_str());
+        self.findings.set_unavailable(claim.key(), reason, problem);
+        target
+    }
+}
+
+fn problem_of(claim: &Claim<'_>, reason: &str) -> String {
+    format!(
+        "clients get the status 503 for `{}` of host {}: {reason}",
+        claim.key(),
+        claim.host.host
+    )
+}

@@ -1,0 +1,111 @@
+"""A site keeps working while its hosts leave, die and return, also on a proxy that starts afterwards."""
+
+import json
+import os
+from collections.abc import Iterator
+from pathlib import Path
+
+import pytest
+
+from harness import PROGRAMS, Cluster, Node, run, send, until
+from harness.network import free_port
+from harness.nginx import Nginx, start_nginx
+
+LAST_RELEASE = "733a5fb4"
+PORTS = {"blue": 9041, "green": 9042, "api": 9043}
+
+
+class Shop(Cluster):
+    """The services run beside the voter, so that only the routes depend on the other hosts."""
+
+    def set_up(self) -> None:
+        servers = "".join(f"server {{ listen {port}; return 200 {name}; }}" for name, port in PORTS.items())
+        start_nginx(self.folder / "applications", servers)
+        self.ports: dict[Node, int] = {}
+        self.first = self.proxy("proxy1")
+        self.first.roles.append("host")
+        services = "".join(f'[[service]]\nname = "{name}"\nport = {port}\n' for name, port in PORTS.items())
+        self.first.publish("services", f'addresses = ["127.0.0.1"]\n{services}')
+        self.bootstrap([self.first])
+
+    def proxy(self, name: str, programs: Path = PROGRAMS) -> Node:
+        node = Node(self, name, programs=programs)
+        self.callback(Nginx(node).stop)
+        self.ports[node] = free_port()
+        node.settings["nginx.listen"] = f"127.0.0.1:{self.ports[node]}"
+        return node
+
+    def host(self, name: str, routes: str) -> Node:
+        """Returns when the first proxy knows its routes."""
+        node = Node(self, name)
+        node.roles.append("host")
+        node.publish("routes", routes)
+        self.admit(node)
+        until(lambda: any(name in one["publishers"] and "served" in one["proxies"][0] for one in self.first.api("http-routes")["routes"]))
+        return node
+
+    def wait_for_record(self, host: Node, text: str = '"is_current":true') -> None:
+        until(lambda: text in json.dumps(self.first.api(f"configs/{host.name}"), separators=(",", ":")))
+
+    def get(self, name: str, path: str, proxy: Node | None = None) -> str:
+        answer = send(self.ports[proxy or self.first], "GET", path, headers={"Host": name})
+        return answer.text if answer.status == 200 else str(answer.status)
+
+    def reasons(self, name: str) -> dict[str, str | None]:
+        """Why the first proxy leaves out the route to each service."""
+        routes = json.loads(self.first.hivemind("routes", name, "--json"))["routes"]
+        return {one["service"]: one["proxies"][0].get("reason") for one in routes}
+
+
+@pytest.fixture(scope="module")
+def shop() -> Iterator[Shop]:
+    with Shop() as started:
+        yield started
+
+
+def route(name: str, path: str, service: str) -> str:
+    return f'[[http]]\nnames = ["{name}"]\npath = "{path}"\nservice = "{service}"\n'
+
+
+def test_both_paths_stay_when_the_first_host_leaves_and_a_stranger_gains_none(shop: Shop) -> None:
+    site, api = route("a.test", "/", "blue"), route("a.test", "/api", "api")
+    shop.host("a1", site + api)
+    shop.host("stranger", route("a.test", "/login", "green"))
+    for name, text in [("a2", site), ("a3", api)]:
+        shop.wait_for_record(shop.host(name, text))
+    shop.first.hivemind("leave", "a1", "--yes")
+    later = shop.proxy("proxy2")
+    shop.admit(later)
+    until(lambda: shop.get("a.test", "/", later) == "blue")
+    for proxy in (shop.first, later):
+        assert [shop.get("a.test", path, proxy) for path in ("/", "/api", "/login")] == ["blue", "api", "blue"]
+    assert "a.test a2 a3 stranger" in str(shop.reasons("a.test")["green"])
+
+
+def test_the_first_host_neither_blocks_a_switch_while_it_is_down_nor_undoes_it(shop: Shop) -> None:
+    first, second = (shop.host(name, route("b.test", "/", "blue")) for name in ("b1", "b2"))
+    shop.wait_for_record(second)
+    with first.stopped(is_crash=True):
+        second.publish("routes", route("b.test", "/", "green"))
+        until(lambda: shop.get("b.test", "/") == "green")
+        shop.wait_for_record(second)
+    # Its new route shows that the proxy has its config from after the return.
+    first.publish("mark", route("returned.test", "/", "api"))
+    until(lambda: shop.get("returned.test", "/") == "api")
+    assert shop.get("b.test", "/") == "green"
+    assert "update the host file on b1" in str(shop.reasons("b.test")["blue"])
+
+
+def test_a_proxy_of_the_last_release_responds_with_503_to_a_route_with_a_new_key(shop: Shop) -> None:
+    released = os.environ.get("HIVEMIND_OLD_PROGRAMS") or run("benches/build-released", LAST_RELEASE, "debug", timeout=3_600)
+    old = shop.proxy("released", Path(released.strip()).absolute())
+    shop.admit(old)
+    site = route("c.test", "/", "blue") + "buffering = true\n"
+    admin = route("c.test", "/admin/", "green")
+    first, _ = (shop.host(name, site + admin) for name in ("c1", "c2"))
+    until(lambda: shop.get("c.test", "/admin/", old) == "green")
+    first.publish("routes", site + admin + 'include = "office"\n[[http]]\nnames = ["d.test"]\nredirect = "http://c.test"\n')
+    until(
+        lambda: [shop.get(*request, old) for request in [("c.test", "/admin/"), ("d.test", "/"), ("c.test", "/")]] == ["503", "503", "blue"]
+    )
+    assert "the routes of released are unknown" in shop.first.hivemind("routes")
