@@ -22,6 +22,10 @@ class Costs:
         self._open: list[Span] = []
         self._reloads: list[int] = []
 
+    def now(self) -> float:
+        """The time of the record."""
+        return self._now()
+
     def failure_of(self, instances: list[Instance], site: Site | None = None, noticed: float = NOTICED) -> None:
         """These stop working now, for all users or for those in one site. Requests to them may fail until that is noticed."""
         self._record.costs.append(Cost(Loss.REQUESTS, instances, Span(self._now(), self._now() + noticed), site))

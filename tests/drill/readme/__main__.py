@@ -16,6 +16,7 @@ from ..pager import receive_reports
 from ..plan import format_round, fresh_seed, parse_round_of
 from ..record import Record, Request
 from ..results import conclude
+from ..span import Span
 from ..trial import BaseTrial
 from ..users import summary
 from .application import SLOW
@@ -46,8 +47,8 @@ def draw(seed: int) -> list[list[Event]]:
     return plan
 
 
-def figures(record: Record) -> Iterator[str]:
-    """Counts the requests that no rollout or reboot may cost."""
+def figures(record: Record, switches: list[Span]) -> Iterator[str]:
+    """Counts the requests that no rollout, reboot or switch may cost."""
 
     def during(kinds: list[type[Event]]) -> list[Request]:
         names = {kind.kind for kind in kinds}
@@ -61,6 +62,10 @@ def figures(record: Record) -> Iterator[str]:
     if slow := [request for request in during(ROLLOUTS) if request.work.startswith("slow")]:
         for service in APPLICATIONS:
             yield f"slow POSTs to {service.name} during rollouts: {failures([request for request in slow if request.service == service])}"
+    for span in switches:
+        requests = [one for one in record.requests if one.service == SHOP and span.start <= one.span.start <= span.end]
+        yield f"requests to {SHOP.name} from the switch until after the return: {failures(requests)}"
+        yield from (f"    at {one.span.start:.1f} s, through {one.outcome.proxy}: {one.outcome}" for one in requests if one.outcome.error)
     if requests := during([Reboot]):
         yield f"requests during reboots: {failures(requests)}"
         spans = [event.span for event in record.events if event.kind == Reboot.kind]
@@ -100,7 +105,7 @@ def main() -> int:
             trial.play(plan)
         trial.wait_for_problems_to_end()
         trial.wait_for_reports()
-    print(*cluster.figures, *figures(trial.record), summary(trial.record.requests, works), sep="\n")
+    print(*cluster.figures, *figures(trial.record, cluster.switches), summary(trial.record.requests, works), sep="\n")
     return conclude(trial.record, COMMON_JUDGES, logs, command)
 
 

@@ -21,6 +21,7 @@ from ..costs import CACHED
 from ..layout import Service, Site
 from ..office import DNS_PORT, Office
 from ..record import Problem
+from ..span import Span
 from ..works import DNS_SERVER_TIMEOUT
 from .files import ABANDONED_LOG, NOTICE_LOG, files, host_file, units
 from .layout import APPLICATIONS, DATABASE, NAMES, PRIMARY, README, ROUTED, SITE
@@ -74,6 +75,8 @@ class ThreeMachines(Reader):
         self.primaries = {NAMES[0]}
         #: What the events have measured.
         self.figures: list[str] = []
+        #: From each blue-green switch until after the return of the absent machine.
+        self.switches: list[Span] = []
         self._logs = logs
         self._commands = itertools.count(1)
         self._releases = itertools.count(1)

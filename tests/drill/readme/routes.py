@@ -6,6 +6,7 @@ from pathlib import Path
 from harness import until
 
 from ..costs import Costs
+from ..span import Span
 from .application import LOADING, SLOW, WARM_UP
 from .cluster import ThreeMachines
 from .files import host_file
@@ -47,11 +48,14 @@ class BlueGreenSwitch(MachineEvent):
                 cluster.publish(name, GREEN, GREEN_SERVICE)
             time.sleep(LOADING + WARM_UP)
             until(lambda: cluster.hivemind("services", GREEN).expect().count("passing") == len(others))
+            switch = Span(costs.now())
+            cluster.switches.append(switch)
             self._route_to(cluster, others, GREEN)
             to_blue = self._requests_to_blue(cluster, self.seconds)
 
         until(lambda: "update the host file" in cluster.hivemind("routes", on=self.subject).expect())
         after_return = self._requests_to_blue(cluster, WATCHED)
+        switch.end = costs.now()
         to_green = sum(len(self._green_log(cluster, name).read_text().splitlines()) for name in others)
         figure = f"the new service got {to_green} requests, the old one {to_blue} after the switch and {after_return} after the return"
         cluster.figures.append(f"{self}: {figure}")

@@ -95,7 +95,7 @@ struct Owners<'a> {
     /// When the first of them published it. Records with another date are from a rival site, which
     /// a proxy has served before it knew this one.
     since: Moment,
-    /// A claim of the one that has published it longest.
+    /// A claim of the one that has served it longest.
     senior: Claim<'a>,
     /// While that one is down, those that are up. Together, they can add a path.
     deputies: BTreeSet<&'a NodeName>,
@@ -110,7 +110,15 @@ impl<'a> Owners<'a> {
             Some(record) => record.name_since.min(own_since(claim)),
             None => own_since(claim),
         };
-        let rank = |claim: &&Claim<'a>| (inherited_since(claim), own_since(claim));
+        let rank = |claim: &&Claim<'a>| {
+            let (inherited, own) = (inherited_since(claim), own_since(claim));
+            // Any host but the first may have been left out for long before it served the name.
+            let used_since = match claim.history {
+                Some(history) if inherited < own => history.used_since,
+                _ => None,
+            };
+            (inherited, used_since, own)
+        };
         let senior = claims.iter().min_by_key(rank).expect("there is a claim");
         let since = inherited_since(senior);
         let mut deputies = BTreeSet::new();

@@ -74,6 +74,9 @@ pub struct NameHistory {
     /// too many routes.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub used: Option<BTreeMap<String, UseRecord>>,
+    /// Since when it has had any such record.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub used_since: Option<Moment>,
 }
 
 /// Says that a proxy has used the route of a host at one path.
@@ -203,8 +206,10 @@ impl NameHistory {
         }
         self.changed.retain(|path, _| self.paths.contains_key(path));
         used.retain(|path, _| self.paths.contains_key(path));
+        self.used_since = (!used.is_empty()).then(|| self.used_since.unwrap_or(now));
         let moments = [&mut self.since]
             .into_iter()
+            .chain(&mut self.used_since)
             .chain(self.paths.values_mut())
             .chain(self.changed.values_mut())
             .chain(self.former.iter_mut().map(|former| &mut former.until))
@@ -279,6 +284,7 @@ impl RouteHistory {
             if !keeps_records {
                 for entry in history.0.values_mut() {
                     entry.used = None;
+                    entry.used_since = None;
                 }
             }
             fields.insert(FIELD.to_owned(), serde_json::to_value(&history).ok()?);
