@@ -17,12 +17,13 @@ const STEPS: usize = 40;
 #[derive(Clone)]
 struct Route {
     service: &'static str,
-    /// The step at which the host last changed it.
+    /// The step at which the host last changed it. A route in use is as old as on its first host.
     changed: usize,
     /// Whether the proxy has used it, while its host was up.
     was_used: bool,
-    /// Whether the proxy has used a newer route in its place, while its host was down.
-    was_replaced: bool,
+    /// The hosts whose newer route the proxy has used in its place, while its host was down. Each
+    /// counts until it gives up the path, or goes back to this route.
+    replaced_by: BTreeSet<u64>,
     /// Whether the proxy has used this route or an earlier one of the host at this path.
     has_served_path: bool,
 }
@@ -95,7 +96,7 @@ impl Story {
                 service,
                 changed: step,
                 was_used: false,
-                was_replaced: false,
+                replaced_by: BTreeSet::new(),
                 has_served_path: last.is_some_and(|last| last.has_served_path),
             };
             host.routes.insert(path, route);
@@ -106,6 +107,20 @@ impl Story {
         self.log.push(format!("h{number} publishes {lines:?}"));
         self.cluster
             .publish(number, &Vec::from_iter(lines.iter().map(String::as_str)));
+    }
+
+    /// A route is no longer replaced once its successors are gone, or one of them has gone back.
+    fn forget_successors(&mut self) {
+        let all = self.hosts.clone();
+        for host in self.hosts.values_mut() {
+            for (path, route) in &mut host.routes {
+                let service_on = |number: &u64| Some(all.get(number)?.routes.get(path)?.service);
+                route.replaced_by.retain(|one| service_on(one).is_some());
+                if (route.replaced_by.iter()).any(|one| service_on(one) == Some(route.service)) {
+                    route.replaced_by.clear();
+                }
+            }
+        }
     }
 
     /// What the proxy serves now. Without instances, a route hides its service.
@@ -144,7 +159,7 @@ impl Story {
         let was_in_use =
             |route: &Route| route.was_used && Some(&route.service) == self.in_use.get(path);
         let is_lost = others.iter().any(|one @ (_, route)| {
-            was_in_use(route) && (served.is_none() || (works(one) && !route.was_replaced))
+            was_in_use(route) && (served.is_none() || (works(one) && route.replaced_by.is_empty()))
         });
         if is_lost {
             return Err(Violation::RouteInUseIsLost);
@@ -153,7 +168,10 @@ impl Story {
             return Ok(());
         };
         if working_rivals().any(|rival| rival.changed > newest) {
-            if winners.iter().all(|(_, route)| route.was_replaced) {
+            if winners
+                .iter()
+                .all(|(_, route)| !route.replaced_by.is_empty())
+            {
                 return Err(Violation::ReturningHostUndoes);
             }
             if winners.iter().all(|(host, _)| host.is_down) {
@@ -176,18 +194,30 @@ impl Story {
 
     fn remember(&mut self, served: BTreeMap<&'static str, &'static str>) {
         for (path, service) in &served {
-            let in_use = self.at(path).into_iter();
-            let in_use = in_use.filter(|(host, route)| route.service == *service && !host.is_down);
-            let since = in_use.map(|(_, route)| route.changed).min();
+            let users: BTreeMap<u64, usize> = (self.hosts.iter())
+                .filter_map(|(number, host)| {
+                    let route = host.routes.get(path)?;
+                    (route.service == *service && !host.is_down).then_some((*number, route.changed))
+                })
+                .collect();
+            let equal = self.at(path).into_iter().map(|(_, route)| route);
+            let since = equal
+                .filter(|route| route.service == *service && route.was_used)
+                .map(|route| route.changed)
+                .chain(users.values().copied())
+                .min();
             for host in self.hosts.values_mut() {
                 let Some(route) = host.routes.get_mut(path) else {
                     continue;
                 };
                 if route.service != *service {
                     let is_older = since.is_some_and(|since| route.changed < since);
-                    route.was_replaced |= host.is_down && is_older && *service != "typo";
+                    if host.is_down && is_older && *service != "typo" {
+                        route.replaced_by.extend(users.keys());
+                    }
                     route.was_used = false;
                 } else if !host.is_down {
+                    route.changed = since.unwrap_or(route.changed);
                     route.was_used = true;
                     route.has_served_path = true;
                     host.has_served_name = true;
@@ -204,6 +234,7 @@ impl Story {
     fn play(&mut self, keeps_records: bool) -> Result<(), Violation> {
         for step in 0..STEPS {
             self.act(step);
+            self.forget_successors();
             if keeps_records {
                 self.cluster.record_uses();
             }
