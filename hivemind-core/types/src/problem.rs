@@ -65,7 +65,7 @@ pub enum ProblemKind {
     MissingRole,
     /// A role or background task does not work. This includes invalid host files, entries that
     /// cannot be served, failing health checks and stuck templates. It is critical if a service has
-    /// no healthy instance, or if nginx fails.
+    /// no healthy instance, if a route that has worked gets only errors, or if nginx fails.
     ///
     /// Remedy: `hivemind check` finds errors in host files, and `hivemind services` shows why an
     /// instance fails. Otherwise, read the host's log.

@@ -27,7 +27,7 @@ const HEADER_DIRECTIVES: [&str; 5] = [
 /// A valid file of directives.
 #[derive(Clone, Debug, PartialEq)]
 pub(crate) struct Include {
-    /// Its text, with that of the files that it includes.
+    /// Its text, with the included files in place.
     pub(crate) directives: String,
     /// Whether it serves files, or passes requests on itself. It then needs no service.
     pub(crate) responds_itself: bool,
@@ -219,7 +219,7 @@ fn merge(ours: &[&Directive<'_>], file: &[Directive<'_>], depth: usize, text: &m
     }
 }
 
-/// The content of a location. Only that of a path prefix can have further locations in it.
+/// The content of a location. Only the location of a prefix can have further locations in it.
 fn with_include(ours: &str, marker: &str, directives: &str, is_prefix: bool) -> String {
     let ours = parse(ours);
     let mut file = parse(directives);

@@ -1,5 +1,5 @@
 //! Remembers which routes this proxy has served. A fault of such a route is an outage, and so is
-//! critical. That of a new route only needs attention.
+//! critical. A fault of a new route is only a warning.
 
 use std::collections::BTreeSet;
 use std::fs;

@@ -194,6 +194,7 @@ impl Story {
 
     fn remember(&mut self, served: BTreeMap<&'static str, &'static str>) {
         for (path, service) in &served {
+            // The hosts that serve it, each with the step of its last change.
             let users: BTreeMap<u64, usize> = (self.hosts.iter())
                 .filter_map(|(number, host)| {
                     let route = host.routes.get(path)?;

@@ -36,7 +36,7 @@ pub struct ProxyRoute {
 pub struct HttpRouteList {
     /// Sorted by server name and path. If hosts disagree about a path, it has several.
     pub routes: Vec<ListedRoute>,
-    /// The hosts with the role `nginx`, also those that are down.
+    /// The hosts with the role `nginx`, even if they are down.
     pub proxies: Vec<String>,
     /// Whether the node that responds knows the configs of all hosts.
     pub complete: bool,
@@ -64,11 +64,11 @@ pub struct ListedRoute {
     /// The name of its certificate. Missing for plain HTTP.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub certificate: Option<String>,
-    /// The number of instances of the service, also those that are down or drained.
+    /// The number of instances of the service, even if they are down or drained.
     pub instances: u64,
     /// How many of these are healthy.
     pub healthy: u64,
-    /// The hosts that publish it, also those that are down.
+    /// The hosts that publish it, even if they are down.
     pub publishers: Vec<String>,
     /// What each proxy does with it.
     pub proxies: Vec<RouteOnProxy>,

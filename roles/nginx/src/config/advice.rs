@@ -104,7 +104,7 @@ impl<'c, 'a> Conflict<'c, 'a> {
             );
         }
         format!(
-            "there are different routes for `{}`, and that of {hosts} has priority; make them equal. {}",
+            "there are different routes for `{}`, and the route of {hosts} has priority; make them equal. {}",
             claim.key(),
             how_to_free(hosts)
         )

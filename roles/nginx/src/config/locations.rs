@@ -26,7 +26,7 @@ pub(crate) struct Location {
     headers: BTreeMap<String, String>,
     /// `None` also if the route cannot be served.
     pub(crate) include: Option<IncludedFile>,
-    /// The same.
+    /// The URL of a redirect. `None` also if the route cannot be served.
     pub(crate) redirect: Option<String>,
     /// Whether the route names an include, even if that is not usable.
     #[serde(skip)]

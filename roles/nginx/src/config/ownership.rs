@@ -70,7 +70,7 @@ impl<'a> Resources<'a> {
         fitness.unwrap_or(Fitness::Broken)
     }
 
-    /// The chosen route, or if its certificate is not usable, one that differs only in that.
+    /// The chosen route. If its certificate is not usable, a like route with another one stands in.
     fn with_usable_certificate<'c, 'b>(
         &self,
         chosen: &'c Claim<'b>,
@@ -95,9 +95,9 @@ struct Owners<'a> {
     /// When the first of them published it. Records with another date are from a rival site, which
     /// a proxy has served before it knew this one.
     since: Moment,
-    /// A claim of the one that has served it longest.
+    /// A claim of the host that has served it longest.
     senior: Claim<'a>,
-    /// While that one is down, those that are up. Together, they can add a path.
+    /// While the senior host is down, the owners that are up. Together, they can add a path.
     deputies: BTreeSet<&'a NodeName>,
     /// Whether a proxy has made any of them keep a record.
     has_records: bool,
@@ -145,7 +145,7 @@ impl<'a> Owners<'a> {
             .filter(|record| record.name_since == self.since)
     }
 
-    /// The age of a route. One that is in use is as old as on its first host.
+    /// The age of a route. A route in use is as old as on its first host.
     fn route_since(&self, claim: &Claim<'_>) -> Moment {
         match self.record_of(claim) {
             Some(record) if record.is_current => record.route_since,
@@ -255,7 +255,7 @@ impl<'c, 'a> Contest<'c, 'a> {
         };
         let is_disputed = claims.iter().any(|claim| !claim.has_same_route(chosen));
         for claim in claims.iter().filter(|claim| claim.has_same_route(chosen)) {
-            // Each record makes its host publish, so one that decides nothing is not renewed.
+            // Each record makes its host publish, so it is renewed only if it decides something.
             let is_needed = self
                 .owners
                 .record_of(claim)

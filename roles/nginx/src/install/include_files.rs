@@ -71,7 +71,7 @@ impl IncludeFiles {
         Ok(Include::new(directives))
     }
 
-    /// Appends the text of a file, with that of the files that it includes. So an edit of any of
+    /// Appends the text of a file, with its included files in place. So an edit of any of
     /// them changes the configuration, and their directives replace ours too.
     fn append(&mut self, path: &Path, depth: usize, all: &mut String) -> Result<(), String> {
         let shown = path.display();

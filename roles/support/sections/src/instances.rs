@@ -10,7 +10,9 @@ use hivemind_types::view::{View, ViewChanges};
 use imbl::OrdMap;
 use serde::Serialize;
 
-use crate::catalog::{CatalogHost, CatalogInstance, Distance, Viewpoint, names, nearest};
+use crate::catalog::{
+    CatalogHost, CatalogInstance, Distance, ServiceEntry, Viewpoint, names, nearest,
+};
 use crate::internal::{HealthRank, SilentHost, Tally};
 
 /// One instance of a service.
@@ -55,7 +57,7 @@ pub struct ServiceInstances {
     /// For each service, the entries of `hosts` with an instance of it, in the order of their
     /// names.
     services: OrdMap<String, OrdMap<(NodeName, NodeId), HostInstances>>,
-    /// For each host with such instances, the services of those that clients must not get.
+    /// For each host, the services that it withholds from clients.
     withheld: OrdMap<NodeId, Arc<[String]>>,
 }
 
@@ -188,8 +190,8 @@ pub fn withheld_services(instances: &ServiceInstances) -> impl Iterator<Item = &
     instances.withheld.values().flat_map(|names| names.iter())
 }
 
-/// The instances with an address that clients may get, and the services of those that they must
-/// not.
+/// The instances with an address that clients may get, and the services that the host
+/// withholds from them.
 fn host_instances(view: &View, node: NodeId) -> (HostInstances, Vec<String>) {
     let mut instances = Vec::new();
     let mut withheld = Vec::new();
@@ -214,6 +216,13 @@ fn host_instances(view: &View, node: NodeId) -> (HostInstances, Vec<String>) {
             };
             instances.extend(with_address(&host, instance).map(|one| (health_rank, one)));
         }
+    } else if let Some(host) = CatalogHost::last_known(view, node) {
+        // A drain outlasts the shutdown for which it was meant.
+        let member = view.cluster_state.host(node);
+        let is_host_drained = member.is_some_and(|member| member.is_drained);
+        let entries = host.services.entries.iter();
+        let drained = entries.filter(|entry| is_host_drained || entry.drain.is_some());
+        withheld.extend(drained.map(ServiceEntry::label));
     }
     (instances.into(), withheld)
 }
