@@ -72,9 +72,9 @@ impl Claim<'_> {
         !self.is_behind_nat && self.history.is_some_and(|history| history.used.is_some())
     }
 
-    /// Whether the host has served this route together with the owner, before the owner changed it.
-    pub(crate) fn continues_route_of(&self, owner: &Claim<'_>) -> bool {
-        let mut former = owner.history.iter().flat_map(|history| &history.former);
+    /// Whether the host has published this route together with another host, which has changed it.
+    pub(crate) fn continues_route_of(&self, other: &Claim<'_>) -> bool {
+        let mut former = other.history.iter().flat_map(|history| &history.former);
         former.any(|former| former.is(&self.content) && self.unchanged_since() < former.until)
     }
 

@@ -31,17 +31,31 @@ pub(crate) struct Include {
     pub(crate) directives: String,
     /// Whether it serves files, or passes requests on itself. It then needs no service.
     pub(crate) responds_itself: bool,
+    /// Whether it has blocks `location` of its own.
+    pub(crate) has_locations: bool,
 }
 
 impl Include {
     /// `directives` has passed [`check_syntax`].
     #[cfg(feature = "io")]
     pub(crate) fn new(directives: String) -> Self {
-        let responds_itself = parse(&directives).iter().any(Directive::responds);
+        let parsed = parse(&directives);
         Include {
+            responds_itself: parsed.iter().any(Directive::responds),
+            has_locations: parsed
+                .iter()
+                .any(|directive| directive.name() == "location"),
             directives,
-            responds_itself,
         }
+    }
+
+    /// The first named location to which it sends requests, such as `@app`.
+    #[cfg(feature = "io")]
+    pub(crate) fn named_location(&self) -> Option<String> {
+        statements(&self.directives)
+            .into_iter()
+            .filter(|statement| matches!(statement.name(), "try_files" | "error_page"))
+            .find_map(|mut statement| statement.words.pop().filter(|word| word.starts_with('@')))
     }
 }
 

@@ -269,3 +269,14 @@ fn the_advised_rule_shares_a_name_and_takes_no_route_from_any_host() {
     let (served, problems) = cluster.served();
     assert_eq!((served.len(), problems), (5, Vec::new()));
 }
+
+#[test]
+fn a_host_without_records_switches_a_shared_route_while_the_first_host_is_down() {
+    let mut cluster = Cluster::new();
+    cluster.publish(2, &["a.org / blue"]);
+    cluster.publish(3, &["a.org / blue"]);
+    cluster.publish(4, &["a.org / red"]);
+    cluster.fail(2);
+    cluster.publish(3, &["a.org / green"]);
+    cluster.expect(&["a.org / green"], 2);
+}

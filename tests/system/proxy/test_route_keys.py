@@ -3,6 +3,7 @@
 import contextlib
 import http.client
 import json
+import os
 import re
 import shutil
 import socket
@@ -150,13 +151,15 @@ def test_a_directive_of_the_file_wins_and_its_headers_drop_none_of_ours(proxies:
     )
     publish(proxies, with_include("/h/", "headers", "buffering") + 'headers = { X-Both = "route", X-Route = "route" }\n')
     for proxy in proxies.all:
-        for path, inner in [("/h", None), ("/h/", None), ("/h/?early=1", "if"), ("/h/deep", "location")]:
+        for path, inner in [("/h/", None), ("/h/?early=1", "if"), ("/h/deep", "location")]:
             answer = get(proxy, path)
             sent = [answer.headers.get_all(name) for name in ("X-Both", "X-File", "X-Route")]
             assert (sent, answer.headers["X-Inner"]) == ([["file"], ["file"], ["route"]], inner), path
             if inner != "if":
                 names = ["host", "x-team", "x-forwarded-host", "x-real-ip"]
                 assert [answer.json()[name] for name in names] == ["inner.test", "blue", SITE, "127.0.0.1"], path
+
+        assert get(proxy, "/h").status == 308, "only the path with the slash can have the nested location"
 
     save(proxies, "nested", "deny all;")
     wait_for_status(proxies, "/h/", 403)
@@ -172,6 +175,7 @@ def test_a_directive_of_the_file_wins_and_its_headers_drop_none_of_ours(proxies:
         "limit_req zone=missing;",
         "add_header X $unknown;",
         "} location /admin/x { return 200;",
+        "try_files $uri @application;",
         "include includes/missing.conf;",
         "include includes/admin.conf;",
     ],
@@ -201,6 +205,10 @@ def test_a_route_that_has_worked_is_a_critical_problem_of_the_proxy_that_lacks_i
     listed = proxies.all[2].node.hivemind("routes", SITE)
     assert re.search(rf"(?m)^{SITE}/lost/ +web, include lost +1 of 1 +h1 +2 of 3$", listed), listed
     assert f"{SITE}/lost/ to web, include lost is not served by h2: " in listed
+
+    explained = proxies.all[1].node.hivemind("explain", SITE, "--json", env=os.environ | {"HIVEMIND_RESOLVER": "off"})
+    steps = [step for step in json.loads(explained)["steps"] if "/lost/" in step["message"]]
+    assert {step["target"][:2]: step["status"] for step in steps} == {"h1": "ok", "h2": "fail", "h3": "ok"}
 
     with proxies.all[1].node.stopped():
         assert "the routes of h2 are unknown" in proxies.founder.hivemind("routes")

@@ -1,6 +1,6 @@
 //! Sends a request through each proxy, and connects to the ports of the instances.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::io::{self, ErrorKind};
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
 use std::time::Duration;
@@ -28,6 +28,8 @@ pub(crate) struct Route {
     pub(crate) path: String,
     pub(crate) service: String,
     pub(crate) is_served: bool,
+    /// The same for each proxy that has said it. One may lack a certificate or an include.
+    pub(crate) is_served_by: BTreeMap<String, bool>,
 }
 
 pub(super) async fn ask_proxies(name: &str, routes: &[Route], servers: &Servers) -> Vec<Step> {
@@ -53,9 +55,10 @@ pub(super) async fn ask_proxies(name: &str, routes: &[Route], servers: &Servers)
         };
         let https = servers.address_of(&proxy.host, &proxy.https).ok();
         for &path in paths.iter().take(MAX_PATHS) {
-            let is_served = routes
-                .iter()
-                .any(|route| route.path == *path && route.is_served);
+            let is_served = routes.iter().any(|route| {
+                let by_proxy = route.is_served_by.get(&proxy.host).copied();
+                route.path == *path && by_proxy.unwrap_or(route.is_served)
+            });
             let request = ProxyRequest {
                 name: name.to_owned(),
                 path: path.clone(),

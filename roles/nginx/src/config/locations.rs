@@ -40,6 +40,8 @@ pub(crate) struct IncludedFile {
     /// The comment that precedes its directives in the configuration.
     pub(crate) marker: String,
     directives: String,
+    #[serde(skip)]
+    pub(super) has_locations: bool,
     /// Where the requests go, unless the directives respond themselves.
     #[serde(flatten)]
     pub(crate) target: Target,
@@ -174,6 +176,7 @@ impl<'a, 'b> LocationBuilder<'a, 'b> {
             name: name.to_owned(),
             marker: marker(name, &claim.path),
             directives: include.directives.clone(),
+            has_locations: include.has_locations,
             target,
         })
     }
@@ -182,7 +185,7 @@ impl<'a, 'b> LocationBuilder<'a, 'b> {
         let include = self.includes.get(name, &claim.path)?;
         if claim.content.service.is_none() && !include.responds_itself {
             return Err(
-                "it has no `root`, `alias` or `return`; add one, or give the route a `service`",
+                "it has no `root`, `alias`, `proxy_pass` or `return`; add one, or give the route a `service`",
             );
         }
         Ok(include)
@@ -196,11 +199,13 @@ impl<'a, 'b> LocationBuilder<'a, 'b> {
             return target;
         }
         let problem = self.missing_services.entry(service).or_insert_with(|| {
-            let reason = format!(
+            let mut reason = format!(
                 "the service `{service}` has no usable instance: none exists, or all are down, drained or failing; see \
-                 `hivemind services`. {}",
-                how_to_free(claim.host.host.as_str())
+                 `hivemind services`"
             );
+            if claim.is_down {
+                reason = format!("{reason}. {}", how_to_free(claim.host.host.as_str()));
+            }
             let problem = problem_of(claim, &reason);
             self.findings
                 .add_missing_service(claim, service, problem.clone());

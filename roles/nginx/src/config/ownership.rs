@@ -155,12 +155,18 @@ impl<'a> Owners<'a> {
 
     /// Those of the claims for one path that may get it.
     fn candidates<'c>(&self, claims: &'c [Claim<'a>]) -> Vec<&'c Claim<'a>> {
+        let is_senior = |claim: &Claim<'a>| claim.host.host == self.senior.host.host;
+        let of_senior = claims.iter().find(|claim| is_senior(claim));
+        // Without records, the best evidence is a route that a host once shared with the senior one.
+        let has_shared = |claim: &Claim<'a>| {
+            claim.continues_route_of(&self.senior)
+                || of_senior.is_some_and(|senior| senior.continues_route_of(claim))
+        };
         let has_served = |claim: &&Claim<'a>| {
-            // Without records, the history of the senior host is the best evidence.
             let would_have_record = self.has_records && claim.always_gets_records();
-            claim.host.host == self.senior.host.host
+            is_senior(claim)
                 || self.record_of(claim).is_some()
-                || (!would_have_record && claim.continues_route_of(&self.senior))
+                || (!would_have_record && has_shared(claim))
         };
         let candidates: Vec<&Claim<'a>> = claims.iter().filter(has_served).collect();
         if !candidates.is_empty() {
@@ -209,6 +215,11 @@ impl<'c, 'a> Contest<'c, 'a> {
 
     fn is_replaced(&self, claim: &Claim<'_>) -> bool {
         self.owners.route_since(claim) < self.replaced_before
+    }
+
+    fn was_in_use(&self, claim: &Claim<'_>) -> bool {
+        // The senior host has no record if it was alone until it went down.
+        self.owners.record_of(claim).is_some() || claim.host.host == self.owners.senior.host.host
     }
 
     fn choose(&self, resources: &Resources<'_>) -> &'c Claim<'a> {
@@ -329,7 +340,8 @@ fn settle<'a>(
             settled.content.options.include(claim.content.options);
         } else {
             let conflict = conflict.get_or_insert_with(|| Conflict::new(winner, claims));
-            let reason = conflict.reason(claim, contest.is_replaced(claim), exclusions);
+            let is_replaced = contest.is_replaced(claim) && contest.was_in_use(claim);
+            let reason = conflict.reason(claim, is_replaced, exclusions);
             findings.leave_out(claim, reason);
         }
     }

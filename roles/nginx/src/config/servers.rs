@@ -55,7 +55,15 @@ impl Server {
                 let is_own = location.path.strip_suffix('/') == Some(&folder.path);
                 folder.path.starts_with(&location.path) || (is_own && location.has_include)
             });
-            folder.location = matching.max_by_key(|location| location.path.len()).cloned();
+            let longest = matching.max_by_key(|location| location.path.len());
+            // nginx allows no locations within an exact one. A redirect leads to their rules.
+            let has_locations = |location: &&Location| {
+                location
+                    .include
+                    .as_ref()
+                    .is_some_and(|include| include.has_locations)
+            };
+            folder.location = longest.filter(|location| !has_locations(location)).cloned();
         }
     }
 }

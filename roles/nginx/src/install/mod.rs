@@ -263,10 +263,18 @@ impl Installer {
     /// Reads the includes that routes name. nginx tests a refused one again once it has changed.
     fn read_includes(&mut self) {
         self.include_files.has_read_private_file = false;
+        let mut read = |name| {
+            let include = self.include_files.read(name)?;
+            // nginx would notice that only at a request, and respond with 500.
+            match include.named_location() {
+                Some(location) if self.files.template.is_none() => Err(format!(
+                    "the location `{location}` does not exist; use a path in its place"
+                )),
+                _ => Ok(include),
+            }
+        };
         let names = self.near.includes().into_iter();
-        let files = names
-            .map(|name| (name.to_owned(), self.include_files.read(name)))
-            .collect();
+        let files = names.map(|name| (name.to_owned(), read(name))).collect();
         if self.includes.files != files {
             self.includes = Includes {
                 files,

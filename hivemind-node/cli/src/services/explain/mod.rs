@@ -9,7 +9,7 @@ use std::net::IpAddr;
 
 use domain::base::Rtype;
 use hivemind_api::model::{
-    ConfigDetail, Configs, FormerHost, ListedInstance, MemberProblem, Problems,
+    ConfigDetail, Configs, FormerHost, HttpRouteList, ListedInstance, MemberProblem, Problems,
 };
 use hivemind_core::ids::NodeName;
 use hivemind_daemon::roles::{HOST_ROLE, file_rules};
@@ -21,7 +21,7 @@ use self::explanation::Explanation;
 use self::published::{
     Published, address_type, follow_proxy, mark_private_addresses, names_in, of_config,
     of_instance, pointer_to, prefer_datacenter, prefer_exact_names, prefer_nearest_site,
-    prefer_own_records, prefer_running_hosts,
+    prefer_own_records, prefer_running_hosts, verdicts_of_proxies,
 };
 use super::similar_name::similar_name;
 use crate::client_path::{self, Outcome, PathReport, Question, Resolver, Route, Servers, Stage};
@@ -90,8 +90,15 @@ pub(crate) async fn explain(
         if let Some(nearest) = servers.nearest_dns_server() {
             prefer_datacenter(&mut published, &instances, &name, nearest);
         }
-        path_report =
-            follow_client(&name, &published, &instances, &services.services, &servers).await?;
+        path_report = follow_client(
+            client,
+            &name,
+            &published,
+            &instances,
+            &services.services,
+            &servers,
+        )
+        .await?;
     }
 
     // A wildcard, a name below `near` and one in a zone of Consul are right, although they are not
@@ -242,12 +249,20 @@ async fn related_problems(
         let has_address = message
             .split([',', ';', ' '])
             .any(|word| addresses.contains(word));
-        message.contains(shown_name) || has_address || may_explain_absence(problem)
+        mentions(message, shown_name) || has_address || may_explain_absence(problem)
     });
     // Each DNS server reports the same problem.
     let mut seen = BTreeSet::new();
     problems.retain(|problem| seen.insert(problem.problem.message.clone()));
     Ok(problems)
+}
+
+/// Whether a message has a name, and not only as the end of a longer label.
+fn mentions(message: &str, name: &str) -> bool {
+    let is_in_label = |char: char| char.is_ascii_alphanumeric() || char == '-';
+    message
+        .match_indices(name)
+        .any(|(start, _)| !message[..start].ends_with(is_in_label))
 }
 
 /// The name of this machine's node, unless the CLI talks to another machine.
@@ -319,17 +334,27 @@ fn print_hints(explanation: &Explanation, name: &str, server: &ServerArgs, print
 /// Tries what is published at a name. `published` begins with the instances that are `named`, in
 /// the same order.
 async fn follow_client(
+    client: &ApiClient,
     name: &str,
     published: &[Published],
     named: &[&ListedInstance],
     all: &[ListedInstance],
     servers: &Servers,
 ) -> Result<PathReport, CliError> {
+    let mut listed = HttpRouteList::default();
+    if published.iter().any(|one| one.route.is_some()) {
+        listed = match client.get("/api/v1/http-routes").await {
+            // A node with version 0.1.4 lacks this route.
+            Err(CliError::Refused(_)) => listed,
+            response => response?,
+        };
+    }
     let route_of = |one: &Published| {
         one.route.clone().map(|(path, service)| Route {
             path,
             service,
             is_served: one.left_out.is_none(),
+            is_served_by: verdicts_of_proxies(one, &listed),
         })
     };
     let mut routes: Vec<Route> = published.iter().filter_map(route_of).collect();

@@ -1,11 +1,12 @@
 //! What the hosts publish at a name, and the rules by which DNS servers and proxies leave some of
 //! it out.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
 
 use hivemind_api::model::{
-    ConfigDetail, HostListeners, ListedInstance, Member, MemberState, ProxyRoutes, Registration,
+    ConfigDetail, HostListeners, HttpRouteList, ListedInstance, Member, MemberState, ProxyRoutes,
+    Registration,
 };
 use hivemind_core::ids::NodeName;
 use hivemind_sections::catalog::{Distance, is_site_local};
@@ -259,6 +260,21 @@ pub(super) fn follow_proxy(published: &mut Vec<Published>, answer: ProxyRoutes) 
             }),
         }
     }
+}
+
+/// Whether each proxy serves the route of one host, if it has said that.
+pub(super) fn verdicts_of_proxies(
+    published: &Published,
+    listed: &HttpRouteList,
+) -> BTreeMap<String, bool> {
+    let route = listed.routes.iter().find(|route| {
+        let start = format!("{}{} ", route.server_name, route.path);
+        published.data.starts_with(&start) && route.publishers.contains(&published.host)
+    });
+    let proxies = route.into_iter().flat_map(|route| &route.proxies);
+    proxies
+        .filter_map(|one| Some((one.proxy.clone(), one.served?)))
+        .collect()
 }
 
 /// `A` or `AAAA`, if this is such a record of a host file.
