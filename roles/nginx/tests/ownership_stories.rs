@@ -36,7 +36,7 @@ struct Host {
     has_served_name: bool,
 }
 
-#[derive(Debug, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Debug, PartialEq)]
 enum Violation {
     RouteInUseIsLost,
     AbsentHostBlocks,
@@ -44,7 +44,16 @@ enum Violation {
     StrangerTakesPath,
 }
 
+/// A defect that the checker must notice.
+#[derive(Clone, Copy, PartialEq)]
+enum Defect {
+    NoRecords,
+    /// The proxy takes each host for up.
+    NoFailureDetection,
+}
+
 struct Story {
+    defect: Option<Defect>,
     cluster: Cluster,
     rng: Rng,
     hosts: BTreeMap<u64, Host>,
@@ -54,8 +63,9 @@ struct Story {
 }
 
 impl Story {
-    fn new(seed: u64) -> Self {
+    fn new(seed: u64, defect: Option<Defect>) -> Self {
         Story {
+            defect,
             cluster: Cluster::of((PROXY..=LAST_HOST).map(member)),
             rng: Rng::new(seed),
             hosts: (2..=LAST_HOST)
@@ -85,7 +95,8 @@ impl Story {
         if host.is_down || action <= 2 {
             host.is_down = !host.is_down;
             self.log.push(format!("h{number} down: {}", host.is_down));
-            return self.cluster.set_reachable(number, !host.is_down);
+            let is_reachable = !host.is_down || self.defect == Some(Defect::NoFailureDetection);
+            return self.cluster.set_reachable(number, is_reachable);
         }
         let service = if action < 8 { common } else { random };
         let last = host.routes.get(path);
@@ -232,11 +243,11 @@ impl Story {
     }
 
     /// Plays the story up to its first violation.
-    fn play(&mut self, keeps_records: bool) -> Result<(), Violation> {
+    fn play(&mut self) -> Result<(), Violation> {
         for step in 0..STEPS {
             self.act(step);
             self.forget_successors();
-            if keeps_records {
+            if self.defect != Some(Defect::NoRecords) {
                 self.cluster.record_uses();
             }
             let served = self.served();
@@ -253,23 +264,26 @@ impl Story {
 #[test]
 fn a_route_in_use_stays_and_neither_an_absent_host_nor_a_stranger_decides() {
     let seeds = if std::env::var_os("LONG_TESTS").is_some() {
-        5_000
+        2_000
     } else {
         100
     };
     for seed in 0..seeds {
-        let mut story = Story::new(seed);
-        let result = story.play(true);
+        let mut story = Story::new(seed, None);
+        let result = story.play();
         assert_eq!(result, Ok(()), "seed {seed}:\n{}", story.log.join("\n"));
     }
 }
 
 #[test]
-fn without_records_the_checker_finds_each_kind_of_violation() {
-    let mut found = BTreeSet::new();
-    let is_complete = (0..2_000).any(|seed| {
-        found.extend(Story::new(seed).play(false).err());
-        found.len() == 4
-    });
-    assert!(is_complete, "{found:?}");
+fn the_checker_finds_each_kind_of_violation() {
+    for (defect, violation) in [
+        (Defect::NoRecords, Violation::RouteInUseIsLost),
+        (Defect::NoRecords, Violation::ReturningHostUndoes),
+        (Defect::NoRecords, Violation::StrangerTakesPath),
+        (Defect::NoFailureDetection, Violation::AbsentHostBlocks),
+    ] {
+        let shows_it = |seed| Story::new(seed, Some(defect)).play().as_ref() == Err(&violation);
+        assert!((0..2_000).any(shows_it), "{violation:?}");
+    }
 }

@@ -435,7 +435,7 @@ async fn every_operation_matches_the_openapi_document() {
             );
         }
     }
-    assert_eq!(operations, 185);
+    assert_eq!(operations, 187);
 }
 
 #[test]

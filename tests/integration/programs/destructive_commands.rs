@@ -18,7 +18,7 @@ pub(crate) const READS: &str = "app list, app show, backup verify, ca, ca show, 
     credential list, credential show, doctor, events, explain, features list, grants show, history, hook list, hook show, kv export, \
     kv history, kv list, kv show, kv watch, logs, man, member list, member show, members, problems, queue list, queue show, \
     region copies, region list, region show, site list, \
-    runs, runs hosts, runs list, runs logs, runs show, service list, service show, services, session list, session show, srv list, srv show, \
+    routes, runs, runs hosts, runs list, runs logs, runs show, service list, service show, services, session list, session show, srv list, srv show, \
     status, stream list, stream show, timeline, token list, token show, ui, voters, voters list, watch";
 
 /// They only add something, or another command undoes them.

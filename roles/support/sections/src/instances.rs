@@ -10,10 +10,11 @@ use hivemind_types::view::{View, ViewChanges};
 use imbl::OrdMap;
 use serde::Serialize;
 
+use crate::catalog::choice::{HealthRank, Tally};
+use crate::catalog::silent_host::SilentHost;
 use crate::catalog::{
     CatalogHost, CatalogInstance, Distance, ServiceEntry, Viewpoint, names, nearest,
 };
-use crate::internal::{HealthRank, SilentHost, Tally};
 
 /// One instance of a service.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize)]
