@@ -167,18 +167,8 @@ impl Story {
                 .filter(|route| route.has_served_path)
         };
 
-        let was_in_use =
-            |route: &Route| route.was_used && Some(&route.service) == self.in_use.get(path);
-        let is_lost = others.iter().any(|one @ (_, route)| {
-            was_in_use(route) && (served.is_none() || (works(one) && route.replaced_by.is_empty()))
-        });
-        if is_lost {
-            return Err(Violation::RouteInUseIsLost);
-        }
-        let Some(newest) = winners.iter().map(|(_, route)| route.changed).max() else {
-            return Ok(());
-        };
-        if working_rivals().any(|rival| rival.changed > newest) {
+        let newest = winners.iter().map(|(_, route)| route.changed).max();
+        if newest.is_some_and(|newest| working_rivals().any(|rival| rival.changed > newest)) {
             if winners
                 .iter()
                 .all(|(_, route)| !route.replaced_by.is_empty())
@@ -189,6 +179,14 @@ impl Story {
                 return Err(Violation::AbsentHostBlocks);
             }
         }
+        let was_in_use =
+            |route: &Route| route.was_used && Some(&route.service) == self.in_use.get(path);
+        let is_lost = others.iter().any(|one @ (_, route)| {
+            was_in_use(route) && (served.is_none() || (works(one) && route.replaced_by.is_empty()))
+        });
+        if is_lost {
+            return Err(Violation::RouteInUseIsLost);
+        }
         // Only a record keeps the claim of a host that is not the first, so it needs a served path.
         let has_path = |host: &Host| host.routes.values().any(|route| route.has_served_path);
         let has_joined = |host: &Host| {
@@ -197,7 +195,7 @@ impl Story {
         };
         let is_of_stranger =
             !(winners.iter()).any(|(host, _)| host.has_served_name || has_joined(host));
-        if is_of_stranger && self.hosts.values().any(has_path) {
+        if served.is_some() && is_of_stranger && self.hosts.values().any(has_path) {
             return Err(Violation::StrangerTakesPath);
         }
         Ok(())
@@ -218,6 +216,11 @@ impl Story {
                 .map(|route| route.changed)
                 .chain(users.values().copied())
                 .min();
+            // An owner has published the route again, so it is no longer a replaced one.
+            let is_restored = self.at(path).iter().any(|(host, route)| {
+                let is_current = route.has_served_path && route.replaced_by.is_empty();
+                route.service == *service && !host.is_down && is_current
+            });
             for host in self.hosts.values_mut() {
                 let Some(route) = host.routes.get_mut(path) else {
                     continue;
@@ -230,6 +233,9 @@ impl Story {
                     route.was_used = false;
                 } else if !host.is_down {
                     route.changed = since.unwrap_or(route.changed);
+                    if is_restored {
+                        route.replaced_by.clear();
+                    }
                     route.was_used = true;
                     route.has_served_path = true;
                     host.has_served_name = true;
