@@ -21,8 +21,8 @@ struct Route {
     changed: usize,
     /// Whether the proxy has used it, while its host was up.
     was_used: bool,
-    /// The hosts whose newer route the proxy has used in its place, while its host was down. Each
-    /// counts until it gives up the path, or goes back to this route.
+    /// The hosts whose newer route the proxy has used in its place, while its host was down or had
+    /// never served the path. Each counts until it gives up the path, or goes back to this route.
     replaced_by: BTreeSet<u64>,
     /// Whether the proxy has used this route or an earlier one of the host at this path.
     has_served_path: bool,
@@ -227,7 +227,8 @@ impl Story {
                 };
                 if route.service != *service {
                     let is_older = since.is_some_and(|since| route.changed < since);
-                    if host.is_down && is_older && *service != "typo" {
+                    let has_missed_it = host.is_down && *service != "typo";
+                    if is_older && (has_missed_it || !route.has_served_path) {
                         route.replaced_by.extend(users.keys());
                     }
                     route.was_used = false;
