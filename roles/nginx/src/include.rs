@@ -251,9 +251,10 @@ pub(crate) fn with_functions(mut template: Template) -> Template {
             let [ours, include, is_prefix] = arguments else {
                 return None;
             };
-            let (marker, directives) =
-                (include["marker"].as_str()?, include["directives"].as_str()?);
-            let (ours, is_prefix) = (ours.as_str()?, is_prefix.as_bool()?);
+            let marker = include["marker"].as_str()?;
+            let directives = include["directives"].as_str()?;
+            let ours = ours.as_str()?;
+            let is_prefix = is_prefix.as_bool()?;
             Some(with_include(ours, marker, directives, is_prefix).into())
         };
         merged().ok_or_else(|| "pass a text, `location.include`, and true or false".to_owned())

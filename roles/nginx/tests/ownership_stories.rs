@@ -82,7 +82,8 @@ impl Story {
 
     fn act(&mut self, step: usize) {
         let number = self.pick(&Vec::from_iter(self.hosts.keys().copied()));
-        let (action, path) = (self.rng.below(12), self.pick(&PATHS));
+        let action = self.rng.below(12);
+        let path = self.pick(&PATHS);
         let random = self.pick(&SERVICES);
         // Most hosts of a site get the same file.
         let common = self.in_use.get(path).copied().unwrap_or(random);

@@ -111,7 +111,8 @@ impl<'a> Owners<'a> {
             None => own_since(claim),
         };
         let rank = |claim: &&Claim<'a>| {
-            let (inherited, own) = (inherited_since(claim), own_since(claim));
+            let inherited = inherited_since(claim);
+            let own = own_since(claim);
             // Any host but the first may have been left out for long before it served the name.
             let used_since = match claim.history {
                 Some(history) if inherited < own => history.used_since,
@@ -218,7 +219,7 @@ impl<'c, 'a> Contest<'c, 'a> {
     }
 
     fn was_in_use(&self, claim: &Claim<'_>) -> bool {
-        // The senior host has no record if it was alone until it went down.
+        // The senior host has no record if it was the only publisher until it went down.
         self.owners.record_of(claim).is_some() || claim.host.host == self.owners.senior.host.host
     }
 

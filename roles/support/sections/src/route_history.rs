@@ -161,7 +161,8 @@ impl NameHistory {
     /// A number that identifies the route of a path until it changes. `name` is the server name.
     pub fn version(&self, name: &str, path: &str) -> u64 {
         let Moment { index, time } = self.unchanged_since(path);
-        let (index, time) = (index.to_be_bytes(), time.to_be_bytes());
+        let index = index.to_be_bytes();
+        let time = time.to_be_bytes();
         number_of(&[&index, &time, name.as_bytes(), path.as_bytes()])
     }
 

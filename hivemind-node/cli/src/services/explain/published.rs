@@ -219,7 +219,8 @@ pub(super) fn of_config(
                 "clients get the status 503, because `{service}` has no instance that they can use"
             )
         });
-        let (path, target) = (&content.route.path, content.target());
+        let path = &content.route.path;
+        let target = content.target();
         let service = content.service.unwrap_or_default();
         let data = format!("{server_name}{path} to {target}{near}{options}");
         Published {
