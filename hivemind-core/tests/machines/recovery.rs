@@ -370,6 +370,29 @@ fn a_host_that_was_down_before_the_recovery_is_removed_soon() {
 }
 
 #[test]
+fn the_new_generation_is_announced_to_a_host_that_counts_as_failed() {
+    let mut net = cluster();
+    let failed = net.node("h2");
+    net.isolate("h2", true);
+    net.run(seconds(120));
+    let view = net.machine("v1").view().expect("a view");
+    assert!(!view.cluster_state.is_member(failed));
+    for lost in ["v2", "v3"] {
+        net.kill(lost);
+    }
+    net.run(seconds(20));
+    recover(&mut net, "v1", Some("recovery")).expect("the others are gone");
+    // As after a restore, when the host knows neither the key nor the certificate of the voter.
+    net.isolate("h2", false);
+    for other in ["v1", "h1", "d1"] {
+        net.cut_link("h2", other, true);
+    }
+    net.run(seconds(20));
+    let follows = |report: &Report| matches!(report, Report::NewGeneration { .. });
+    assert!(net.nodes["h2"].reports.iter().any(follows));
+}
+
+#[test]
 fn a_host_that_lost_its_cache_verifies_a_recovery_with_the_latest_key() {
     let mut net = cluster();
     net.propose(

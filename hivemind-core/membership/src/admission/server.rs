@@ -423,7 +423,8 @@ impl Admission {
 
     /// A voter announces from time to time that a new generation has begun. It tells the members
     /// that have not followed yet, and the lost voters: if these were only cut off, but for long,
-    /// both sides have removed each other's members and exchange no other message.
+    /// both sides have removed each other's members and exchange no other message. The same holds
+    /// for a host that the former voters took for failed, and that does not know a restored voter.
     pub(super) fn announce_generation(&mut self, state: &ClusterState, ctx: &mut Context<'_>) {
         let Some(signed) = state.recovery() else {
             return;
@@ -460,6 +461,19 @@ impl Admission {
             .collect();
         for node in ctx.rng.sample(&absent, MAX_INFORMED) {
             ctx.transmit(node, Channel::Ordered, notice.clone());
+        }
+        let failed: Vec<Recipient> = state
+            .hosts()
+            .filter(|host| !state.is_member(host.node) && host.joined <= signed.recovery.last)
+            .filter(|host| !host.is_behind_nat())
+            .filter_map(|host| {
+                let key = host.key;
+                let address = *host.addresses.first()?;
+                Some(Recipient::Peer { key, address })
+            })
+            .collect();
+        for host in ctx.rng.sample(&failed, MAX_INFORMED) {
+            ctx.transmit_to(host, Channel::Ordered, notice.clone());
         }
     }
 
