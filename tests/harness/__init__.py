@@ -1,7 +1,7 @@
 """Real daemons for the system tests and benchmarks. It needs only Python's standard library, and `tests/harness/run` starts its users.
 
 A `Sandbox` owns a folder and programs. A `Node` is one daemon in it, on loopback or in a `Namespace`. A `Cluster` admits nodes.
-`harness.consul` adds Consul's port and real agents, `harness.nginx` a proxy, and `harness.links` slow links.
+`harness.consul` adds Consul's port and real agents, `harness.nginx` a proxy, `harness.acme` a CA, and `harness.links` slow links.
 `harness.disk`, `harness.clock` and `harness.relay` cause faults. `harness.report` prints the figures of a benchmark.
 """
 

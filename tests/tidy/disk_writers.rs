@@ -114,6 +114,7 @@ const WRITERS: &[(&str, Decision)] = &[
     ("roles/nginx/src/install/certificates.rs", Outside),
     ("roles/nginx/src/install/mod.rs", Outside),
     ("roles/nginx/src/private_nginx.rs", Outside),
+    ("roles/nginx/src/saved_certificates.rs", Small),
     ("roles/nginx/src/service.rs", Small),
     ("roles/nginx/src/working_routes.rs", Small),
     ("roles/support/config_file/src/installation.rs", Outside),

@@ -23,7 +23,7 @@ pub use crate::replication::range_sums::{RangeSums, hash_of, hash_of_all};
 pub use crate::replication::revision::{Revision, RevisionExt};
 pub use crate::replication::revision_set::{RevisionSet, RevisionSetExt};
 pub use crate::replication::stream_name::{
-    CHUNKS_TABLE, SESSIONS_TABLE, StreamName, StreamNameError, built_in_name,
+    ACME_TABLE, CHUNKS_TABLE, SESSIONS_TABLE, StreamName, StreamNameError, built_in_name,
 };
 pub use crate::ship_interest::{ShipInterest, UsedPart};
 pub use crate::wire::reboot::{is_after_reboot, is_bare_reboot, is_reboot};

@@ -42,6 +42,7 @@ use crate::remote_exec::run::RunArgs;
 use crate::remote_exec::runs::RunsArgs;
 use crate::remote_exec::serve_commands::ServeCommandsArgs;
 use crate::remote_exec::signing_key::SigningKeyArgs;
+use crate::services::acme::AcmeSubcommand;
 use crate::services::configs::ServicesArgs;
 use crate::services::own_services::ServiceSubcommand;
 use crate::services::watch::WatchArgs;
@@ -214,6 +215,13 @@ pub enum CliSubcommand {
     Routes {
         /// Only the routes that match this server name. Exit status 1 if there are none
         name: Option<String>,
+    },
+    /// Show or enable automatic HTTPS certificates, such as those of Let's Encrypt
+    #[command(after_help = "Example:\n  hivemind acme")]
+    Acme {
+        /// The selected subcommand.
+        #[command(subcommand)]
+        subcommand: Option<AcmeSubcommand>,
     },
     /// Troubleshoot a DNS name: show and test what is published there
     ///

@@ -32,7 +32,7 @@ const GROUPS: [(&str, &str); 6] = [
     ),
     (
         "Services",
-        "services service routes explain configs check watch app srv hook",
+        "services service routes acme explain configs check watch app srv hook",
     ),
     ("Data", "kv stream consumer queue lock session logs region"),
     ("Commands on hosts", "run runs signing-key"),

@@ -147,6 +147,9 @@ async fn run(cli: Cli, printer: &Printer) -> Result<(), CliError> {
         CliSubcommand::Routes { name } => {
             services::routes::list(&client()?, name.as_deref(), printer).await
         }
+        CliSubcommand::Acme { subcommand } => {
+            services::acme::run(&client()?, subcommand.as_ref(), printer).await
+        }
         CliSubcommand::Explain { name, offline } => {
             explain::explain(&client()?, &cli.server, name, *offline, printer).await
         }

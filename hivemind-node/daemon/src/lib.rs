@@ -29,6 +29,7 @@ use std::process::ExitCode;
 use std::time::Duration;
 
 use clap::Parser as _;
+use hivemind_acme::AcmeTask;
 use hivemind_api::model::{DaemonSettings, Reloaded};
 use hivemind_core::machine::{HaltReason, Phase};
 use hivemind_core::problem::ProblemKind;
@@ -204,6 +205,7 @@ async fn run_node(
         web_hook_settings(listener.settings()),
         prepared.web_hook_proxy.clone(),
     );
+    let acme = AcmeTask::start(node.handle().clone());
     let (requests, mut requested) = mpsc::channel(1);
     let http = listener
         .with_daemon(requests)
@@ -245,7 +247,7 @@ async fn run_node(
     if end == Err(StopReason::Halted(HaltReason::Left)) {
         warn_of_queued_events(node.handle());
     }
-    stop_all(node, http, web_hooks, syslog).await;
+    stop_all(node, http, web_hooks, acme, syslog).await;
     match end {
         _ if has_moved => Ok(NodeEnd::StartsAgain(Box::new(daemon.running))),
         Ok(_) | Err(StopReason::Requested) => {
@@ -288,9 +290,15 @@ async fn hand_over(daemon: &Daemon<'_>, node: &Node, signal: &StopSignal) {
 }
 
 /// Stops everything that uses the node, and then the node.
-async fn stop_all(node: Node, http: HttpServer, web_hooks: WebHookTask, syslog: Syslog) {
+async fn stop_all(
+    node: Node,
+    http: HttpServer,
+    web_hooks: WebHookTask,
+    acme: AcmeTask,
+    syslog: Syslog,
+) {
     let stop = async {
-        tokio::join!(http.stop(), web_hooks.stop());
+        tokio::join!(http.stop(), web_hooks.stop(), acme.stop());
         syslog.stop().await;
         node.stop().await;
     };

@@ -2,7 +2,9 @@
 
 use std::borrow::Cow;
 
-use hivemind_sections::internal::{Moment, NameHistory, RouteContent, UseRecord};
+use hivemind_sections::internal::{
+    AUTOMATIC_CERTIFICATE, Moment, NameHistory, RouteContent, UseRecord,
+};
 
 use crate::data::HostRoutes;
 
@@ -34,6 +36,11 @@ impl Claim<'_> {
 
     pub(crate) fn certificate(&self) -> Option<&String> {
         self.content.route.certificate.as_ref()
+    }
+
+    pub(crate) fn asks_for_automatic_certificate(&self) -> bool {
+        self.certificate()
+            .is_some_and(|name| name == AUTOMATIC_CERTIFICATE)
     }
 
     /// When the host first published this path. The earliest moment for a route of 0.1.2.

@@ -4,7 +4,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::net::SocketAddr;
 use std::sync::Arc;
 
-use hivemind_sections::internal::{RouteContent, RouteExtension, RouteHistory};
+use hivemind_sections::internal::{
+    AutomaticCertificates, RouteContent, RouteExtension, RouteHistory,
+};
 use hivemind_sections::{
     HttpSection, RouteOptions, Section as _, SectionError, Service, ServiceInstance, ServiceSection,
 };
@@ -65,6 +67,10 @@ pub struct NearRoutes {
     /// The services of routes that get no requests, because of a drain or of `when_all_fail`.
     #[serde(default)]
     pub(crate) withheld_services: BTreeSet<String>,
+    /// The certificates for routes with `certificate = "auto"`. `None` before
+    /// `hivemind acme enable`.
+    #[serde(default)]
+    pub(crate) automatic: Option<Arc<AutomaticCertificates>>,
 }
 
 /// What the addresses of the served instances do not say about their hosts.

@@ -8,12 +8,14 @@ use std::sync::Arc;
 
 use hivemind_sections::PublisherRules;
 use hivemind_sections::internal::{
-    MissingRecords, ProxyHandle, RouteContent, RouteState, RouteVerdict, is_server_name_of,
+    AUTOMATIC_CERTIFICATE, AutomaticCertificates, CertificateDemand, MissingRecords, ProxyHandle,
+    RouteContent, RouteState, RouteVerdict, is_server_name_of,
 };
 use tokio::sync::{Notify, watch};
 
 use crate::data::{HostRoutes, NearRoutes};
 use crate::route_faults::RouteFaults;
+use crate::settings::certificate_entry;
 
 /// The routes of the configuration that nginx uses.
 pub(crate) struct InstalledRoutes {
@@ -35,6 +37,7 @@ pub(crate) struct Handle {
     has_installed: Arc<Notify>,
     installed: watch::Sender<Option<Arc<InstalledRoutes>>>,
     pub(crate) outdated_services: watch::Sender<Vec<String>>,
+    pub(crate) certificates: watch::Sender<Option<Arc<AutomaticCertificates>>>,
 }
 
 impl Handle {
@@ -94,6 +97,35 @@ impl ProxyHandle for Handle {
             })
         })
     }
+
+    fn certificates(&self) -> Option<Arc<AutomaticCertificates>> {
+        self.certificates.borrow().clone()
+    }
+
+    fn set_certificates(&self, certificates: AutomaticCertificates) {
+        if self.certificates().as_deref() != Some(&certificates) {
+            self.certificates.send_replace(Some(Arc::new(certificates)));
+        }
+    }
+
+    fn next_demand<'a>(
+        &'a self,
+        known: Option<&'a CertificateDemand>,
+    ) -> Pin<Box<dyn Future<Output = CertificateDemand> + Send + 'a>> {
+        Box::pin(async move {
+            let mut installations = self.installed.subscribe();
+            loop {
+                let installed = installations.borrow_and_update().clone();
+                if let Some(installed) = installed
+                    && known != Some(&installed.faults.demand)
+                {
+                    return installed.faults.demand.clone();
+                }
+                let changed = installations.changed().await;
+                changed.expect("this handle has the sender");
+            }
+        })
+    }
 }
 
 /// The route of one host at one server name.
@@ -139,17 +171,39 @@ impl InstalledRoutes {
                 continue;
             }
             let certificate = route.content.route.certificate.as_ref();
-            let expiry = certificate.and_then(|name| self.faults.certificate_expiries.get(name));
-            let state = RouteState {
+            let expiries = &self.faults.certificate_expiries;
+            let expiry =
+                certificate.and_then(|name| certificate_entry(expiries, name, route.server_name));
+            let mut state = RouteState {
                 server_name: route.server_name.clone(),
                 path: route.key[route.server_name.len()..].to_owned(),
                 digest,
                 left_out: lost.or(self.faults.unavailable.get(&route.key)).cloned(),
-                certificate_expiry: expiry.copied(),
+                certificate_expiry: expiry.map(|(_, expiry)| *expiry),
+                certificate_renewal: None,
+                certificate_fault: None,
             };
+            if certificate.is_some_and(|name| name == AUTOMATIC_CERTIFICATE) {
+                let faults = &self.faults.certificate_faults;
+                state.certificate_fault = faults.get(route.server_name).cloned();
+                state.certificate_renewal = self.renewal_of(route.server_name);
+            }
             states.insert(id, state);
         }
         states.into_values().collect()
+    }
+
+    /// When the automatic certificate of a server name will be renewed.
+    fn renewal_of(&self, server_name: &str) -> Option<u64> {
+        if !self.faults.demand.names.contains(server_name) {
+            return None;
+        }
+        self.near
+            .automatic
+            .as_ref()?
+            .names
+            .get(server_name)?
+            .renewal
     }
 
     fn verdicts(&self, name: &str) -> Vec<RouteVerdict> {

@@ -7,6 +7,7 @@ use hivemind_sections::internal::MissingRecords;
 
 use crate::config::ProxyConfig;
 use crate::include::Includes;
+use crate::protections::Protections;
 use crate::role::ProxyState;
 use crate::settings::{ConfigSettings, Exclusions};
 
@@ -18,6 +19,7 @@ pub fn missing_records(state: &ProxyState, settings: &ConfigSettings) -> Missing
         settings,
         &Exclusions::default(),
         &Includes::default(),
+        &Protections::default(),
         Path::new("/"),
     );
     findings.faults.missing_records

@@ -28,11 +28,14 @@ pub mod internal;
 mod options;
 #[cfg(feature = "io")]
 mod private_nginx;
+mod protections;
 #[cfg(feature = "io")]
 mod proxy;
 mod render;
 mod role;
 mod route_faults;
+#[cfg(feature = "io")]
+mod saved_certificates;
 #[cfg(feature = "io")]
 mod service;
 mod settings;

@@ -27,6 +27,7 @@ use crate::options::ClientSettings;
 use crate::render::RenderError;
 use crate::role::ProxyState;
 use crate::route_faults::{RouteFaults, of_all_proxies};
+use crate::saved_certificates::SavedCertificates;
 use crate::service::{ServiceClient, check_service};
 use crate::settings::ConfigSettings;
 use crate::working_routes::WorkingRoutes;
@@ -131,7 +132,12 @@ impl Apply<ProxyState> for Proxy {
         let (sender, states) = watch::channel(Arc::default());
         let sources = ProblemSources::new(node.problems);
         self.state_problems = sources.source();
+        let saved = SavedCertificates::new(node.data_dir.as_deref());
+        self.handle
+            .certificates
+            .send_replace(saved.load().map(Arc::new));
         let mut task = Task {
+            saved,
             handle: self.handle.clone(),
             delays: self.delays,
             target,
@@ -388,6 +394,7 @@ struct Task {
     target: Target,
     includes: Option<PathBuf>,
     working: WorkingRoutes,
+    saved: SavedCertificates,
     states: watch::Receiver<Arc<ProxyState>>,
     problems: ProblemReporter,
     counters: Arc<Mutex<Counters>>,
@@ -404,6 +411,7 @@ impl Task {
         let mut publishers = self.handle.publishers.subscribe();
         // The settings may have been reloaded before this task ran.
         publishers.mark_changed();
+        let mut certificates = self.handle.certificates.subscribe();
         let mut includes_version = None;
         let mut poll = interval(INCLUDES_POLL);
         poll.set_missed_tick_behavior(MissedTickBehavior::Delay);
@@ -423,6 +431,11 @@ impl Task {
                     let Some(rules) = publishers.borrow_and_update().clone() else { continue };
                     self.target.settings().publishers = rules;
                     installed = None;
+                }
+                Ok(()) = certificates.changed() => {
+                    if let Some(certificates) = self.handle.certificates() {
+                        self.saved.save(&certificates);
+                    }
                 }
                 () = sleep_until(next_attempt) => {}
             }
@@ -499,10 +512,7 @@ impl Task {
             return;
         }
         resolvers.clear();
-        let routing = Routing {
-            data: state.data(),
-            near: state.near_routes(),
-        };
+        let routing = self.routing(&state);
         match self.target.install(&routing).await {
             // The DNS server stops after this role, and the old workers still need it.
             Ok(installed) if installed.is_reloaded => sleep(WORKER_OVERLAP).await,
@@ -526,10 +536,7 @@ impl Task {
             if !state.is_complete {
                 return None;
             }
-            let routing = Routing {
-                data: state.data(),
-                near: state.near_routes(),
-            };
+            let routing = self.routing(&state);
             let removes_instance =
                 installed.is_some_and(|installed| installed.loses_instance_in(&routing));
             let longest = match removes_instance {
@@ -545,6 +552,15 @@ impl Task {
                 () = sleep_until(end) => return Some(routing),
                 changed = self.states.changed() => if changed.is_err() { return None },
             }
+        }
+    }
+
+    fn routing(&self, state: &ProxyState) -> Routing {
+        let mut near = state.near_routes();
+        near.automatic = self.handle.certificates();
+        Routing {
+            data: state.data(),
+            near,
         }
     }
 

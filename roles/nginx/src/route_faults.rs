@@ -1,14 +1,15 @@
 //! Why routes get no requests: as problems of the proxy, and for `hivemind explain`.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
-use hivemind_sections::internal::{MissingRecords, RouteUse};
+use hivemind_sections::internal::{CertificateDemand, MissingRecords, RouteUse};
 use hivemind_types::ids::NodeName;
 use hivemind_types::internal::{ProblemSubject, Symptom};
 use hivemind_types::problem::ProblemKind;
 use serde::{Deserialize, Serialize};
 
 use crate::claim::Claim;
+use crate::protections::Protections;
 
 /// The reasons, by server name and path: `example.org/api/`.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
@@ -27,6 +28,11 @@ pub(crate) struct RouteFaults {
     /// When each certificate expires, by its name, in seconds since 1970.
     #[serde(default)]
     pub(crate) certificate_expiries: BTreeMap<String, u64>,
+    /// The problem of each server name whose automatic certificate has one.
+    #[serde(default)]
+    pub(crate) certificate_faults: BTreeMap<String, String>,
+    #[serde(default)]
+    pub(crate) demand: CertificateDemand,
     /// The problems with an id of their own, by their texts. The result of an installation has room
     /// only for texts.
     #[serde(default)]
@@ -48,16 +54,20 @@ impl RouteFaults {
     }
 }
 
-/// All that is wrong with a configuration.
+/// All that is wrong with a configuration, and what it needs.
 #[derive(Default)]
 pub(crate) struct Findings {
     /// Each text says what to do.
     pub(crate) problems: Vec<String>,
     pub(crate) faults: RouteFaults,
+    /// The server names for which a host that owns a path asks for an automatic certificate.
+    pub(crate) automatic_names: BTreeSet<String>,
+    /// What the next configuration must know about this one.
+    pub(crate) protections: Protections,
 }
 
 impl Findings {
-    fn add(&mut self, symptom: Symptom) {
+    pub(crate) fn add(&mut self, symptom: Symptom) {
         self.problems.push(symptom.message.clone());
         self.faults.named.insert(symptom.message.clone(), symptom);
     }

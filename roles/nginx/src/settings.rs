@@ -6,7 +6,11 @@ use std::net::SocketAddr;
 use std::path::PathBuf;
 
 use hivemind_sections::PublisherRules;
+use hivemind_sections::internal::AUTOMATIC_CERTIFICATE;
 use serde::{Deserialize, Serialize};
+
+use crate::claim::Claim;
+use crate::hash::short_hash;
 
 /// The settings of the machine that decide about the content of the configuration.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -59,6 +63,48 @@ pub struct Exclusions {
     /// Whether the operator's own files set the size of nginx's hash table of server names. nginx
     /// refuses a second value.
     pub server_names_hash: bool,
+}
+
+impl Exclusions {
+    /// The entry of [`certificates`](Self::certificates) for a route. `None` for plain HTTP.
+    pub(crate) fn certificate_of(
+        &self,
+        claim: &Claim<'_>,
+    ) -> Option<(&String, &Result<Certificate, String>)> {
+        certificate_entry(&self.certificates, claim.certificate()?, claim.name)
+    }
+}
+
+/// Finds the certificate that a route names at a server name. Each server name has an automatic
+/// one of its own.
+pub(crate) fn certificate_entry<'a, T>(
+    certificates: &'a BTreeMap<String, T>,
+    name: &str,
+    server_name: &str,
+) -> Option<(&'a String, &'a T)> {
+    if name == AUTOMATIC_CERTIFICATE
+        && let Some(entry) = certificates.get_key_value(&automatic_name(server_name))
+    {
+        return Some(entry);
+    }
+    certificates.get_key_value(name)
+}
+
+/// Begins the name of each automatic certificate. No name of the operator has an `@`.
+const AUTOMATIC_PREFIX: &str = "auto@";
+
+/// The name of the automatic certificate of a server name. It is part of a file name.
+pub(crate) fn automatic_name(server_name: &str) -> String {
+    const MAX_BYTES: usize = 150;
+    if server_name.len() > MAX_BYTES {
+        return format!("{AUTOMATIC_PREFIX}{}", short_hash(server_name.as_bytes()));
+    }
+    format!("{AUTOMATIC_PREFIX}{server_name}")
+}
+
+/// Whether a name is from [`automatic_name`].
+pub(crate) fn is_automatic_name(name: &str) -> bool {
+    name.starts_with(AUTOMATIC_PREFIX)
 }
 
 /// The routes that make nginx refuse the configuration.

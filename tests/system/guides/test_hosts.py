@@ -4,7 +4,7 @@ from harness import run
 from reader import Reader
 
 LAST_RELEASE = "733a5fb4"
-NEWEST_FEATURE = "v0-1-4"
+NEWEST_FEATURE = "v0-1-5"
 
 
 def test_a_host_is_added_drained_replaced_and_removed() -> None:

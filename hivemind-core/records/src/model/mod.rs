@@ -19,8 +19,8 @@ pub use chunk_size::{ChunkSize, reads_in_chunks};
 pub use config::{ConsumerConfig, ReaderSecret, StreamConfig};
 pub use delivery::{Delivery, FailedRecord, Settlement};
 pub(crate) use hivemind_types::internal::{
-    CHUNKS_TABLE, EffectHash, RangeSums, RevisionExt, RevisionSetExt, built_in_name, hash_of,
-    hash_of_all,
+    ACME_TABLE, CHUNKS_TABLE, EffectHash, RangeSums, RevisionExt, RevisionSetExt, built_in_name,
+    hash_of, hash_of_all,
 };
 pub use hivemind_types::internal::{
     Piece, Revision, RevisionSet, SESSIONS_TABLE, StreamName, StreamNameError,

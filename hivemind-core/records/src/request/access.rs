@@ -13,7 +13,7 @@
 //! the hash of a credential, so these prove nothing.
 //!
 //! While the grants of the cluster are off, every member and every known credential has all rights
-//! on all streams.
+//! on all streams. The one exception is the table of the automatic certificates.
 
 use std::collections::BTreeSet;
 use std::fmt;
@@ -24,7 +24,7 @@ use hivemind_types::ids::{Index, NodeId, NodeName};
 use hivemind_types::keys::Keys;
 use hivemind_types::time::Timestamp;
 use hivemind_types::wire::access::{Credential, CredentialId, Label, PresentedSecret, Right};
-use hivemind_types::wire::feature::FeatureName;
+use hivemind_types::wire::feature::{FeatureName, V0_1_5};
 use hivemind_types::wire::grants::{Grant, Grants};
 use hivemind_types::wire::member_info::MemberInfo;
 use hivemind_types::wire::run::SignedRun;
@@ -32,7 +32,7 @@ use imbl::{OrdMap, OrdSet};
 use serde::{Deserialize, Serialize};
 use thiserror::Error;
 
-use crate::model::{SESSIONS_TABLE, reads_in_chunks};
+use crate::model::{ACME_TABLE, SESSIONS_TABLE, reads_in_chunks};
 
 /// The author of clients that have neither a credential nor access to the socket of their node.
 pub const ANONYMOUS: &str = "anonymous";
@@ -176,6 +176,9 @@ impl Access<'_> {
     /// # Errors
     /// [`AccessError`] says what is missing.
     pub fn check(&self, right: Right, stream: &str) -> Result<(), AccessError> {
+        if stream == ACME_TABLE {
+            return self.check_acme_table(right);
+        }
         let is_granted = |grants: &Grants| match stream {
             // A program needs sessions for the keys that it may use.
             SESSIONS_TABLE => grants.in_region(right, self.region).next().is_some(),
@@ -197,6 +200,29 @@ impl Access<'_> {
                 },
                 None,
             ))
+        }
+    }
+
+    /// Only proxies and voters get private keys, whatever the grants. The right `admin` reads
+    /// nothing, and a salvage needs it.
+    fn check_acme_table(&self, right: Right) -> Result<(), AccessError> {
+        let is_voter = |member: &MemberInfo| {
+            let state = self
+                .origin
+                .and_then(|(rules, _)| rules.cluster_state.as_ref());
+            state.is_some_and(|state| state.is_voter(member.node))
+        };
+        let is_allowed = match right {
+            Right::Admin => self.check(right, "*").is_ok(),
+            Right::Read | Right::Write => {
+                self.is_member(|member| member.performs("nginx") || is_voter(member))
+            }
+        };
+        // Voters of version 0.1.4 could not decode the name.
+        if is_allowed && self.has_feature(V0_1_5) {
+            Ok(())
+        } else {
+            Err(self.refusal(Right::Admin, "*", None))
         }
     }
 

@@ -12,7 +12,7 @@ use serde::Serialize;
 use super::revisions::Revisions;
 use crate::model::clock_jumps::ClockJumps;
 use crate::model::{
-    EVENTS, EffectHash, MAX_STREAMS, REGISTRY, RegionTopic, Revision, RevisionExt as _,
+    ACME_TABLE, EVENTS, EffectHash, MAX_STREAMS, REGISTRY, RegionTopic, Revision, RevisionExt as _,
     SESSIONS_TABLE, StreamConfig, StreamName, Subject,
 };
 use crate::request::error::Fault;
@@ -285,6 +285,7 @@ impl Streams {
         let is_reserved = match name.as_str() {
             REGISTRY | EVENTS => self.rules >= Rules::Versions,
             SESSIONS_TABLE => self.rules >= Rules::Sessions,
+            ACME_TABLE => true,
             _ => false,
         };
         if self.len() >= MAX_STREAMS && !is_reserved {

@@ -8,8 +8,8 @@ use imbl::OrdMap;
 
 use super::Stream;
 use crate::model::{
-    CHUNKS_TABLE, REGISTRY, RevisionSet, RevisionSetExt as _, SESSIONS_TABLE, StreamName,
-    StreamStatus,
+    ACME_TABLE, CHUNKS_TABLE, REGISTRY, RevisionSet, RevisionSetExt as _, SESSIONS_TABLE,
+    StreamName, StreamStatus,
 };
 use crate::request::Refusal;
 use crate::request::access::{Access, AccessError};
@@ -53,7 +53,9 @@ impl StreamMap {
     /// The state of all streams, in the order of their names.
     pub(crate) fn statuses(&self) -> impl Iterator<Item = StreamStatus> {
         self.iter()
-            .filter(|(name, _)| ![SESSIONS_TABLE, CHUNKS_TABLE].contains(&name.as_str()))
+            .filter(|(name, _)| {
+                ![SESSIONS_TABLE, CHUNKS_TABLE, ACME_TABLE].contains(&name.as_str())
+            })
             .map(|(name, stream)| stream.status(name))
     }
 

@@ -1,5 +1,6 @@
 //! Tests of a region without Raft.
 
+mod acme_table;
 mod batches;
 mod capacity;
 mod chunks;

@@ -9,6 +9,10 @@ pub const SESSIONS_TABLE: &str = ".sessions";
 /// The table with the chunks of the files and outputs of runs.
 pub const CHUNKS_TABLE: &str = ".pieces";
 
+/// The table with the automatic certificates and their private keys. Since no client can name it,
+/// a node never reads it for one. It needs the feature `v0-1-5`.
+pub const ACME_TABLE: &str = ".acme";
+
 /// The name of a stream or a consumer: 1 to 64 characters of `a-z`, `0-9`, `-` and `_`.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct StreamName(SmolStr);
@@ -62,7 +66,7 @@ impl StreamName {
     }
 
     fn decode(name: &str) -> Result<Self, StreamNameError> {
-        if [SESSIONS_TABLE, CHUNKS_TABLE].contains(&name) {
+        if [SESSIONS_TABLE, CHUNKS_TABLE, ACME_TABLE].contains(&name) {
             Ok(StreamName(name.into()))
         } else {
             StreamName::new(name)

@@ -89,6 +89,12 @@ pub struct RouteOnProxy {
     /// When its copy of the certificate expires, in milliseconds since 1970.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub certificate_expires_ms: Option<u64>,
+    /// When its automatic certificate is renewed, in milliseconds since 1970.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub certificate_renewal_ms: Option<u64>,
+    /// Why it lacks its automatic certificate, or why that is not renewed.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub certificate_error: Option<String>,
 }
 
 /// What the proxy of one node does with all routes.
@@ -118,4 +124,10 @@ pub struct ProxyRouteState {
     /// When its certificate expires, in milliseconds since 1970.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub certificate_expires_ms: Option<u64>,
+    /// When its automatic certificate is renewed, in milliseconds since 1970.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub certificate_renewal_ms: Option<u64>,
+    /// Why it lacks its automatic certificate, or why that is not renewed.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub certificate_error: Option<String>,
 }

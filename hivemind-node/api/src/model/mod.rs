@@ -4,6 +4,7 @@
 //! `1.0-7` (epoch and index). Optional fields without a value are omitted.
 
 mod access;
+mod acme;
 mod actions;
 mod api_error_body;
 mod backup;
@@ -47,6 +48,7 @@ mod timing;
 mod tokens;
 
 pub use access::OwnAccess;
+pub use acme::{AcmeChange, AcmeDisableBody, AcmeEnableBody, AcmeName, AcmeRetryBody, AcmeStatus};
 pub use actions::{
     Action, ActionBody, ActionOutcome, ActionResult, DrainMemberBody, EvictedToken,
     LeaderTransferResult, PermissionsBody, PermissionsResult, TransferBody,

@@ -1,5 +1,6 @@
 //! Commands for what hosts publish.
 
+pub(crate) mod acme;
 mod checked_resume;
 pub(crate) mod configs;
 pub(crate) mod explain;

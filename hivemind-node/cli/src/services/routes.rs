@@ -1,6 +1,6 @@
 //! `hivemind routes`: the HTTP routes, and what each proxy does with them.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Write as _;
 
 use hivemind_api::model::{HttpRouteList, ListedRoute};
@@ -88,11 +88,16 @@ fn certificate(route: &ListedRoute) -> String {
     let Some(expiry) = expiries.filter_map(|one| one.certificate_expires_ms).min() else {
         return name.clone();
     };
-    let time = format_time(Some(expiry));
-    format!(
-        "{name}, expires {}",
-        time.split('T').next().unwrap_or(&time)
-    )
+    let renewals = route.proxies.iter();
+    match renewals.filter_map(|one| one.certificate_renewal_ms).min() {
+        Some(renewal) => format!("{name}, expires {}, renews {}", date(expiry), date(renewal)),
+        None => format!("{name}, expires {}", date(expiry)),
+    }
+}
+
+fn date(unix_ms: u64) -> String {
+    let time = format_time(Some(unix_ms));
+    time.split('T').next().unwrap_or(&time).to_owned()
 }
 
 /// Why proxies do not serve routes. A proxy that says nothing about any route gets only one line.
@@ -118,6 +123,12 @@ fn reasons(list: &HttpRouteList) -> String {
                 host_list(proxies.into_iter())
             );
         }
+    }
+    // For a route that is not served, its reason has the same.
+    let serving = list.routes.iter().flat_map(|route| &route.proxies);
+    let errors = serving.filter(|one| one.served == Some(true));
+    for error in BTreeSet::from_iter(errors.filter_map(|one| one.certificate_error.as_ref())) {
+        let _ = writeln!(text, "{error}");
     }
     for (proxy, reason) in unknown {
         let _ = writeln!(text, "the routes of {proxy} are unknown: {reason}");

@@ -38,6 +38,7 @@ pub(crate) use security::access::record_request;
 
 static RESOURCES: &[&[Route]] = &[
     security::access::ROUTES,
+    services::acme::ROUTES,
     admitted::ROUTES,
     recovery::backup::ROUTES,
     security::ca::ROUTES,

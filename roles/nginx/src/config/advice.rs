@@ -91,7 +91,7 @@ impl<'c, 'a> Conflict<'c, 'a> {
         let Conflict { winner, hosts } = self;
         if let Some(certificate) = claim.certificate()
             && claim.content.service == winner.content.service
-            && let Some(Err(reason)) = exclusions.certificates.get(certificate)
+            && let Some((_, Err(reason))) = exclusions.certificate_of(claim)
         {
             return format!(
                 "the route of {hosts} is used, because the certificate `{certificate}` is not usable: {reason}"

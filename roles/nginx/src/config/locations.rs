@@ -9,8 +9,9 @@ use super::advice::how_to_free;
 use super::upstreams::{Target, Upstreams};
 use crate::claim::Claim;
 use crate::include::{Include, Includes, marker};
+use crate::protections::Protections;
 use crate::route_faults::Findings;
-use crate::settings::{Certificate, Exclusions};
+use crate::settings::{Certificate, Exclusions, is_automatic_name};
 
 #[derive(Clone, Debug, PartialEq, Serialize)]
 pub(crate) struct Location {
@@ -47,10 +48,23 @@ pub(crate) struct IncludedFile {
     pub(crate) target: Target,
 }
 
+/// Whether a route has HTTPS.
+#[derive(PartialEq)]
+enum Tls<'a> {
+    No,
+    Yes,
+    /// The operator's certificate is not usable, for this reason.
+    Unusable(String),
+    /// The automatic certificate is missing. If that is a problem, its server name has it, with
+    /// this text.
+    Awaited(&'a str),
+}
+
 /// Creates the locations of a configuration.
 pub(super) struct LocationBuilder<'a, 'b> {
     exclusions: &'a Exclusions,
     includes: &'a Includes,
+    former: &'a Protections,
     upstreams: &'b mut Upstreams<'a>,
     pub(super) findings: &'b mut Findings,
     /// The services without instances. Each has one problem.
@@ -63,12 +77,14 @@ impl<'a, 'b> LocationBuilder<'a, 'b> {
     pub(super) fn new(
         exclusions: &'a Exclusions,
         includes: &'a Includes,
+        former: &'a Protections,
         upstreams: &'b mut Upstreams<'a>,
         findings: &'b mut Findings,
     ) -> Self {
         LocationBuilder {
             exclusions,
             includes,
+            former,
             upstreams,
             findings,
             missing_services: BTreeMap::new(),
@@ -82,11 +98,11 @@ impl<'a, 'b> LocationBuilder<'a, 'b> {
         server_certificate: Option<&Certificate>,
     ) -> Location {
         let content = claim.content;
-        let tls = self.has_tls(claim, server_certificate);
+        let tls = self.tls(claim, server_certificate);
         let mut location = Location {
             host: claim.host.host.clone(),
             path: claim.path.to_string(),
-            tls: tls == Ok(true),
+            tls: tls == Tls::Yes,
             target: Target::none_with(&content.route.service, content.options),
             // The values are written in quotes.
             headers: (content.route.headers.iter())
@@ -96,10 +112,12 @@ impl<'a, 'b> LocationBuilder<'a, 'b> {
             redirect: None,
             has_include: content.include.is_some(),
         };
-        if let Some(reason) = self.refusal(claim).or(tls.err()) {
-            let problem = problem_of(claim, &reason);
-            self.set_unavailable(claim, &reason, &problem);
-            self.findings.problems.push(problem);
+        if let Some(reason) = self.refusal(claim) {
+            self.refuse(claim, &reason);
+        } else if let Tls::Unusable(reason) = &tls {
+            self.refuse(claim, reason);
+        } else if let Tls::Awaited(reason) = tls {
+            self.set_unavailable(claim, reason, reason);
         } else if let Some(url) = content.redirect {
             location.redirect = Some(url.to_owned());
         } else if let Some(name) = content.include {
@@ -110,21 +128,13 @@ impl<'a, 'b> LocationBuilder<'a, 'b> {
         location
     }
 
-    /// Whether the route is for HTTPS. The error says why its certificate is not usable.
-    fn has_tls(
-        &mut self,
-        claim: &Claim<'a>,
-        server_certificate: Option<&Certificate>,
-    ) -> Result<bool, String> {
-        let certificates = &self.exclusions.certificates;
-        let certificate = claim
-            .certificate()
-            .and_then(|name| certificates.get_key_value(name));
-        match certificate {
-            None => Ok(false),
-            Some((name, Err(reason))) => {
-                self.lacking_certificate.insert(claim.name);
-                Err(format!("the certificate `{name}` is not usable: {reason}"))
+    fn tls(&mut self, claim: &Claim<'a>, server_certificate: Option<&Certificate>) -> Tls<'a> {
+        let (name, reason) = match self.exclusions.certificate_of(claim) {
+            None => {
+                if !claim.is_placeholder {
+                    self.findings.protections.plain_routes.insert(claim.key());
+                }
+                return Tls::No;
             }
             Some((_, Ok(files))) => {
                 if Some(files) != server_certificate {
@@ -134,9 +144,31 @@ impl<'a, 'b> LocationBuilder<'a, 'b> {
                         claim.name, claim.path, claim.host.host
                     ));
                 }
-                Ok(true)
+                return Tls::Yes;
+            }
+            Some((name, Err(reason))) => (name, reason),
+        };
+        // This is also remembered before `hivemind acme enable`, which this proxy may learn of
+        // after the route.
+        if claim.asks_for_automatic_certificate() && self.former.plain_routes.contains(&claim.key())
+        {
+            self.findings.protections.plain_routes.insert(claim.key());
+            if is_automatic_name(name) {
+                return Tls::No;
             }
         }
+        self.lacking_certificate.insert(claim.name);
+        if is_automatic_name(name) {
+            return Tls::Awaited(reason);
+        }
+        Tls::Unusable(format!("the certificate `{name}` is not usable: {reason}"))
+    }
+
+    /// Notes that clients get the status 503, which is a problem.
+    fn refuse(&mut self, claim: &Claim<'_>, reason: &str) {
+        let problem = problem_of(claim, reason);
+        self.set_unavailable(claim, reason, &problem);
+        self.findings.problems.push(problem);
     }
 
     /// Why the route itself is not valid, if it is not.

@@ -24,8 +24,12 @@ use self::upstreams::{Service, Upstreams};
 use crate::data::{LocalInstance, NearRoutes, ProxyData};
 use crate::include::Includes;
 use crate::options::{Build, ClientSettings, TemplateOptions};
+use crate::protections::Protections;
 use crate::route_faults::Findings;
 use crate::settings::{ConfigSettings, Exclusions};
+
+/// The length of a SHA-256 hash in base64url.
+const THUMBPRINT_BYTES: usize = 43;
 
 /// The data of the template. `docs/reference/nginx.md` documents its fields.
 #[derive(Clone, Debug, PartialEq, Serialize)]
@@ -40,6 +44,8 @@ pub struct ProxyConfig {
     idle_timeout: u64,
     /// The folder with the files of ACME clients.
     webroot: PathBuf,
+    /// With it, nginx responds to the challenges for automatic certificates.
+    pub(crate) acme_thumbprint: Option<String>,
     /// Sorted by name.
     pub(crate) services: LazyList<Service>,
     /// Sorted by name.
@@ -114,8 +120,10 @@ impl ProxyConfig {
         webroot: &Path,
     ) -> (Self, Vec<String>) {
         let includes = Includes::default();
-        let (config, findings) =
-            Self::with_findings(data, near, settings, exclusions, &includes, webroot);
+        let former = Protections::default();
+        let (config, findings) = Self::with_findings(
+            data, near, settings, exclusions, &includes, &former, webroot,
+        );
         (config, findings.problems)
     }
 
@@ -126,6 +134,7 @@ impl ProxyConfig {
         settings: &ConfigSettings,
         exclusions: &Exclusions,
         includes: &Includes,
+        former: &Protections,
         webroot: &Path,
     ) -> (Self, Findings) {
         let mut findings = Findings::default();
@@ -142,7 +151,14 @@ impl ProxyConfig {
             ));
         }
         let mut upstreams = Upstreams::new(data, near, settings);
-        let servers = servers(&claims, exclusions, includes, &mut upstreams, &mut findings);
+        let servers = servers(
+            &claims,
+            exclusions,
+            includes,
+            former,
+            &mut upstreams,
+            &mut findings,
+        );
         let resolvers: Vec<String> = settings.resolvers.iter().map(ToString::to_string).collect();
         let services = upstreams.into_services();
         let config = ProxyConfig {
@@ -162,6 +178,7 @@ impl ProxyConfig {
             max_upload: settings.max_upload,
             idle_timeout: settings.idle_timeout,
             webroot: webroot.to_owned(),
+            acme_thumbprint: acme_thumbprint(near),
             has_grpc: services.iter().any(|service| service.options.grpc),
             services: services.into(),
             longest_name: servers
@@ -175,4 +192,12 @@ impl ProxyConfig {
         };
         (config, findings)
     }
+}
+
+/// It becomes part of the configuration, and is from another process. So only base64url counts.
+fn acme_thumbprint(near: &NearRoutes) -> Option<String> {
+    let thumbprint = near.automatic.as_ref()?.thumbprint.as_ref()?;
+    let is_valid = |byte: u8| byte.is_ascii_alphanumeric() || matches!(byte, b'-' | b'_');
+    (thumbprint.len() == THUMBPRINT_BYTES && thumbprint.bytes().all(is_valid))
+        .then(|| thumbprint.clone())
 }

@@ -53,10 +53,8 @@ impl<'a> Resources<'a> {
     }
 
     fn is_usable(&self, claim: &Claim<'_>) -> bool {
-        let certificate = claim
-            .certificate()
-            .and_then(|name| self.exclusions.certificates.get(name));
-        !claim.is_placeholder && certificate.is_none_or(Result::is_ok)
+        let certificate = self.exclusions.certificate_of(claim);
+        !claim.is_placeholder && certificate.is_none_or(|(_, files)| files.is_ok())
     }
 
     fn fitness(&self, claim: &Claim<'_>) -> Fitness {
@@ -319,6 +317,11 @@ pub(crate) fn winning_claims<'a>(
                 contest.find_missing_records(chosen, claims, &resources, findings);
             }
             let winner = resources.with_usable_certificate(chosen, claims);
+            // A newer route can win only once it has its certificate.
+            let mut contenders = contest.candidates.iter().chain([&winner]);
+            if contenders.any(|claim| claim.asks_for_automatic_certificate()) {
+                findings.automatic_names.insert(name.to_owned());
+            }
             winners.push(settle(winner, claims, &contest, exclusions, findings));
         }
     }

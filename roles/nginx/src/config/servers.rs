@@ -10,8 +10,9 @@ use super::path_guards::{PathGuards, path_guards};
 use super::upstreams::Upstreams;
 use crate::claim::Claim;
 use crate::include::Includes;
+use crate::protections::Protections;
 use crate::route_faults::Findings;
-use crate::settings::{Certificate, Exclusions, RefusedRoutes};
+use crate::settings::{Certificate, Exclusions, RefusedRoutes, is_automatic_name};
 
 #[derive(Clone, Debug, Default, PartialEq, Serialize)]
 pub(crate) struct Server {
@@ -73,13 +74,14 @@ pub(crate) fn servers<'a>(
     claims: &[Claim<'a>],
     exclusions: &'a Exclusions,
     includes: &'a Includes,
+    former: &'a Protections,
     upstreams: &mut Upstreams<'a>,
     findings: &mut Findings,
 ) -> BTreeMap<&'a str, Server> {
     for claim in claims {
         findings.set_winner(claim);
     }
-    let mut builder = LocationBuilder::new(exclusions, includes, upstreams, findings);
+    let mut builder = LocationBuilder::new(exclusions, includes, former, upstreams, findings);
     let mut servers = BTreeMap::new();
     let mut refused = BTreeSet::new();
     for claims in claims.chunk_by(|a, b| a.name == b.name) {
@@ -109,7 +111,13 @@ fn server<'a>(
     exclusions: &Exclusions,
     builder: &mut LocationBuilder<'a, '_>,
 ) -> Server {
-    let certificate = certificate_of_name(claims, exclusions);
+    let (certificate_name, certificate) = certificate_of_name(claims, exclusions).unzip();
+    if let Some(name) = certificate_name
+        && !is_automatic_name(name)
+    {
+        let remembered = &mut builder.findings.protections.own_certificates;
+        remembered.insert(claims[0].name.to_owned(), name.clone());
+    }
     let mut server = Server {
         name: claims[0].name.to_owned(),
         certificate: certificate.cloned(),
@@ -192,22 +200,16 @@ fn set_refused_names(servers: &mut BTreeMap<&str, Server>, refused: &BTreeSet<&s
     }
 }
 
-/// The usable certificate of the oldest route of a server name. So a further path does not change
-/// it.
+/// The usable certificate of the oldest route of a server name, with its name. So a further path
+/// does not change it.
 fn certificate_of_name<'a>(
     claims: &[Claim<'_>],
     exclusions: &'a Exclusions,
-) -> Option<&'a Certificate> {
-    let files = |claim: &Claim<'_>| {
-        exclusions
-            .certificates
-            .get(claim.certificate()?)?
-            .as_ref()
-            .ok()
-    };
-    claims
-        .iter()
-        .filter(|claim| files(claim).is_some())
-        .min_by_key(|claim| claim.published())
-        .and_then(files)
+) -> Option<(&'a String, &'a Certificate)> {
+    let usable = claims.iter().filter_map(|claim| {
+        let (name, files) = exclusions.certificate_of(claim)?;
+        Some((claim, (name, files.as_ref().ok()?)))
+    });
+    let (_, certificate) = usable.min_by_key(|(claim, _)| claim.published())?;
+    Some(certificate)
 }

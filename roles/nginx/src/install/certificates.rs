@@ -1,25 +1,26 @@
-//! The TLS certificates of routes. nginx uses copies of the operator's files, so that a damaged or
-//! missing file never stops a site.
+//! The TLS certificates of routes. nginx uses copies of the operator's files and of the automatic
+//! certificates, so that a damaged or missing one never stops a site.
 
 use std::collections::BTreeMap;
 use std::os::unix::fs::DirBuilderExt as _;
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
 use std::{fs, io};
 
 use hivemind_atomic_file as atomic_file;
+use hivemind_sections::internal::{AutomaticCertificates, IssuedCertificate};
 use hivemind_types::text_file;
+use x509_parser::certificate::Validity;
 use x509_parser::pem::parse_x509_pem;
 use x509_parser::time::ASN1Time;
 
 use super::sandbox;
 use crate::hash::short_hash;
-use crate::settings::Certificate;
+use crate::settings::{Certificate, automatic_name, is_automatic_name};
 
 /// Operators are warned this long before a certificate expires, in seconds: 7 days. If it is valid
 /// for less than 28 days in total, they are warned in the last quarter.
 const EXPIRY_WARNING: i64 = 7 * 24 * 3600;
-/// The advice if the operator's files are at fault.
-const CORRECT_FILES: &str = "correct the files";
 
 /// The certificates of the operator, and the copies that nginx uses.
 #[derive(Debug)]
@@ -29,6 +30,8 @@ pub(crate) struct Certificates {
     /// The copies. The name of each contains the hash of its content, so that the configuration
     /// changes when a certificate is renewed.
     copies: PathBuf,
+    /// The automatic certificates, by their [names](automatic_name).
+    automatic: BTreeMap<String, Arc<IssuedCertificate>>,
     /// Copies that nginx refuses, with the reason.
     refused: BTreeMap<PathBuf, String>,
 }
@@ -42,6 +45,19 @@ pub(crate) struct FoundCertificate {
     pub(crate) problem: Option<String>,
     /// When the certificate in `files` expires, in seconds since 1970.
     pub(crate) expiry: Option<u64>,
+    /// If that is soon or has happened: "expires on 2030-01-01".
+    pub(crate) near_end: Option<String>,
+}
+
+impl FoundCertificate {
+    fn of(files: Certificate, validity: Validity) -> Self {
+        FoundCertificate {
+            files: Ok(files),
+            problem: None,
+            expiry: Some(seconds(validity.not_after)),
+            near_end: near_end(&validity),
+        }
+    }
 }
 
 /// The operator's files for a certificate, and their content.
@@ -56,26 +72,44 @@ impl Certificates {
         Certificates {
             folder,
             copies,
+            automatic: BTreeMap::new(),
             refused: BTreeMap::new(),
         }
+    }
+
+    pub(crate) fn set_automatic(&mut self, automatic: Option<&AutomaticCertificates>) {
+        let names = automatic.iter().flat_map(|automatic| &automatic.names);
+        self.automatic = names
+            .filter_map(|(site, one)| Some((automatic_name(site), one.issued.clone()?)))
+            .collect();
+    }
+
+    /// Whether the operator has files for a certificate, even damaged ones.
+    pub(crate) fn has_files(&self, name: &str) -> bool {
+        self.files_of(name).is_ok()
     }
 
     /// Finds the files for a certificate that a route names. If those of the operator are not
     /// valid, the last valid ones are used.
     pub(crate) fn find(&self, name: &str) -> FoundCertificate {
+        let repair = if is_automatic_name(name) {
+            "see `hivemind acme`"
+        } else {
+            "correct the files"
+        };
         let (reason, advice) = match self.read_valid(name) {
-            Ok(source) => match self.copy(name, &source) {
+            Ok((source, validity)) => match self.copy(name, &source) {
                 Ok(copy) => match self.refused.get(&copy.certificate) {
-                    Some(reason) => (reason.clone(), CORRECT_FILES),
+                    Some(reason) => (reason.clone(), repair),
                     None => {
-                        let expiry = read_validity(&source.certificate)
-                            .ok()
-                            .map(|(_, end)| seconds(end));
-                        return FoundCertificate {
-                            problem: expiry_problem(&source),
-                            files: Ok(copy),
-                            expiry,
-                        };
+                        let mut found = FoundCertificate::of(copy, validity);
+                        if let Some(end) = &found.near_end
+                            && !is_automatic_name(name)
+                        {
+                            let file = source.files.certificate.display();
+                            found.problem = Some(format!("{file} {end}; renew it"));
+                        }
+                        return found;
                     }
                 },
                 Err(reason) => (
@@ -83,23 +117,23 @@ impl Certificates {
                     "check the free space and the permissions of that directory",
                 ),
             },
-            Err(reason) => (reason, CORRECT_FILES),
+            Err(reason) => (reason, repair),
         };
-        let Some((last, expiry)) = self.last_valid(name) else {
+        let Some((last, validity)) = self.last_valid(name) else {
             return FoundCertificate {
                 files: Err(reason),
                 problem: None,
                 expiry: None,
+                near_end: None,
             };
         };
         let problem = format!(
             "{reason}; nginx uses the last valid copy, which is valid until {}; {advice}",
-            date(expiry)
+            date(validity.not_after)
         );
         FoundCertificate {
-            files: Ok(last),
             problem: Some(problem),
-            expiry: Some(seconds(expiry)),
+            ..FoundCertificate::of(last, validity)
         }
     }
 
@@ -126,18 +160,19 @@ impl Certificates {
         Ok(copy)
     }
 
-    fn read_valid(&self, name: &str) -> Result<Source, String> {
+    fn read_valid(&self, name: &str) -> Result<(Source, Validity), String> {
         let source = self.read(name)?;
-        read_validity(&source.certificate).map_err(|reason| {
+        let validity = read_validity(&source.certificate).map_err(|reason| {
             format!(
                 "{} is damaged: {reason}",
                 source.files.certificate.display()
             )
         })?;
-        Ok(source)
+        Ok((source, validity))
     }
 
-    fn read(&self, name: &str) -> Result<Source, String> {
+    /// The operator's certificate and key.
+    fn files_of(&self, name: &str) -> Result<(PathBuf, PathBuf), String> {
         let folder = self.folder.join(name);
         let flat = (
             self.folder.join(format!("{name}.pem")),
@@ -148,11 +183,28 @@ impl Certificates {
             let reason = format!("{} and {} do not exist", flat.0.display(), flat.1.display());
             sandbox::explain_missing(&[&flat.0, &flat.1, &certbot.0, &certbot.1], reason)
         };
-        let (path, key) = [&flat, &certbot]
+        [&flat, &certbot]
             .into_iter()
             .find(|(path, key)| path.is_file() && key.is_file())
             .cloned()
-            .ok_or_else(missing)?;
+            .ok_or_else(missing)
+    }
+
+    fn read(&self, name: &str) -> Result<Source, String> {
+        if is_automatic_name(name) {
+            let issued = self.automatic.get(name);
+            let issued = issued.ok_or("the daemon lacks the automatic certificate")?;
+            return Ok(Source {
+                // Only messages use these.
+                files: Certificate {
+                    certificate: name.into(),
+                    key: name.into(),
+                },
+                certificate: issued.chain.clone().into(),
+                key: issued.key.0.clone().into(),
+            });
+        }
+        let (path, key) = self.files_of(name)?;
         let read = |path: &Path| {
             let bytes = fs::read(path).map_err(|error| describe("read", path, &error))?;
             // The text around the blocks may have any encoding.
@@ -178,8 +230,8 @@ impl Certificates {
         }
     }
 
-    /// The copy that nginx uses now, with the end of its validity.
-    fn last_valid(&self, name: &str) -> Option<(Certificate, ASN1Time)> {
+    /// The copy that nginx uses now.
+    fn last_valid(&self, name: &str) -> Option<(Certificate, Validity)> {
         let copies = fs::read_dir(&self.copies)
             .ok()?
             .filter_map(|entry| entry.ok()?.file_name().into_string().ok());
@@ -187,27 +239,25 @@ impl Certificates {
             file.rsplit_once('-')
                 .is_some_and(|(start, _)| start == name)
         });
-        let with_expiry = copies.filter_map(|file| {
+        let usable = copies.filter_map(|file| {
             let stem = file.strip_suffix(".pem")?;
             let copy = self.copy_with(stem);
             let certificate = fs::read(&copy.certificate).ok()?;
             let key = fs::read(&copy.key).ok()?;
             let is_usable = file_stem(name, &certificate, &key) == stem
                 && !self.refused.contains_key(&copy.certificate);
-            is_usable.then_some((read_validity(&certificate).ok()?.1, copy))
+            is_usable.then_some((copy, read_validity(&certificate).ok()?))
         });
-        with_expiry
-            .max_by(|(a, one), (b, other)| (a, &one.certificate).cmp(&(b, &other.certificate)))
-            .map(|(expiry, copy)| (copy, expiry))
+        usable.max_by_key(|(copy, validity)| (validity.not_after, copy.certificate.clone()))
     }
 
     /// Notes which certificate nginx refuses, if its message quotes the path of one.
-    pub(crate) fn refuse<'a>(
-        &mut self,
-        mut names: impl Iterator<Item = &'a str>,
-        reason: &str,
-    ) -> bool {
+    /// `own` has the names of the operator's certificates that are in use.
+    pub(crate) fn refuse(&mut self, own: &[&str], reason: &str) -> bool {
         let quoted = |path: &Path| format!("\"{}\"", path.display());
+        let automatic = self.automatic.keys().map(String::as_str);
+        // Searching for an automatic one copies it, so only those that the message names count.
+        let mut names = (own.iter().copied()).chain(automatic.filter(|name| reason.contains(name)));
         let refused = names.find_map(|name| {
             let copy = self.find(name).files.ok()?;
             let is_quoted =
@@ -263,33 +313,26 @@ fn file_stem(name: &str, certificate: &[u8], key: &[u8]) -> String {
 }
 
 /// Says when a certificate expires, if that is soon or has happened.
-fn expiry_problem(source: &Source) -> Option<String> {
-    let (begin, end) = read_validity(&source.certificate).ok()?;
-    let lifetime = end.timestamp() - begin.timestamp();
+fn near_end(validity: &Validity) -> Option<String> {
+    let end = validity.not_after;
+    let lifetime = end.timestamp() - validity.not_before.timestamp();
     let rest = end.timestamp() - ASN1Time::now().timestamp();
     let verb = match rest {
         ..=0 => "has expired",
         _ if rest < EXPIRY_WARNING.min(lifetime / 4) => "expires",
         _ => return None,
     };
-    Some(format!(
-        "{} {verb} on {}; renew it",
-        source.files.certificate.display(),
-        date(end)
-    ))
+    Some(format!("{verb} on {}", date(end)))
 }
 
 /// The time span in which the first certificate of a PEM file is valid.
-fn read_validity(pem: &[u8]) -> Result<(ASN1Time, ASN1Time), String> {
+fn read_validity(pem: &[u8]) -> Result<Validity, String> {
     let (_, pem) =
         parse_x509_pem(pem).map_err(|_| "it contains no certificate in PEM format".to_owned())?;
     let certificate = pem
         .parse_x509()
         .map_err(|_| "its first certificate cannot be read".to_owned())?;
-    Ok((
-        certificate.validity().not_before,
-        certificate.validity().not_after,
-    ))
+    Ok(certificate.validity().clone())
 }
 
 fn seconds(time: ASN1Time) -> u64 {

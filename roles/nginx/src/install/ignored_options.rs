@@ -39,6 +39,14 @@ pub(crate) fn find(config: &ProxyConfig, own_text: Option<&str>, findings: &mut 
         }
     }
     find_unknown_keys(config, text, findings);
+    if !findings.automatic_names.is_empty()
+        && (config.acme_thumbprint.as_ref()).is_some_and(|thumbprint| !text.contains(thumbprint))
+    {
+        let problem = format!(
+            "on this host, challenges for automatic certificates fail: your template of nginx lacks `acme_thumbprint`; {COPY}"
+        );
+        findings.add_own_problem("template/acme", problem);
+    }
 }
 
 /// Finds the routes with an include or a redirect that the template does not write. It responds to

@@ -4,6 +4,7 @@
 //! If nginx refuses the configuration, the routes that cause it are left out, and everything else
 //! goes live.
 
+mod certificate_choice;
 mod certificates;
 mod ignored_options;
 pub(crate) mod include_files;
@@ -14,7 +15,6 @@ mod refusals;
 mod sandbox;
 mod taken_port;
 
-use std::collections::{BTreeMap, BTreeSet};
 use std::fs::{self, OpenOptions};
 use std::io::{self, Write as _};
 use std::os::unix::fs::OpenOptionsExt as _;
@@ -27,6 +27,7 @@ use hivemind_template::Template;
 use serde::{Deserialize, Serialize};
 use thiserror::Error;
 
+use self::certificate_choice::{CertificateChoice, CertificateSources};
 use self::certificates::Certificates;
 use self::include_files::IncludeFiles;
 use self::main_file::MainFile;
@@ -38,6 +39,7 @@ use crate::data::{HostRoutes, NearRoutes, ProxyData};
 use crate::include::Includes;
 use crate::incremental_render::IncrementalRenderer;
 use crate::options::{ClientSettings, TemplateOptions};
+use crate::protections::Protections;
 use crate::render::{ConfigText, RenderError, load_template, render};
 use crate::route_faults::RouteFaults;
 use crate::settings::{ConfigSettings, Exclusions, RefusedRoutes};
@@ -46,8 +48,6 @@ use crate::settings::{ConfigSettings, Exclusions, RefusedRoutes};
 const RELOAD_TIMEOUT: Duration = Duration::from_secs(10);
 /// nginx may be away for this time without a problem, because a restart takes less.
 const RESTART_TIME: Duration = Duration::from_secs(5);
-/// The number of server names that a problem of a certificate lists.
-const LISTED_NAMES: usize = 3;
 /// The mode of a configuration that may have secrets.
 const PRIVATE_MODE: u32 = 0o600;
 
@@ -142,6 +142,8 @@ pub struct Installer {
     /// Belongs to the data of the current installation.
     near: NearRoutes,
     certificates: Certificates,
+    /// How the installed configuration serves the routes.
+    former: Protections,
     pub(crate) include_files: IncludeFiles,
     /// Belongs to the data of the current installation.
     includes: Includes,
@@ -173,6 +175,7 @@ impl Installer {
             hosts: Vec::new(),
             near: NearRoutes::default(),
             certificates,
+            former: Protections::default(),
             taken_port: None,
             has_server_names_hash: false,
             renderer: IncrementalRenderer::default(),
@@ -240,6 +243,8 @@ impl Installer {
         self.read_includes();
         let last = fs::read_to_string(&self.files.config).unwrap_or_default();
         self.taken_port = TakenPort::remembered_in(&last, &self.content.listen_tls);
+        self.former = Protections::remembered_in(&last);
+        self.certificates.set_automatic(near.automatic.as_deref());
         let result = self.try_install(data).await;
         let is_not_reloaded = matches!(
             result,
@@ -365,27 +370,11 @@ impl Installer {
     }
 
     fn render(&mut self, data: &ProxyData, template: &Template) -> Result<Rendered, InstallError> {
-        let mut problems = Vec::new();
-        let mut certificates = BTreeMap::new();
-        let mut expiries = BTreeMap::new();
-        for (name, sites) in data.certificates() {
-            if let Some(taken) = &self.taken_port {
-                certificates.insert(name.to_owned(), Err(taken.reason()));
-                continue;
-            }
-            let found = self.certificates.find(name);
-            problems.extend(
-                found
-                    .problem
-                    .map(|problem| format!("the certificate of {}: {problem}", list(&sites))),
-            );
-            certificates.insert(name.to_owned(), found.files);
-            expiries.extend(found.expiry.map(|expiry| (name.to_owned(), expiry)));
-        }
-        self.first_expiry = expiries.values().copied().min();
+        let mut choice = self.choose_certificates(data);
+        self.first_expiry = choice.first_expiry();
         let exclusions = Exclusions {
             refused: self.refused.clone(),
-            certificates,
+            certificates: std::mem::take(&mut choice.files),
             server_names_hash: self.has_server_names_hash,
         };
         let (mut config, mut findings) = ProxyConfig::with_findings(
@@ -394,6 +383,7 @@ impl Installer {
             &self.content,
             &exclusions,
             &self.includes,
+            &self.former,
             &self.files.webroot,
         );
         config.options = TemplateOptions::new(
@@ -408,23 +398,37 @@ impl Installer {
         } else {
             self.renderer.render(&config)?
         };
-        if let Some(taken) = &self.taken_port {
-            text.text.push_str(&taken.comment());
-        }
         let own_text = if self.files.template.is_some() {
             Some(text.text.as_str())
         } else {
             None
         };
         ignored_options::find(&config, own_text, &mut findings);
-        problems.extend(findings.problems);
+        let mut thumbprint = config.acme_thumbprint.clone();
+        thumbprint.take_if(|thumbprint| own_text.is_some_and(|text| !text.contains(&**thumbprint)));
+        choice.report(thumbprint, &mut findings);
+        text.text.push_str(&findings.protections.comments());
+        if let Some(taken) = &self.taken_port {
+            text.text.push_str(&taken.comment());
+        }
         self.faults = findings.faults;
-        self.faults.certificate_expiries = expiries;
         Ok(Rendered {
             text,
             config,
-            problems,
+            problems: findings.problems,
         })
+    }
+
+    fn choose_certificates(&self, data: &ProxyData) -> CertificateChoice {
+        if let Some(taken) = &self.taken_port {
+            return CertificateChoice::none_of(data.certificates().into_keys(), &taken.reason());
+        }
+        let sources = CertificateSources {
+            certificates: &self.certificates,
+            automatic: self.near.automatic.as_deref(),
+            former: &self.former,
+        };
+        sources.choose(data.certificates())
     }
 
     /// Lets nginx test the configuration, and leaves out the server names that other sites have.
@@ -471,21 +475,6 @@ impl Rendered {
             problems: self.problems,
         }
     }
-}
-
-/// Names the first server names of a list.
-fn list(names: &BTreeSet<&str>) -> String {
-    let first: Vec<String> = names
-        .iter()
-        .take(LISTED_NAMES)
-        .map(|name| format!("`{name}`"))
-        .collect();
-    let others = if names.len() > LISTED_NAMES {
-        format!(" and {} more", names.len() - LISTED_NAMES)
-    } else {
-        String::new()
-    };
-    first.join(", ") + &others
 }
 
 /// A new configuration file beside the installed one, and a copy of the main file that includes it.

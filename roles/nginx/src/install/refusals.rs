@@ -110,8 +110,10 @@ impl RefusalSearch<'_> {
 
     /// Excludes the part that a message of nginx names. Returns false if it names none.
     fn exclude_named_part(&mut self, reason: String) -> Result<bool, InstallError> {
-        let names = self.data.certificates().into_keys();
-        if self.installer.certificates.refuse(names, &reason) {
+        let named = self.data.certificates().into_keys();
+        let former = self.installer.former.own_certificates.values();
+        let names: Vec<&str> = named.chain(former.map(String::as_str)).collect();
+        if self.installer.certificates.refuse(&names, &reason) {
             // The next test uses the last valid copy, or leaves out the routes.
             return Ok(true);
         }

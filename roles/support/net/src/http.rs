@@ -73,6 +73,14 @@ impl HttpSender {
         }
     }
 
+    /// A sender that trusts only the certificates in a PEM text.
+    pub(crate) fn trusting(pem: &str) -> io::Result<Self> {
+        Ok(HttpSender {
+            tls: Arc::new(tls::config_trusting(pem)?.into()),
+            ..HttpSender::default()
+        })
+    }
+
     /// Refuses answers whose headers have more than `bytes`, which must be at least 8 KiB. The
     /// default is about 400 KiB.
     pub fn with_max_header_bytes(self, bytes: usize) -> Self {

@@ -8,7 +8,7 @@ use std::io::{self, BufRead, BufReader, Read};
 use tokio::io::{AsyncRead, AsyncWrite};
 
 #[cfg(feature = "http")]
-use crate::http::{Connection, HttpSender, Request};
+use crate::http::{Answer, Connection, HttpSender, Request};
 pub use crate::ipv4_fallback::{has_ipv6_loopback, is_redundant_fallback, with_ipv4_fallback};
 pub use crate::ipv6_table::{AddressState, Ipv6Table};
 pub use crate::socket_diag::{SocketDiag, TcpSocket};
@@ -80,6 +80,24 @@ pub async fn fetch(
         return Err(io::Error::other(format!("HTTP status {}", response.status)));
     }
     response.read_body(limit).await.map_err(io::Error::other)
+}
+
+/// The first `limit` bytes of the body of a response.
+///
+/// # Errors
+/// The connection fails.
+#[cfg(feature = "http")]
+pub async fn read_body(response: Answer, limit: usize) -> io::Result<Vec<u8>> {
+    response.read_body(limit).await.map_err(io::Error::other)
+}
+
+/// A sender that trusts only the certificates in a PEM text.
+///
+/// # Errors
+/// The text has no certificate.
+#[cfg(feature = "http")]
+pub fn sender_trusting(pem: &str) -> io::Result<HttpSender> {
+    HttpSender::trusting(pem)
 }
 
 #[cfg(test)]

@@ -4,6 +4,7 @@ use std::io;
 use std::sync::Arc;
 
 use rustls::client::danger::{HandshakeSignatureValid, ServerCertVerified, ServerCertVerifier};
+use rustls::pki_types::pem::PemObject as _;
 use rustls::pki_types::{CertificateDer, ServerName, UnixTime};
 use rustls::{
     CertificateError, ClientConfig, DigitallySignedStruct, RootCertStore, SignatureScheme,
@@ -37,6 +38,21 @@ pub(crate) fn client_config(accepts_any_certificate: bool) -> io::Result<Arc<Cli
         }
         builder.with_root_certificates(roots)
     };
+    Ok(Arc::new(config.with_no_client_auth()))
+}
+
+/// A configuration that trusts only the certificates in a PEM text.
+pub(crate) fn config_trusting(pem: &str) -> io::Result<Arc<ClientConfig>> {
+    let mut roots = RootCertStore::empty();
+    roots.add_parsable_certificates(CertificateDer::pem_slice_iter(pem.as_bytes()).flatten());
+    if roots.is_empty() {
+        return Err(io::Error::other("it contains no certificate in PEM format"));
+    }
+    let provider = Arc::new(rustls::crypto::ring::default_provider());
+    let config = ClientConfig::builder_with_provider(provider)
+        .with_safe_default_protocol_versions()
+        .map_err(io::Error::other)?
+        .with_root_certificates(roots);
     Ok(Arc::new(config.with_no_client_auth()))
 }
 

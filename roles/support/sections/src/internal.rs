@@ -7,6 +7,10 @@ use std::net::{IpAddr, SocketAddr};
 use hivemind_types::ids::NodeName;
 pub use hivemind_types::internal::{HostProbes, PortProbes, PortState};
 
+pub use crate::automatic_certificates::{
+    AUTOMATIC_CERTIFICATE, AutomaticCertificate, AutomaticCertificates, CertificateDemand,
+    IssuedCertificate, PrivateKey, why_not_ordered,
+};
 pub use crate::catalog::choice::{HealthRank, Tally};
 pub use crate::catalog::datacenters::{CONSUL_ROLE, Datacenter, Datacenters};
 pub use crate::catalog::probe_plan::{PlannedHost, ProbePlan, ProbePlanner};

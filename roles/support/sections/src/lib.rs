@@ -15,6 +15,7 @@
 //! [`limits`] and [`dns_names`] define what a section may contain. The parser of host files and
 //! [`Section::decode`] check it.
 
+mod automatic_certificates;
 pub mod catalog;
 mod dns_handle;
 pub mod dns_names;

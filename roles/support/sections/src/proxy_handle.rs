@@ -3,11 +3,13 @@
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
 use std::pin::Pin;
+use std::sync::Arc;
 
 use hivemind_types::ids::NodeName;
 use serde::{Deserialize, Serialize};
 
 use crate::PublisherRules;
+use crate::automatic_certificates::{AutomaticCertificates, CertificateDemand};
 use crate::route_history::RouteUse;
 
 /// The records that hosts lack, although a proxy uses their routes.
@@ -40,6 +42,18 @@ pub trait ProxyHandle: Send + Sync {
     /// Waits for the next installation, and returns the records that hosts lack after it. Only one
     /// task may call this.
     fn missing_records(&self) -> Pin<Box<dyn Future<Output = MissingRecords> + Send + '_>>;
+
+    /// The automatic certificates that the proxy has, also from before its last start.
+    fn certificates(&self) -> Option<Arc<AutomaticCertificates>>;
+
+    /// Replaces these.
+    fn set_certificates(&self, certificates: AutomaticCertificates);
+
+    /// Waits until nginx has a configuration whose demand is not the `known` one.
+    fn next_demand<'a>(
+        &'a self,
+        known: Option<&'a CertificateDemand>,
+    ) -> Pin<Box<dyn Future<Output = CertificateDemand> + Send + 'a>>;
 }
 
 /// What a proxy does with a route that one or more hosts publish at one server name.
@@ -55,6 +69,10 @@ pub struct RouteState {
     pub left_out: Option<String>,
     /// When its certificate expires, in seconds since 1970.
     pub certificate_expiry: Option<u64>,
+    /// When its automatic certificate will be renewed, in seconds since 1970.
+    pub certificate_renewal: Option<u64>,
+    /// Why it lacks its automatic certificate, or why that is not renewed.
+    pub certificate_fault: Option<String>,
 }
 
 /// What a proxy does with the route of one host at one server name.

@@ -17,8 +17,8 @@ use super::capacity::Capacity;
 use super::{losses, run_blobs, transaction};
 use crate::file_jobs::FileJobs;
 use crate::model::{
-    CHUNKS_TABLE, ConsumerScan, MAX_BODY_BYTES, RUNS_STREAM, Revision, RevisionSetExt as _,
-    SESSIONS_TABLE, StreamName,
+    ACME_TABLE, CHUNKS_TABLE, ConsumerScan, MAX_BODY_BYTES, RUNS_STREAM, Revision,
+    RevisionSetExt as _, SESSIONS_TABLE, StreamName,
 };
 use crate::request::access::{Access, AccessError};
 use crate::request::error::Fault;
@@ -51,6 +51,17 @@ fn check_name(stream: &StreamName) -> Result<(), GroupOutcome> {
     }
     if stream.as_str() == CHUNKS_TABLE {
         return Err(GroupOutcome::Invalid);
+    }
+    Ok(())
+}
+
+/// The table of the certificates has no consumers, and none has its name.
+fn check_consumer(stream: &StreamName, consumer: &StreamName) -> Result<(), GroupOutcome> {
+    for name in [consumer, stream] {
+        check_name(name)?;
+        if name.as_str() == ACME_TABLE {
+            return Err(GroupOutcome::Invalid);
+        }
     }
     Ok(())
 }
@@ -216,12 +227,10 @@ impl<'a> Admission<'a> {
             | Operation::CreateConsumer {
                 stream, consumer, ..
             } => {
-                [consumer, stream].into_iter().try_for_each(check_name)?;
+                check_consumer(stream, consumer)?;
                 self.capacity.check(None)
             }
-            Operation::DeleteConsumer { stream, consumer } => {
-                [consumer, stream].into_iter().try_for_each(check_name)
-            }
+            Operation::DeleteConsumer { stream, consumer } => check_consumer(stream, consumer),
             Operation::Fetch {
                 stream,
                 consumer,
@@ -234,7 +243,7 @@ impl<'a> Admission<'a> {
                 reader,
                 ..
             } => {
-                [consumer, stream].into_iter().try_for_each(check_name)?;
+                check_consumer(stream, consumer)?;
                 check_author(author_of_reader(reader), stream.as_str(), access)
             }
             Operation::Session { author, .. } | Operation::Transact { author, .. }
@@ -379,8 +388,10 @@ impl<'a> Admission<'a> {
                 batch.events[0].body = vec![0; piece.size as usize].into();
                 self.admit(&Operation::WriteQueued { batch })
             }
-            // Voters of version 0.1.2 could not decode that name.
-            Operation::WriteQueued { batch } if batch.stream.as_str() == CHUNKS_TABLE => {
+            // Voters of earlier versions could not decode these names.
+            Operation::WriteQueued { batch }
+                if [CHUNKS_TABLE, ACME_TABLE].contains(&batch.stream.as_str()) =>
+            {
                 Err(GroupOutcome::Invalid)
             }
             Operation::WriteQueued { batch } if !access.is_from_queue_of(&batch.host) => {

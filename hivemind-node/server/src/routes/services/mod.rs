@@ -1,6 +1,7 @@
 //! Lists the services that hosts publish or that programs have registered, and streams their
 //! changes.
 
+pub(crate) mod acme;
 pub(crate) mod consul_hosts;
 pub(crate) mod host_services;
 pub(crate) mod http_routes;

@@ -132,6 +132,10 @@ fn on_proxy(proxy: &str, states: &States, id: &RouteId) -> RouteOnProxy {
             on_proxy.served = Some(state.left_out.is_none());
             on_proxy.reason.clone_from(&state.left_out);
             on_proxy.certificate_expires_ms = state.certificate_expires_ms;
+            on_proxy.certificate_renewal_ms = state.certificate_renewal_ms;
+            on_proxy
+                .certificate_error
+                .clone_from(&state.certificate_error);
         }
         Ok(None) => {
             on_proxy.served = Some(false);
@@ -229,8 +233,9 @@ fn listed(state: RouteState) -> ProxyRouteState {
     listed.path = state.path;
     listed.digest = state.digest;
     listed.left_out = state.left_out;
-    listed.certificate_expires_ms = state
-        .certificate_expiry
-        .map(|seconds| seconds.saturating_mul(1000));
+    let milliseconds = |seconds: u64| seconds.saturating_mul(1000);
+    listed.certificate_expires_ms = state.certificate_expiry.map(milliseconds);
+    listed.certificate_renewal_ms = state.certificate_renewal.map(milliseconds);
+    listed.certificate_error = state.certificate_fault;
     listed
 }

@@ -1,0 +1,205 @@
+//! Does the job of one server name at the CA.
+//!
+//! An order and its key are stored before the CA validates or issues anything. If this proxy dies,
+//! the next one reads the state of that order, and continues it. So each failed validation is
+//! counted, and no certificate is issued twice.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use hivemind_client::ClientError;
+use instant_acme::{
+    Account, AuthorizationStatus, ChallengeStatus, ChallengeType, Identifier, NewOrder, Order,
+    OrderStatus, RetryPolicy,
+};
+
+use crate::certificate;
+use crate::fault::{AttemptError, Fault, FaultKind};
+use crate::records::{AccountRecord, NameRecord, OpenOrder};
+use crate::schedule::{Job, next_check};
+use crate::store::Store;
+use crate::table::{Stored, account_key, name_key};
+use crate::task::{now, random};
+
+/// How an order is polled while the CA validates or issues, unless it sends `Retry-After`.
+const POLLING: RetryPolicy = RetryPolicy::new()
+    .initial_delay(Duration::from_millis(250))
+    .backoff(1.2)
+    .timeout(Duration::from_secs(60));
+
+/// What the jobs of one round share.
+#[derive(Clone)]
+pub(crate) struct Session {
+    pub(crate) store: Store,
+    pub(crate) account: Account,
+    /// The URL of the CA's directory.
+    pub(crate) directory: String,
+    /// The name of this proxy.
+    pub(crate) proxy: String,
+}
+
+impl Session {
+    /// Does what is due for a name, and writes the result. A fault of the CA is such a result.
+    pub(crate) async fn work_on(&self, name: &str) -> Result<(), ClientError> {
+        let key = name_key(name);
+        // The proxy's copy of the table may lack the result of the last job.
+        let mut record: Stored<NameRecord> = self.store.get(&key).await?;
+        match record.value.due_job(&self.directory, now()) {
+            None => return Ok(()),
+            Some(Job::CheckRenewal) => self.check_renewal(&mut record.value).await,
+            Some(Job::Order) => match self.obtain(name, &mut record).await {
+                Ok(()) => tracing::info!(name, "got a certificate"),
+                Err(AttemptError::Store(error)) => return Err(error),
+                Err(AttemptError::Ca(fault)) => {
+                    tracing::warn!(name, %fault, "got no certificate");
+                    record.value.fail(&fault, &self.proxy, now());
+                    if fault.kind == FaultKind::UnknownAccount {
+                        self.register_again().await;
+                    }
+                }
+            },
+        }
+        self.store.update(&key, &mut record).await
+    }
+
+    async fn obtain(
+        &self,
+        name: &str,
+        record: &mut Stored<NameRecord>,
+    ) -> Result<(), AttemptError> {
+        let (mut order, open) = match record.value.open_order(&self.directory, now()) {
+            Some(open) => (self.account.order(open.url.clone()).await?, open.clone()),
+            None => self.begin(name, record).await?,
+        };
+        if order.state().status == OrderStatus::Pending {
+            ask_for_validation(&mut order).await?;
+            if let Err(error) = order.poll_ready(&POLLING).await
+                && order.state().status != OrderStatus::Invalid
+            {
+                return Err(error.into());
+            }
+        }
+        if order.state().status == OrderStatus::Ready {
+            let request = certificate::signing_request(name, &open.key)?;
+            order.finalize_csr(&request).await?;
+        }
+        if order.state().status == OrderStatus::Invalid {
+            return Err(why_invalid(&mut order).await.into());
+        }
+        let chain = order.poll_certificate(&POLLING).await?;
+        let issued = certificate::accept(chain, name, &open, now())?;
+        record.value = NameRecord::with(Arc::new(issued));
+        Ok(())
+    }
+
+    /// Creates an order, and stores it.
+    async fn begin(
+        &self,
+        name: &str,
+        record: &mut Stored<NameRecord>,
+    ) -> Result<(Order, OpenOrder), AttemptError> {
+        let key = certificate::new_key()?;
+        let order = self.new_order(name, &record.value).await?;
+        let open = OpenOrder {
+            url: order.url().to_owned(),
+            key,
+            directory: self.directory.clone(),
+            started: now(),
+        };
+        record.value.order = Some(open.clone());
+        self.store.update(&name_key(name), record).await?;
+        Ok((order, open))
+    }
+
+    /// A renewal names the certificate that it replaces, which exempts it from rate limits (RFC
+    /// 9773, section 5).
+    async fn new_order(&self, name: &str, record: &NameRecord) -> Result<Order, Fault> {
+        let identifiers = [Identifier::Dns(name.to_owned())];
+        if let Some(issued) = &record.issued
+            && issued.directory == self.directory
+            && let Some(replaced) = certificate::identifier(issued)
+        {
+            let renewal = NewOrder::new(&identifiers).replaces(replaced);
+            match self.account.new_order(&renewal).await {
+                Err(instant_acme::Error::Unsupported(_)) => {}
+                // An order whose response was lost may have replaced it already.
+                Err(instant_acme::Error::Api(problem))
+                    if Fault::of_problem(&problem).kind == FaultKind::Refused => {}
+                ordered => return Ok(ordered?),
+            }
+        }
+        Ok(self.account.new_order(&NewOrder::new(&identifiers)).await?)
+    }
+
+    async fn check_renewal(&self, record: &mut NameRecord) {
+        let Some(identifier) = record.issued.as_deref().and_then(certificate::identifier) else {
+            record.next_check = None;
+            return;
+        };
+        record.next_check = match self.account.renewal_info(&identifier).await {
+            Ok((info, wish)) => {
+                let window = info.suggested_window;
+                let [start, end] = [window.start, window.end]
+                    .map(|time| u64::try_from(time.unix_timestamp()).unwrap_or(0));
+                record.follow_suggestion(start..end, random());
+                Some(next_check(Some(wish.as_secs()), now()))
+            }
+            Err(instant_acme::Error::Unsupported(_)) => None,
+            // The renewal keeps its time, so this is no problem.
+            Err(error) => {
+                let fault = Fault::from(error);
+                tracing::debug!(%fault, "the CA suggests no time for a renewal");
+                let wish = fault.retry_after.map(|time| time.as_secs());
+                Some(next_check(wish, now()))
+            }
+        };
+    }
+
+    /// Lets the next round register the same key, so that the proxies keep its thumbprint.
+    async fn register_again(&self) {
+        let key = account_key(&self.directory);
+        let Ok(mut record) = self.store.get::<AccountRecord>(&key).await else {
+            return;
+        };
+        if record.value.url.take().is_some() {
+            // If this fails, the next attempt finds the same fault.
+            let _ = self.store.update(&key, &mut record).await;
+        }
+    }
+}
+
+/// Each nginx responds to the challenge from its configuration, so there is nothing to prepare.
+async fn ask_for_validation(order: &mut Order) -> Result<(), Fault> {
+    let mut authorizations = order.authorizations();
+    while let Some(authorization) = authorizations.next().await {
+        let mut authorization = authorization?;
+        if authorization.status != AuthorizationStatus::Pending {
+            continue;
+        }
+        let Some(mut challenge) = authorization.challenge(ChallengeType::Http01) else {
+            return Err(Fault::refused(
+                "the CA offers no challenge over HTTP; use another CA",
+            ));
+        };
+        if challenge.status == ChallengeStatus::Pending {
+            challenge.set_ready().await?;
+        }
+    }
+    Ok(())
+}
+
+/// It is always a refusal, because such an order cannot continue.
+async fn why_invalid(order: &mut Order) -> Fault {
+    let mut problem = order.state().error.clone();
+    let mut authorizations = order.authorizations();
+    while let Some(Ok(mut authorization)) = authorizations.next().await {
+        if let Ok(state) = authorization.refresh().await {
+            let of_challenge = state.challenges.iter().find_map(|one| one.error.clone());
+            problem = of_challenge.or(problem);
+        }
+    }
+    match problem {
+        Some(problem) => Fault::refused(Fault::of_problem(&problem).reason),
+        None => Fault::refused("the CA has ended the order without a reason"),
+    }
+}

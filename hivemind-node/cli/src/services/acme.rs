@@ -1,0 +1,226 @@
+//! `hivemind acme`: automatic certificates for the routes with `certificate = "auto"`.
+
+use std::fmt::Write as _;
+use std::path::{Path, PathBuf};
+
+use clap::{Args, Subcommand};
+use hivemind_api::model::{
+    AcmeChange, AcmeDisableBody, AcmeEnableBody, AcmeName, AcmeRetryBody, AcmeStatus,
+};
+use hivemind_api::text_table::table;
+
+use crate::connection::client::ApiClient;
+use crate::error::CliError;
+use crate::system_clock::{format_time, wall_time};
+use crate::terminal::printer::{Printer, counted};
+
+const PATH: &str = "/api/v1/acme";
+
+/// Subcommands of `hivemind acme`.
+#[derive(Clone, Debug, Subcommand)]
+pub enum AcmeSubcommand {
+    /// Allow automatic certificates for domains, and for the names below them
+    ///
+    /// Repeat it to add domains. The options that you leave out then stay as they are.
+    #[command(
+        after_help = "Example:\n  hivemind acme enable example.org --agree-tos --email ops@example.org"
+    )]
+    Enable(EnableArgs),
+    /// Stop ordering and renewing. The proxies keep the certificates that they have
+    #[command(after_help = "Example:\n  hivemind acme disable example.org")]
+    Disable {
+        /// Domains to remove. Default: all
+        #[arg(value_name = "DOMAIN")]
+        domains: Vec<String>,
+    },
+    /// Repeat failed orders now, for example after you have repaired DNS
+    #[command(after_help = "Example:\n  hivemind acme retry www.example.org")]
+    Retry {
+        /// Server name. Default: all that have failed
+        name: Option<String>,
+    },
+}
+
+/// The options of `hivemind acme enable`.
+#[derive(Clone, Debug, Args)]
+pub struct EnableArgs {
+    /// Domains to allow
+    #[arg(value_name = "DOMAIN", required = true)]
+    domains: Vec<String>,
+    /// Agree to the CA's terms of service. Without it, the command only says where they are
+    #[arg(long)]
+    agree_tos: bool,
+    /// Address at which the CA can reach you
+    #[arg(long, value_name = "ADDRESS")]
+    email: Option<String>,
+    /// ACME directory of the CA. Default: Let's Encrypt
+    #[arg(long, value_name = "URL")]
+    directory: Option<String>,
+    /// Certificate to trust for that URL, if the CA is private
+    #[arg(long, value_name = "FILE", requires = "directory")]
+    directory_ca: Option<PathBuf>,
+}
+
+pub(crate) async fn run(
+    client: &ApiClient,
+    subcommand: Option<&AcmeSubcommand>,
+    printer: &Printer,
+) -> Result<(), CliError> {
+    match subcommand {
+        None => show(client, printer).await,
+        Some(AcmeSubcommand::Enable(args)) => enable(client, args, printer).await,
+        Some(AcmeSubcommand::Disable { domains }) => disable(client, domains, printer).await,
+        Some(AcmeSubcommand::Retry { name }) => retry(client, name.as_ref(), printer).await,
+    }
+}
+
+async fn show(client: &ApiClient, printer: &Printer) -> Result<(), CliError> {
+    let status: AcmeStatus = client.get(PATH).await?;
+    printer.data(&status, |status| {
+        describe_settings(status) + &describe_names(status)
+    })?;
+    if status.domains.is_empty() {
+        printer.note("to get certificates, run `hivemind acme enable DOMAIN`");
+    } else {
+        note_next_step(&status, printer);
+    }
+    Ok(())
+}
+
+async fn enable(client: &ApiClient, args: &EnableArgs, printer: &Printer) -> Result<(), CliError> {
+    let mut body = AcmeEnableBody::default();
+    body.domains.clone_from(&args.domains);
+    body.agree_tos = args.agree_tos;
+    body.email.clone_from(&args.email);
+    body.directory.clone_from(&args.directory);
+    body.directory_ca = args.directory_ca.as_deref().map(read_ca).transpose()?;
+    let change: AcmeChange = client.post(&format!("{PATH}/enable"), &body).await?;
+    printer.result(&change, |change| describe_settings(&change.status))?;
+    if let Some(warning) = &change.warning {
+        printer.note(&format!(
+            "warning: {warning}. The proxies try it too, and `hivemind acme` shows their result"
+        ));
+    }
+    note_next_step(&change.status, printer);
+    Ok(())
+}
+
+fn read_ca(file: &Path) -> Result<String, CliError> {
+    hivemind_atomic_file::read_text(file).map_err(|error| {
+        CliError::Usage(format!(
+            "cannot read {}: {error}; --directory-ca needs a certificate in PEM format",
+            file.display()
+        ))
+    })
+}
+
+async fn disable(
+    client: &ApiClient,
+    domains: &[String],
+    printer: &Printer,
+) -> Result<(), CliError> {
+    let mut body = AcmeDisableBody::default();
+    body.domains = domains.to_vec();
+    let change: AcmeChange = client.post(&format!("{PATH}/disable"), &body).await?;
+    printer.result(&change, |change| describe_settings(&change.status))?;
+    let is_left = |name: &&AcmeName| name.expires_ms.is_some() && name.renewal_ms.is_none();
+    let left = change.status.names.iter().filter(is_left).count();
+    if left > 0 {
+        printer.note(&format!(
+            "warning: routes use {} that will expire; `hivemind acme` says when",
+            counted(left as u64, "certificate")
+        ));
+    }
+    Ok(())
+}
+
+async fn retry(
+    client: &ApiClient,
+    name: Option<&String>,
+    printer: &Printer,
+) -> Result<(), CliError> {
+    let mut body = AcmeRetryBody::default();
+    body.name = name.cloned();
+    let change: AcmeChange = client.post(&format!("{PATH}/retry"), &body).await?;
+    printer.result(&change, |change| {
+        let status = &change.status;
+        let has_failed = status.names.iter().any(|one| one.next_attempt_ms.is_some());
+        if has_failed || status.account_error.is_some() {
+            "a proxy tries again now; `hivemind acme` shows the result\n".to_owned()
+        } else {
+            "no order has failed\n".to_owned()
+        }
+    })
+}
+
+fn note_next_step(status: &AcmeStatus, printer: &Printer) {
+    if !status.own_certificate_on.is_empty() {
+        printer.note(&format!(
+            "routes use your own certificate named `auto` on {}; remove its files there to get automatic ones",
+            status.own_certificate_on.join(", ")
+        ));
+    } else if !status.has_proxy {
+        printer.note("no host has the role nginx, so none orders certificates yet");
+    } else if status.names.is_empty() {
+        printer.note("a route gets a certificate with `certificate = \"auto\"` in its host file");
+    }
+}
+
+fn describe_settings(status: &AcmeStatus) -> String {
+    let Some(directory) = &status.directory else {
+        return "automatic certificates are off\n".to_owned();
+    };
+    format!(
+        "automatic certificates for {} come from {directory}\n",
+        status.domains.join(", ")
+    )
+}
+
+fn describe_names(status: &AcmeStatus) -> String {
+    let mut text = String::new();
+    if !status.names.is_empty() {
+        let row = |name: &AcmeName| {
+            let time = |time: Option<u64>| time.map(|_| format_time(time)).unwrap_or_default();
+            vec![
+                name.name.clone(),
+                state(name).to_owned(),
+                time(name.expires_ms),
+                time(name.next_attempt_ms.or(name.renewal_ms)),
+            ]
+        };
+        let rows = status.names.iter().map(row);
+        text = format!(
+            "\n{}",
+            table(&["NAME", "STATE", "EXPIRES", "NEXT ORDER"], rows)
+        );
+    }
+    let mut errors = String::new();
+    for name in &status.names {
+        if let Some(error) = &name.error {
+            let _ = writeln!(errors, "{}: {error}", name.name);
+        }
+    }
+    if status
+        .names
+        .iter()
+        .any(|name| name.next_attempt_ms.is_some())
+    {
+        errors.push_str("after a repair, run `hivemind acme retry`\n");
+    } else if let Some(error) = &status.account_error {
+        let _ = writeln!(errors, "{error}");
+    }
+    if !errors.is_empty() {
+        let _ = write!(text, "\n{errors}");
+    }
+    text
+}
+
+fn state(name: &AcmeName) -> &'static str {
+    match (name.expires_ms, &name.error) {
+        (Some(expiry), _) if expiry <= wall_time().0 => "expired",
+        (Some(_), None) => "valid",
+        (Some(_), Some(_)) => "not renewed",
+        (None, None) => "ordering",
+        (None, Some(_)) => "failed",
+    }
+}
