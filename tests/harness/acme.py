@@ -64,7 +64,12 @@ class Pebble:
         self._opener = urllib.request.build_opener(urllib.request.ProxyHandler({}), https)
         #: The certificates that it issues are signed by this one.
         self.root = until(lambda: self.manage("roots/0"))
-        until(lambda: self.point("ready.test", default_address) or True)
+
+        def dns_is_ready() -> bool:
+            self.point("ready.test", default_address)
+            return True
+
+        until(dns_is_ready)
 
     def _create_certificates(self, names: list[str]) -> None:
         new = ["openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes"]
