@@ -12,7 +12,7 @@ from pathlib import Path
 
 #: These change nothing, so a reader repeats them until the cluster has caught up. All others get one attempt.
 READS = [
-    r"hivemind (members|voters|services|problems|doctor|status|runs|timeline|config)( -.*)?",
+    r"hivemind (acme|members|voters|services|problems|doctor|status|runs|timeline|config)( -.*)?",
     r"hivemind (explain|logs|history|check|services|runs logs|consul status|[a-z]+ show|[a-z]+ list)( .*)?",
     r"curl (?!.*(-X|-d|-T|--data\S*|--json) ).*",
     r"(dig|cat|ls|grep|jq|head|tail|sort|getent|journalctl|resolvectl query|systemctl status|systemctl is-active)( .*)?",

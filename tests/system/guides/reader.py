@@ -134,6 +134,8 @@ class Reader(Sandbox):
     def _run(self, command: Command) -> None:
         machine = self._machine_for(command.machine, command.line)
         line = self._paste(command.line)
+        if "acme enable" in line:
+            assert machine.type("declare -F hivemind")[1] == 0, "this would use the default CA; create a `PublicCa` first"
         patience = DRAFT_TIMEOUT if DRAFT else TIMEOUT
         end = time.monotonic() + patience
         output = ""

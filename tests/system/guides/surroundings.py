@@ -1,21 +1,23 @@
 """Stand-ins for what a reader has outside the cluster: a chat, a certificate authority, and a deploy script."""
 
 import shlex
+import shutil
+from collections.abc import Sequence
 
+from harness.acme import Pebble
 from reader import Reader
 
 #: On a busy machine, a rollout can add this warning.
 SLOW_DRAIN = r"for its clients(?: \w+ \| \[\w+\] warning: no confirmation of the drain from \w+(?:, \w+)*)*"
 #: There, the check of a broken release can also time out, or end after the rollout.
 SLOW_CHECK = r"the check of web:8080 (?:fails: .*?|has no new result); web stays"
-#: Gets a certificate only if the proxy serves the challenge.
-CERTBOT = """certbot() (
-    name=${!#} challenge=.well-known/acme-challenge/token
-    install -D /dev/null /var/www/html/$challenge &&
-    curl --silent --fail http://$name/$challenge &&
-    install -D /run/shared/public.pem /etc/letsencrypt/live/$name/fullchain.pem &&
-    install -m 600 /run/shared/public.key /etc/letsencrypt/live/$name/privkey.pem
-)"""
+#: The pages name no CA, and a test must never use the default one.
+HIVEMIND_WITH_PEBBLE = """hivemind() {{
+    if [ "$1 $2" = "acme enable" ]; then
+        set -- "$@" --directory {directory} --directory-ca /run/shared/pebble.pem
+    fi
+    command hivemind "$@"
+}}"""
 #: Version 2.1 lacks its pages.
 DEPLOY = """#!/bin/sh -e
 if [ "$1" = 2.1 ]; then
@@ -59,7 +61,6 @@ def surround(reader: Reader, *names: str) -> None:
     (reader.shared / "chat.py").write_text(CHAT)
     reader.sh("chat", "systemd-run python3 /run/shared/chat.py")
     for name in names:
-        reader.sh(name, CERTBOT)
         reader.sh(name, f"printf %s {shlex.quote(DEPLOY)} | install /dev/stdin /usr/local/bin/deploy")
         reader.sh(name, "cat /run/shared/public.pem >> /etc/ssl/certs/ca-certificates.crt")
     reader.wait(names[0], "curl --silent https://chat.example.org/")
@@ -71,5 +72,31 @@ def remove_nginx(reader: Reader, *names: str) -> None:
         reader.sh(name, "apt-get -y purge nginx nginx-common")
 
 
-def point_public_name_at(reader: Reader, name: str) -> None:
-    reader.sh(name, f"echo {reader.machines[name].network.address} www.example.org >> /etc/hosts")
+class PublicCa:
+    """Pebble in place of Let's Encrypt, with the public DNS. At first, `www.example.org` points to `proxy`."""
+
+    def __init__(self, reader: Reader, proxy: str, clients: Sequence[str]) -> None:
+        """The `clients` trust its certificates, and their `hivemind acme enable` names it."""
+        self._reader = reader
+        self._network = reader.plug_in("ca")
+        address = self._network.address
+        with self._network.entered():
+            # Nothing listens on its own port 80, so the names that no test has pointed fail their validation.
+            self._pebble = Pebble(reader, address=address, default_address=address)
+        shutil.copy(self._pebble.directory_ca, reader.shared / "pebble.pem")
+        for name in clients:
+            reader.sh(name, HIVEMIND_WITH_PEBBLE.format(directory=self._pebble.directory))
+            reader.sh(name, f"echo {shlex.quote(self._pebble.root)} >> /etc/ssl/certs/ca-certificates.crt")
+        self.point("www.example.org", proxy)
+
+    def point(self, server_name: str, proxy: str) -> None:
+        address = self._reader.machines[proxy].network.address
+        with self._network.entered():
+            self._pebble.point(server_name, address)
+        self._reader.sh(proxy, f"echo {address} {server_name} >> /etc/hosts")
+
+    def issued(self) -> int:
+        return self._pebble.issued()
+
+    def stop(self) -> None:
+        self._pebble.program.kill()

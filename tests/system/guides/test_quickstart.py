@@ -3,10 +3,20 @@ import os
 from harness.manual import Command, File, Heading, blocks_of, commands_of, steps_of
 from health import wait_until_nothing_warns
 from reader import Reader
-from surroundings import SLOW_CHECK, SLOW_DRAIN, remove_nginx, surround
+from surroundings import SLOW_CHECK, SLOW_DRAIN, PublicCa, remove_nginx, surround
 
 PAGE = "docs/guides/quickstart.md"
 MACHINES = ["eu1", "eu2", "eu3"]
+#: Prints the mode and name of each file with a private key.
+LIST_KEYS = "grep -rlsZ 'PRIVATE KEY' /var/lib/hivemind /etc/nginx /run/hivemind-nginx | xargs -0 stat -c '%a %n'"
+
+
+def assert_keys_are_private(reader: Reader, name: str) -> None:
+    files = reader.sh(name, LIST_KEYS)
+    assert "www.example.org" in files
+    assert {line.split()[0] for line in files.splitlines()} == {"600"}, files
+    # The Raft log has the keys too, in a form that the search does not find.
+    assert reader.sh(name, "stat -c %a /var/lib/hivemind") == "700\n"
 
 
 def test_one_machine_serves_a_request_after_six_commands_and_one_file() -> None:
@@ -23,12 +33,16 @@ def test_the_archive_is_enough_for_the_quick_start_and_the_story_of_the_readme()
     with Reader(PAGE, "README.md", installed=False, varying=[SLOW_CHECK, SLOW_DRAIN]) as reader:
         surround(reader, *MACHINES)
         remove_nginx(reader, *MACHINES)
+        ca = PublicCa(reader, proxy="eu2", clients=MACHINES)
         reader.follow(until="run --rollout")
         wait_until_nothing_warns(reader, *MACHINES)
         for name in MACHINES:
             assert reader.sh(name, "stat -c %U /proc/$(systemctl show hivemind --property MainPID --value)") == "hivemind\n"
             reader.sh(name, "test -d /etc/hivemind/conf.d")
             reader.wait("eu1", f"dig @{name} -p 5300 +short eu3.node.hive", "192.0.2.3")
+            reader.wait("eu1", f"curl --silent --connect-to ::{name} https://www.example.org/", "Hello from")
+            assert_keys_are_private(reader, name)
+        assert ca.issued() == 1
         reader.wait("eu1", "hivemind run --service web --dry-run | xargs", "eu1 eu2 eu3")
 
         reader.events["eu3 loses its power."] = reader.machines["eu3"].cut_power
@@ -46,5 +60,7 @@ def test_the_archive_is_enough_for_the_quick_start_and_the_story_of_the_readme()
             [message] = blocks_of(PAGE, "text")
             reader.wait("chat", "cat /run/shared/chat", message.partition("…")[0])
 
+        ca.stop()
         reader.machines["eu3"].power_on()
         reader.wait("eu1", request.replace("192.0.2.1", "192.0.2.3"), "Hello from eu3")
+        assert_keys_are_private(reader, "eu3")

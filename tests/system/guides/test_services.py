@@ -1,7 +1,7 @@
 import os
 
 from reader import Reader
-from surroundings import SLOW_CHECK, SLOW_DRAIN, point_public_name_at, remove_nginx, surround
+from surroundings import SLOW_CHECK, SLOW_DRAIN, PublicCa, remove_nginx, surround
 
 PAGES = [
     "docs/guides/services.md",
@@ -10,13 +10,28 @@ PAGES = [
     "docs/guides/resolvers.md",
     "docs/guides/monitoring.md",
 ]
+#: Certbot's challenge needs no route. Its files are links to a directory that only root can read.
+ACT_AS_CERTBOT = """
+install -D /dev/null /var/www/html/.well-known/acme-challenge/token
+curl --silent --fail --connect-to ::proxy1 --retry 5 --retry-all-errors http://own.example.org/.well-known/acme-challenge/token
+mkdir -p -m 700 /etc/letsencrypt/archive /etc/letsencrypt/live/public
+cp /run/shared/public.pem /run/shared/public.key /etc/letsencrypt/archive
+ln -s ../../archive/public.pem /etc/letsencrypt/live/public/fullchain.pem
+ln -s ../../archive/public.key /etc/letsencrypt/live/public/privkey.pem
+ln -s /etc/letsencrypt/live/public /etc/nginx/certificates/
+"""
+
+
+def publish_route(reader: Reader, server_name: str, certificate: str) -> None:
+    route = f'http = [{{ names = ["{server_name}"], service = "web", certificate = "{certificate}" }}]'
+    reader.sh("web1", f"echo '{route}' > /etc/hivemind/hosts.d/route-{certificate}.toml")
 
 
 def test_a_service_is_deployed_proxied_resolved_and_monitored() -> None:
     with Reader(*PAGES, varying=[SLOW_CHECK, SLOW_DRAIN]) as reader:
         surround(reader, "eu1", "web1", "web2", "proxy1")
         remove_nginx(reader, "proxy1")
-        point_public_name_at(reader, "proxy1")
+        ca = PublicCa(reader, proxy="proxy1", clients=["eu1"])
         reader.cluster("eu1", hosts=["web1", "web2"], roles="host,observer,dns_processor")
         key = reader.sh("eu1", "hivemind signing-key 2> /dev/null").strip()
         for name in ["web1", "web2"]:
@@ -35,5 +50,16 @@ def test_a_service_is_deployed_proxied_resolved_and_monitored() -> None:
         # unbound must not look for the root servers.
         reader.sh("eu1", "rm -f /etc/unbound/unbound.conf.d/*")
         reader.sh("eu1", "echo 'forward-zone: name: . forward-addr: 127.0.0.1@9' > /etc/unbound/unbound.conf.d/offline.conf")
+        reader.follow(until="If a validation fails")
+        publish_route(reader, "shop.example.org", "auto")
+        reader.events["You correct the record."] = lambda: ca.point("shop.example.org", "proxy1")
+        reader.follow(until="Own certificates and wildcards")
+        reader.wait("eu1", "curl --silent https://shop.example.org/", "Hello from")
+        reader.follow(until="Upload size and timeout")
+        publish_route(reader, "*.example.test", "www")
+        reader.wait("eu1", "curl --silent --insecure --connect-to ::proxy1 https://www.example.test/", "Hello from")
+        reader.sh("proxy1", ACT_AS_CERTBOT)
+        publish_route(reader, "own.example.org", "public")
+        reader.wait("eu1", "curl --silent --connect-to ::proxy1 https://own.example.org/", "Hello from")
         reader.follow()
         assert "/hooks/SECRET" in (reader.shared / "chat").read_text()
