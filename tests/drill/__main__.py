@@ -15,7 +15,7 @@ from .company import Company
 from .complete import complete
 from .judges import JUDGES
 from .layout import COMPANY
-from .plan import FIXED, Round, draw, format_round, fresh_seed, parse_duration, parse_round
+from .plan import FIXED, Round, certificate_lifetime, draw, format_round, fresh_seed, parse_duration, parse_round
 from .results import conclude, load, result_of, sum_up, unfinished
 from .stock.host import PROGRAM
 from .trial import Trial
@@ -70,7 +70,7 @@ def drill(
     unfinished(selection).save(logs)
     command = f"HIVEMIND_PROGRAMS={shlex.quote(str(PROGRAMS))} {COMMAND} {selection}"
     print(command, "rounds: " + " ".join(map(format_round, plan)), sep="\n", flush=True)
-    with Company(COMPANY, release) as company:
+    with Company(COMPANY, release, certificate_lifetime(COMPANY, plan)) as company:
         company.callback(company.save_logs, logs)
         print(f"{len(company.machines)} daemons run; 0 s is {time.strftime('%H:%M:%S', time.gmtime())} UTC in their logs")
         trial = Trial(company, show=partial(print, flush=True))
@@ -83,6 +83,8 @@ def drill(
         company.crew.close()
         trial.wait_for_problems_to_end()
         trial.wait_for_reports()
+        assert company.authority
+        print(company.authority.summary())
     print(summary(trial.record.requests))
     print(branch.summary(trial.record.ledger.tasks))
     print(trial.record.stock.summary())

@@ -12,10 +12,11 @@ from harness import PROGRAMS, Cluster, Router, run, send, until
 from harness.links import Internet, Shape, Uplink
 
 from .application import Application
+from .authority import Authority
 from .bank.head_office import HeadOffice
 from .bank.ledger import Ledger
 from .layout import Host, Instance, Layout, Service, Site, Source
-from .machine import Machine
+from .machine import Machine, route
 from .office import Office
 from .record import Problem
 from .ship.crew import Crew
@@ -40,10 +41,16 @@ class Company(Cluster):
     #: A trial hires it, if the layout has a ship.
     crew: Crew
 
-    def __init__(self, layout: Layout, release: Path | None = None) -> None:
-        """`release` has the programs of the last release, if the company begins with them."""
+    def __init__(self, layout: Layout, release: Path | None = None, certificate_lifetime: int = 0) -> None:
+        """`release` has the programs of the last release, if the company begins with them.
+
+        With a `certificate_lifetime` in seconds, the company uses automatic certificates.
+        """
         super().__init__()
         self.release = release
+        self._certificate_lifetime = certificate_lifetime
+        #: It exists after `order_certificates`.
+        self.authority: Authority | None = None
         # Real machines do not share a disk. Here, one slow sync would stall all daemons at once.
         run("mount", "-t", "tmpfs", "company", self.folder)
         self.callback(run, "umount", "--lazy", self.folder)
@@ -71,10 +78,39 @@ class Company(Cluster):
         self._create_credentials()
         with ThreadPoolExecutor(3) as pool:
             list(pool.map(self.install, [machine for host, machine in self.machines.items() if not host.is_voter]))
+        # The last release has no automatic certificates, so a trial orders them after the upgrade.
+        if self._certificate_lifetime and not self.release:
+            self.order_certificates()
         if self.layout.stock_hosts:
             self._start_stock_ledger()
         self.offices = [self._open_office(site, router) for site, router in self.routers.items()]
         until(self.is_whole, 60)
+        if self.authority:
+            self.wait_for_certificates()
+
+    def order_certificates(self) -> None:
+        """Starts a CA beside the first voter, and publishes the routes that need it."""
+        network = self.routers[self.layout.voters[0].site].add_machine()
+        proxies = {host.name: self.machines[host].address for host in self.layout.proxies}
+        names = [service.https_name for service in self.layout.services.values() if service.https_name]
+        self.authority = Authority(self, network, proxies, names, self._certificate_lifetime)
+        self.administer("acme", "enable", *names, *self.authority.pebble.enable_options())
+        for machine in self.machines.values():
+            self._publish_https_routes(machine)
+
+    def wait_for_certificates(self) -> None:
+        """Afterwards, the offices can use HTTPS."""
+        authority = self.authority
+        assert authority
+        until(lambda: authority.is_settled(authority.served()))
+        for office in self.offices:
+            office.trust = authority.trust
+
+    def _publish_https_routes(self, machine: Machine) -> None:
+        for instance in self.layout.instances_on(machine.host):
+            service = instance.service
+            if service.https_name:
+                machine.publish(f"{service.name}-https", route(service.https_name, service.path, service.name) + 'certificate = "auto"\n')
 
     def _build_networks(self) -> None:
         for number, site in enumerate(self.layout.sites.values(), start=1):
@@ -142,6 +178,8 @@ class Company(Cluster):
         self.admit(machine)
         # A new member needs a moment to learn the credentials.
         until(register)
+        if self.authority:
+            self._publish_https_routes(machine)
 
     def save_logs(self, target: Path) -> None:
         for log in self.folder.glob("*.log"):

@@ -95,6 +95,19 @@ def reloads_are_bounded(record: Record) -> Iterator[Note]:
             yield Note(reloads.time, f"{reloads.proxy} had {reloads.count} reloads in a round that may cost {reloads.allowed}")
 
 
+def certificates_are_renewed(record: Record) -> Iterator[Note]:
+    for served in record.served_certificates:
+        if not served.is_fresh:
+            fault = "a certificate that is due for renewal" if served.certificate else "no valid certificate"
+            yield Note(served.time - record.epoch, f"{served.proxy} has {fault} for {served.name}")
+    # Each certificate excuses a reload, so a loop of orders must fail here. An interrupted order may cost one further certificate.
+    for name in sorted({certificate.name for certificate in record.certificates}):
+        issued = [certificate for certificate in record.certificates if certificate.name == name]
+        for first, third in zip(issued, issued[2:], strict=False):
+            if third.not_before < first.renewal:
+                yield Note(third.not_before - record.epoch, f"{name} got two further certificates before a renewal was due")
+
+
 def commands_and_repairs_work(record: Record) -> Iterator[Note]:
     return iter(record.errors)
 
@@ -109,6 +122,7 @@ COMMON_JUDGES: list[Judge] = [
     planned_work_is_not_reported,
     no_problem_is_left,
     reloads_are_bounded,
+    certificates_are_renewed,
     commands_and_repairs_work,
 ]
 JUDGES: list[Judge] = [
@@ -156,6 +170,9 @@ def cause_of(record: Record, request: Request) -> Cause:
 
     # A route outlives its instances, so no event may cost this status.
     if request.outcome.status == HTTPStatus.NOT_FOUND:
+        return Cause.UNSTATED
+    # The certificates outlast each fault.
+    if request.outcome.has_bad_certificate:
         return Cause.UNSTATED
     if hosts_with(Loss.INSTANCE) == set(request.service.hosts):
         return Cause.NO_INSTANCE

@@ -42,6 +42,8 @@ class Service:
     source: Source = Source.HOST_FILE
     #: The further instances of a host have the next ports.
     per_host: int = 1
+    #: The name of a further route, with an automatic certificate. Empty if it has none.
+    https_name: str = ""
 
     @property
     def has_check(self) -> bool:
@@ -134,7 +136,7 @@ COMPANY = Layout(
         Host("proxy2", BERGEN, is_proxy=True),
     ],
     [
-        Service("web", 8080, ("app1", "app2", "app3", "app4"), "www.example.net"),
+        Service("web", 8080, ("app1", "app2", "app3", "app4"), "www.example.net", https_name="login.example.net"),
         Service("cart", 8081, ("app1", "app3"), "www.example.net", path="/cart/", source=Source.COMMAND),
         Service("search", 8082, ("app2", "app4"), "search.example.org", source=Source.CONSUL),
         Service("mail", 8083, ("app2", "app3"), "mail.example.org", source=Source.REGISTRY),

@@ -1,5 +1,6 @@
 """The machine of the users in one site. It runs unbound, and no daemon."""
 
+import ssl
 from dataclasses import dataclass
 
 from harness import Namespace, Ports, Sandbox, lookup, until
@@ -25,6 +26,8 @@ class Office:
     zone: str = "hive."
     #: That of the proxy.
     nginx: Nginx | None = None
+    #: It verifies the automatic certificates. `None` until the proxies have them.
+    trust: ssl.SSLContext | None = None
 
     def dns_name(self, service: Service) -> str:
         return f"{service.name}.service.{self.zone}"

@@ -15,6 +15,10 @@ Round = list[Event]
 #: An estimate of the seconds after a round until the company is whole again.
 RECOVERY = 8
 SHARE_OF_PAIRS = 0.7
+#: The seconds that a renewal may take after a fault: for an election, for the lock of a dead proxy to expire, and for the order.
+RENEWAL_MARGIN = 25
+#: The seconds for which planned work, such as a rolling restart, may delay a renewal.
+PLANNED_DELAY = 10
 
 #: The run of CI. It is written out, so that a new kind of event displaces none of these.
 FIXED = [
@@ -52,6 +56,14 @@ def _shuffled(layout: Layout, generator: random.Random) -> Iterator[Event]:
     while True:
         for kind in generator.sample(EVENTS, len(EVENTS)):
             yield kind(layout, generator.choice(kind.subjects(layout)), generator.choice(kind.durations))
+
+
+def certificate_lifetime(layout: Layout, plan: list[Round]) -> int:
+    """In seconds. The last third, which is left for the renewal, outlasts each fault of a voter, a proxy or a data centre."""
+    hosts = [*layout.voters, *layout.proxies]
+    needed = {*hosts, *(host.site for host in hosts)}
+    faults = [event.seconds for events in plan for event in events if not event.is_planned and needed.intersection(event.disturbs())]
+    return 3 * (max([PLANNED_DELAY, *faults]) + RENEWAL_MARGIN)
 
 
 def format_round(events: list[BaseEvent[ClusterT]]) -> str:

@@ -22,6 +22,8 @@ class Outcome:
     status: int | None = None
     #: The host whose nginx has accepted the connection, if the client knows several.
     proxy: str = ""
+    #: The proxy had no certificate, or one that the client has rejected.
+    has_bad_certificate: bool = False
 
     def __str__(self) -> str:
         result = self.error or "success"
@@ -127,6 +129,37 @@ class Reloads:
 
 
 @dataclass(frozen=True)
+class Certificate:
+    """An automatic one. Its times are seconds since 1970."""
+
+    name: str
+    serial: int
+    not_before: int
+    not_after: int
+
+    @property
+    def renewal(self) -> int:
+        """When it is due for renewal: after two thirds of its lifetime."""
+        return self.not_before + (self.not_after - self.not_before) * 2 // 3
+
+
+@dataclass(frozen=True)
+class ServedCertificate:
+    """What a proxy has presented for a server name, between two rounds."""
+
+    #: In seconds since 1970.
+    time: float
+    proxy: str
+    name: str
+    #: `None` if the handshake has failed.
+    certificate: Certificate | None
+
+    @property
+    def is_fresh(self) -> bool:
+        return self.certificate is not None and self.time < self.certificate.renewal
+
+
+@dataclass(frozen=True)
 class Occurrence:
     """An event that has happened."""
 
@@ -146,6 +179,8 @@ class Note:
 @dataclass
 class Record:
     layout: Layout
+    #: The start of the trial, in seconds since 1970.
+    epoch: float = 0
     timeline: list[Note] = field(default_factory=list)
     events: list[Occurrence] = field(default_factory=list)
     requests: list[Request] = field(default_factory=list)
@@ -156,6 +191,9 @@ class Record:
     stock: Books = field(default_factory=Books)
     logbook: Logbook = field(default_factory=Logbook)
     reloads: list[Reloads] = field(default_factory=list)
+    #: All that the CA has issued, the oldest first.
+    certificates: list[Certificate] = field(default_factory=list)
+    served_certificates: list[ServedCertificate] = field(default_factory=list)
     problem_lists: list[ProblemList] = field(default_factory=list)
     #: Those that the drill has caused on purpose. The requests show further ones.
     outages: list[Outage] = field(default_factory=list)

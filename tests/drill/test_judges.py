@@ -10,7 +10,7 @@ from .bank import judges as bank
 from .bank.ledger import ACCOUNTS, ACK_TIMEOUT, KEYS, ORDERS, RECEIPTS, Copy, Delivery, Entry, Hold, Reading, Reply, Task, Write
 from .costs import CACHED, NOTICED, Costs
 from .layout import BERGEN, COMPANY, OSLO, Instance
-from .record import Loss, Note, Outage, Outcome, Problem, ProblemList, Record, Reloads, Report, Request
+from .record import Certificate, Loss, Note, Outage, Outcome, Problem, ProblemList, Record, Reloads, Report, Request, ServedCertificate
 from .ship import judges as ship
 from .ship.logbook import Measurement, Shipment, Sighting, Usage
 from .span import Span
@@ -20,6 +20,8 @@ from .stock.books import Failure, Inventory, Movement, Restart
 DENIED = Outcome("no address (NXDOMAIN)")
 FULL_DISK = Problem("dns1", "disk_full", "the disk is almost full")
 DIFFERENCE = Problem("voter1", "storage", "the copies of the region global differ")
+#: It is due for renewal at 100 s.
+CERTIFICATE = Certificate("login.example.net", serial=1, not_before=0, not_after=150)
 
 ORDER = Entry(ORDERS, "first", "oslo")
 RECEIPT = Entry(KEYS, f"{RECEIPTS}first", f"{ACCOUNTS[0]} {ACCOUNTS[1]} 5")
@@ -86,6 +88,9 @@ class Story:
     def report(self, subject: str, time: float, is_end: bool = False) -> None:
         self.record.reports.append(Report(time, f"{subject}/lost", frozenset([subject]), since=100, is_end=is_end))
 
+    def serve(self, certificate: Certificate | None, time: float) -> None:
+        self.record.served_certificates.append(ServedCertificate(time, "proxy1", CERTIFICATE.name, certificate))
+
     def accepts(self, service: str, outcome: Outcome, time: float = 101) -> bool:
         self.record.requests.clear()
         self.request(service, outcome, time)
@@ -100,6 +105,7 @@ FAULTS: dict[object, Callable[[Story], None]] = {
     judges.planned_work_is_not_reported: lambda story: story.report("site/aurora", 130),
     judges.no_problem_is_left: lambda story: story.record.final_problem_lists[0].problems.append(FULL_DISK),
     judges.reloads_are_bounded: lambda story: story.record.reloads.append(Reloads(100, "proxy1", count=3, allowed=2)),
+    judges.certificates_are_renewed: lambda story: story.serve(CERTIFICATE, time=100),
     judges.commands_and_repairs_work: lambda story: story.record.errors.append(Note(100, "status 1")),
     bank.keys_and_locks_go_on: lambda story: story.ledger.tasks.append(FAILED_TRANSFER),
     bank.reads_are_whole_and_current: lambda story: story.ledger.readings.append(Reading(Span(30, 31), total=5, revision=4)),
@@ -207,6 +213,29 @@ def test_no_cost_excuses_a_lost_route_or_a_foreign_address() -> None:
     assert story.accepts("pay", Outcome("status 503", status=503))
     assert not story.accepts("pay", Outcome("status 404", status=404))
     assert not story.accepts("pay", Outcome(led_to=frozenset(["app4", "spot1"])))
+
+
+def test_no_cost_excuses_a_bad_certificate() -> None:
+    story = Story()
+    story.costs.failure_of(COMPANY.instances)
+    story.costs.connections_of(COMPANY.hosts["proxy1"], seconds=2)
+    assert story.accepts("web", Outcome("SSLEOFError", proxy="proxy1"), time=100)
+    assert not story.accepts("web", Outcome("certificate has expired", proxy="proxy1", has_bad_certificate=True), time=100)
+
+
+def test_a_proxy_must_have_a_certificate_between_rounds() -> None:
+    story = Story()
+    story.serve(CERTIFICATE, time=99)
+    assert not story.violated()
+    story.serve(None, time=99)
+    assert story.violated() == [judges.certificates_are_renewed]
+
+
+@pytest.mark.parametrize(("times", "is_loop"), [([0, 100, 200], False), ([0, 10, 110], False), ([0, 10, 99], True)])
+def test_an_order_may_cost_only_one_further_certificate(times: list[int], is_loop: bool) -> None:
+    story = Story()
+    story.record.certificates = [replace(CERTIFICATE, not_before=time, not_after=time + 150) for time in times]
+    assert bool(story.violated()) == is_loop
 
 
 @pytest.mark.parametrize(("seen_at", "counts"), [(90, False), (110, True), (130, False)])

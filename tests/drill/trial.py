@@ -13,6 +13,7 @@ from typing import Generic, Protocol, TypeVar
 
 from harness import until
 
+from .authority import Authority
 from .bank.judges import keys_and_locks_go_on
 from .company import Company
 from .costs import Costs
@@ -28,12 +29,13 @@ from .ship.crew import Crew
 from .span import Span
 from .stock.warehouse import Warehouse
 from .users import Users
-from .works import WORKS, Work
+from .works import HTTPS_REQUESTS, WORKS, Work
 
 # All in seconds.
 BETWEEN_REQUESTS = 0.7
 BETWEEN_TASKS = 2
 BETWEEN_DELIVERIES = 5
+BETWEEN_HANDSHAKES = 0.5
 #: A host shows a lost quorum after 15 s, and one list must follow before an outage has lasted for 20 s.
 BETWEEN_PROBLEM_LISTS = 2
 #: The next event of a round meets a cluster that is still reacting to the previous one.
@@ -42,6 +44,8 @@ BETWEEN_EVENTS = 2
 BETWEEN_ROUNDS = 2
 BETWEEN_UPGRADES = 4
 RECOVERY_LIMIT = 120
+#: For a renewal that is due while the cluster is whole. It is enough for one failed validation, but not for two.
+RENEWAL_LIMIT = 45
 
 
 class Observable(Protocol):
@@ -50,6 +54,8 @@ class Observable(Protocol):
     layout: Layout
     offices: list[Office]
 
+    @property
+    def authority(self) -> Authority | None: ...
     def is_whole(self) -> bool: ...
     def reloads(self) -> dict[str, int]: ...
     def problems(self, site: Site) -> list[Problem]: ...
@@ -62,7 +68,7 @@ class BaseTrial(Generic[ClusterT]):
     """Play the rounds within the context of `users`."""
 
     def __init__(self, cluster: ClusterT, works: list[Work], show: Callable[[Note], None], pause: float = BETWEEN_REQUESTS) -> None:
-        self.record = Record(cluster.layout)
+        self.record = Record(cluster.layout, epoch=time.time())
         self.users = Users(self.record, cluster.offices, pause, works)
         self._cluster = cluster
         self._show = show
@@ -101,8 +107,9 @@ class BaseTrial(Generic[ClusterT]):
         # The record only grows. A collection that visits all of it would stall the applications, which are threads of this process.
         gc.freeze()
         costs = Costs(self.record, self._now)
+        reloads_before = self._reloads_after_renewals()
+        certificates_before = len(self.record.certificates)
         start = self._now()
-        reloads_before = self._cluster.reloads()
         with ThreadPoolExecutor(len(events)) as pool:
             running = [pool.submit(self._happen, event, costs, place * BETWEEN_EVENTS) for place, event in enumerate(events)]
         for event in running:
@@ -113,12 +120,38 @@ class BaseTrial(Generic[ClusterT]):
             self.record.planned_rounds.append(Span(start, self._now()))
         self._note("all instances are served")
         time.sleep(BETWEEN_ROUNDS)
-        for proxy, count in self._cluster.reloads().items():
+        reloads = self._reloads_after_renewals()
+        # Each new certificate costs one reload.
+        costs.reloads(len(self.record.certificates) - certificates_before)
+        for proxy, count in reloads.items():
             self.record.reloads.append(Reloads(self._now(), proxy, count - reloads_before[proxy], costs.allowed_reloads()))
         # A long run shows the most frequent violations at once.
         for violation in violations(self.record, [requests_succeed, reloads_are_bounded, keys_and_locks_go_on]):
             if violation.time >= start:
                 self._show(violation)
+
+    def _reloads_after_renewals(self) -> dict[str, int]:
+        """Waits until no renewal is due or under way, records the certificates, and counts the reloads of each proxy.
+
+        So a certificate and its reloads count for the same round, and each round begins with a third of the lifetime left.
+        """
+        authority = self._cluster.authority
+        if not authority:
+            return self._cluster.reloads()
+        deadline = self._now() + RENEWAL_LIMIT
+        while True:
+            served = authority.served()
+            issued = authority.issued()
+            reloads = self._cluster.reloads()
+            # A judge reports what is still wrong at the deadline.
+            if authority.is_settled(served) or self._now() > deadline:
+                break
+            time.sleep(BETWEEN_HANDSHAKES)
+        for certificate in issued[len(self.record.certificates) :]:
+            self._note(f"{certificate.name} got a certificate", certificate.not_before - self.record.epoch)
+        self.record.certificates = issued
+        self.record.served_certificates += served
+        return reloads
 
     def _happen(self, event: BaseEvent[ClusterT], costs: Costs, delay: float) -> None:
         time.sleep(delay)
@@ -144,8 +177,8 @@ class BaseTrial(Generic[ClusterT]):
         problems = self._cluster.problems(site)
         return ProblemList(Span(start, self._now()), site, problems)
 
-    def _note(self, text: str) -> None:
-        note = Note(self._now(), text)
+    def _note(self, text: str, at: float | None = None) -> None:
+        note = Note(self._now() if at is None else at, text)
         self.record.timeline.append(note)
         self._show(note)
 
@@ -164,6 +197,9 @@ class Trial(BaseTrial[Company]):
             if self._cluster.release:
                 self._play([Upgrade(self._cluster.layout, "all", BETWEEN_UPGRADES)])
                 assert not self.record.errors, f"the upgrade has failed: {self.record.errors}"
+                self._cluster.order_certificates()
+                self._cluster.wait_for_certificates()
+                self.users.start(HTTPS_REQUESTS)
             self.play(plan, seconds)
 
     def close_bank(self) -> None:

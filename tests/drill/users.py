@@ -39,12 +39,8 @@ class Users:
         return time.monotonic() - self._start
 
     def __enter__(self) -> Self:
-        for office in self._offices:
-            for work in self._works:
-                for service in work.services(office):
-                    for user in range(work.users):
-                        delay = work.seconds * user / work.users
-                        self.repeat(office, partial(self._request, office, work, service), self._pause, delay)
+        for work in self._works:
+            self.start(work)
         return self
 
     def __exit__(self, *_: object) -> None:
@@ -54,6 +50,14 @@ class Users:
         # A loop that has crashed sees no failures, so it must fail the trial.
         for loop in self._loops:
             loop.result()
+
+    def start(self, work: Work) -> None:
+        """Call it for a work that had no services when the context began."""
+        for office in self._offices:
+            for service in work.services(office):
+                for user in range(work.users):
+                    delay = work.seconds * user / work.users
+                    self.repeat(office, partial(self._request, office, work, service), self._pause, delay)
 
     def wake(self) -> None:
         """Each user ends its pause now, or skips the next one."""

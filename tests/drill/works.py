@@ -3,6 +3,7 @@
 import contextlib
 import re
 import socket
+import ssl
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass, replace
 from functools import partial
@@ -29,6 +30,11 @@ DNS_ATTEMPTS = 2
 def through_nginx(office: Office, service: Service) -> Outcome:
     assert office.proxy
     return _get(office, service, office.proxy, 80)
+
+
+def over_https(office: Office, service: Service) -> Outcome:
+    assert office.proxy and office.trust
+    return _get(office, service, office.proxy, 443, office.trust)
 
 
 def through_dns(office: Office, service: Service) -> Outcome:
@@ -68,13 +74,14 @@ def _resolve(servers: list[str], port: int, name: str, timeout: float) -> list[s
     raise LookupError("no DNS server answers")
 
 
-def _get(office: Office, service: Service, address: str, port: int) -> Outcome:
+def _get(office: Office, service: Service, address: str, port: int, trust: ssl.SSLContext | None = None) -> Outcome:
     """`http.client` would take more processor time than nginx and the application together."""
-    request = f"GET {service.path}{PAGE} HTTP/1.1\r\nHost: {service.server_name.replace('*', 'anna')}\r\nConnection: close\r\n\r\n"
+    name = service.https_name if trust else service.server_name.replace("*", "anna")
+    request = f"GET {service.path}{PAGE} HTTP/1.1\r\nHost: {name}\r\nConnection: close\r\n\r\n"
     response = b""
     own_port = None
     try:
-        with socket.socket() as connection:
+        with trust.wrap_socket(socket.socket(), server_hostname=name) if trust else socket.socket() as connection:
             connection.settimeout(HTTP_TIMEOUT)
             connection.connect((address, port))
             own_port = connection.getsockname()[1]
@@ -89,8 +96,17 @@ def _get(office: Office, service: Service, address: str, port: int) -> Outcome:
                 tried = until(partial(office.nginx.tried_for, own_port), LOG_TIMEOUT)
         return Outcome("TimeoutError", hosts_in(office, tried))
     except OSError as error:
-        return Outcome(type(error).__name__)
+        return outcome_of_error(error)
     return outcome_of(office, response)
+
+
+def outcome_of_error(error: OSError) -> Outcome:
+    if isinstance(error, ssl.SSLCertVerificationError):
+        return Outcome(error.verify_message, has_bad_certificate=True)
+    # nginx sends an alert if it has no certificate for the name.
+    if isinstance(error, ssl.SSLError) and re.search("ALERT|UNRECOGNIZED_NAME", str(error)):
+        return Outcome(error.reason, has_bad_certificate=True)
+    return Outcome(type(error).__name__)
 
 
 def outcome_of(office: Office, response: bytes) -> Outcome:
@@ -121,6 +137,7 @@ class Work:
     #: It runs in the network of the office.
     do: Callable[[Office, Service], Outcome]
     needs_route: bool = False
+    needs_certificate: bool = False
     #: If it is not empty, the work uses only these services.
     only: Sequence[Service] = ()
     #: The seconds that a slow request takes. Its user also waits that long after a failure, so the rate stays the same.
@@ -131,13 +148,17 @@ class Work:
     def services(self, office: Office) -> list[Service]:
         if self.only:
             return list(self.only)
+        if self.needs_certificate:
+            return [service for service in office.services if office.proxy and office.trust and service.https_name]
         if self.needs_route:
             return [service for service in office.services if office.proxy and service.server_name]
         return office.services
 
 
+HTTPS_REQUESTS = Work("HTTPS requests", over_https, needs_certificate=True)
 WORKS = [
     Work("requests through nginx", through_nginx, needs_route=True),
+    HTTPS_REQUESTS,
     Work("requests through DNS", through_dns),
     Work("lookups", lookup),
 ]

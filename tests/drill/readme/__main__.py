@@ -105,6 +105,7 @@ def main() -> int:
             trial.play(plan)
         trial.wait_for_problems_to_end()
         trial.wait_for_reports()
+        print(cluster.authority.summary())
     print(*cluster.figures, *figures(trial.record, cluster.switches), summary(trial.record.requests, works), sep="\n")
     return conclude(trial.record, COMMON_JUDGES, logs, command)
 

@@ -16,6 +16,7 @@ from harness.dns_client import lookup_over_udp
 from reader import Reader
 from systemd_machine import Machine
 
+from ..authority import Authority
 from ..company import PROBLEMS_TIMEOUT
 from ..costs import CACHED
 from ..layout import Service, Site
@@ -32,6 +33,8 @@ DNS = f"--set dns_processor.listen=0.0.0.0:{DNS_PORT}"
 HTTP_PORT = 6553
 #: In seconds. Only a failing drill reaches it.
 RUN_LIMIT = 600
+#: In seconds. The quorum is never lost, but a machine boots with the certificates that it had. A third outlasts the slow reboot.
+CERTIFICATE_LIFETIME = 330
 
 
 class Command:
@@ -91,22 +94,27 @@ class ThreeMachines(Reader):
         for name in others:
             self.sh(name, f"hivemind join {token} --voter {ROLES} {DNS}")
         public_key = self.machines[first].sh("hivemind signing-key --signing-key-file /run/shared/signing-key").strip()
-        self.sh(
-            first,
-            "openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=example.org"
-            " -addext 'subjectAltName=DNS:*.example.org' -out /run/shared/www.pem -keyout /run/shared/www.key",
-        )
         for machine in self.machines.values():
             self._install(machine, public_key)
-        self.browser = Browser((self.shared / "www.pem").read_text(), self._tried_for)
+        self._order_certificates()
+        self.browser = Browser(self.authority.trust, self._tried_for)
         host_names = {machine.network.address: name for name, machine in self.machines.items()}
         self.offices = [Office(SITE, self.plug_in("office"), list(README.services.values()), host_names, dns_servers=list(host_names))]
         self.offices[0].start_resolver(self)
         until(self.is_whole, RUN_LIMIT / 3)
 
+    def _order_certificates(self) -> None:
+        proxies = {name: machine.network.address for name, machine in self.machines.items()}
+        names = [service.server_name for service in ROUTED]
+        self.authority = Authority(self, self.plug_in("ca"), proxies, names, CERTIFICATE_LIFETIME)
+        pebble = self.authority.pebble
+        self.callback(shutil.copy, pebble.program.log, self._logs)
+        shutil.copy(pebble.directory_ca, self.shared / "ca.pem")
+        options = ["--agree-tos", "--directory", pebble.directory, "--directory-ca", "/run/shared/ca.pem"]
+        self.hivemind("acme", "enable", "example.org", *options).expect()
+
     def _install(self, machine: Machine, public_key: str) -> None:
         machine.network.sh("echo 1 > /proc/sys/net/ipv4/ip_forward")
-        machine.sh("install -D -m 600 -t /etc/nginx/certificates /run/shared/www.*")
         machine.sh("install -D -m 600 -t ~/.config/hivemind /run/shared/signing-key")
         for path, text in files(public_key).items():
             _write(machine.root / path, text)
@@ -139,6 +147,10 @@ class ThreeMachines(Reader):
     def served(self, name: str, service: Service) -> list[str]:
         """The release of each request that this instance has received from clients."""
         return _lines(self.machines[name].root / f"srv/{service.name}/served")
+
+    def certificates_outlast(self, seconds: float) -> bool:
+        """Whether those of all proxies are still valid after this time."""
+        return all(one.certificate and one.certificate.not_after > one.time + seconds for one in self.authority.served())
 
     def running(self) -> list[str]:
         return [name for name, machine in self.machines.items() if machine.is_running()]

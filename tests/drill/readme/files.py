@@ -50,7 +50,7 @@ def host_file(service: Service, tag: str = "") -> str:
     text = f'[[service]]\nname = "{service.name}"\nport = {service.port}\ncheck = "/health"\n'
     if tag:
         return text + f'tags = ["{tag}"]\nwhen_all_fail = "empty"\n'
-    return text + f'[[http]]\nnames = ["{service.server_name}"]\nservice = "{service.name}"\ncertificate = "www"\n'
+    return text + f'[[http]]\nnames = ["{service.server_name}"]\nservice = "{service.name}"\ncertificate = "auto"\n'
 
 
 def files(public_key: str) -> dict[str, str]:

@@ -31,6 +31,8 @@ FIRST_RELOAD = 5
 RELOAD = 0.5
 #: The seconds from a kill until no DNS server has the instance, at most, also on a busy machine. Its health check takes at least 5.
 KILL_NOTICED = 2
+#: The seconds for which a machine is off while it misses rollouts, at most. It is usually 210.
+MISSED_ROLLOUTS = 260
 #: The exit status of a run that still waits for an unreachable host.
 INCOMPLETE = 4
 
@@ -147,6 +149,8 @@ class MissedRollouts(MachineEvent):
         name = self.subject
         withdrawn, last, cancelled = (cluster.new_release() for _ in range(3))
         hold = cluster.shared / f"hold-{last}"
+        # This absence is longer than a third of a certificate's lifetime, and the machine boots with the certificates that it had.
+        until(lambda: cluster.certificates_outlast(MISSED_ROLLOUTS), RUN_LIMIT)
         with without_power(cluster, costs, self.host):
             witness = cluster.running()[0]
             until(lambda: name not in cluster.in_dns(WEB, witness))

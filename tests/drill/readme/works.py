@@ -13,7 +13,7 @@ from harness import until
 from ..layout import Service
 from ..office import Office
 from ..record import Outcome
-from ..works import HTTP_TIMEOUT, LOG_TIMEOUT, PAGE, Work, at_first_address, hosts_in, lookup, outcome_of, through_dns
+from ..works import HTTP_TIMEOUT, LOG_TIMEOUT, PAGE, Work, at_first_address, hosts_in, lookup, outcome_of, outcome_of_error, through_dns
 from .application import SLOW
 from .layout import API, DATABASE, PRIMARY, ROUTED, WEB
 
@@ -24,9 +24,9 @@ SLOW_USERS = 13
 
 
 class Browser:
-    def __init__(self, certificate: str, tried_for: Callable[[str, int], str]) -> None:
+    def __init__(self, trust: ssl.SSLContext, tried_for: Callable[[str, int], str]) -> None:
         """`tried_for` returns where a proxy has sent the abandoned request from a client port."""
-        self._tls = ssl.create_default_context(cadata=certificate)
+        self._tls = trust
         self._tried_for = tried_for
 
     def works(self) -> list[Work]:
@@ -59,7 +59,7 @@ class Browser:
                     tried = until(partial(self._tried_for, proxy, own_port), LOG_TIMEOUT)
                 return Outcome("TimeoutError", hosts_in(office, tried), proxy=proxy)
             except OSError as error:
-                return Outcome(type(error).__name__, proxy=proxy)
+                return replace(outcome_of_error(error), proxy=proxy)
 
 
 def _post_through_dns(office: Office, service: Service) -> Outcome:
