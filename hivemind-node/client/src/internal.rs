@@ -42,6 +42,14 @@ pub fn with_secret(
     }
 }
 
+/// The name of any stream of a region, also of a built-in table that clients cannot read.
+///
+/// # Errors
+/// The text is neither.
+pub fn stream_for_salvage(name: &str) -> Result<crate::StreamName, serde::de::value::Error> {
+    serde::Deserialize::deserialize(serde::de::value::StrDeserializer::new(name))
+}
+
 /// The error that the HTTP API would return.
 pub fn rejection(kind: hivemind_api::model::ApiErrorKind, detail: String) -> crate::ClientError {
     crate::ClientError::rejected(kind, detail)

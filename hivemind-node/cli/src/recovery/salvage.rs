@@ -7,6 +7,7 @@ use std::time::Duration;
 use clap::Args;
 use hivemind_api::model::{GiveUpBody, Losses, SalvageBody, Salvaged, StreamLoss};
 use hivemind_api::text_table::table;
+use hivemind_client::internal::stream_for_salvage;
 use hivemind_core::wire::codec;
 use hivemind_core::wire::region::RegionName;
 use hivemind_records::later::Entry;
@@ -49,7 +50,7 @@ pub struct SalvageArgs {
     #[arg(long, conflicts_with = "from")]
     give_up: bool,
     /// Only this stream or table. Default: all
-    #[arg(long, value_name = "NAME", value_parser = StreamName::new)]
+    #[arg(long, value_name = "NAME", value_parser = stream_for_salvage)]
     stream: Option<StreamName>,
     /// Do not ask for confirmation
     #[arg(long)]
@@ -192,7 +193,7 @@ impl Salvage<'_> {
             .printer
             .progress(format!("taking the records from {}", path.display()));
         for loss in &losses.streams {
-            let stream = StreamName::new(&loss.stream).map_err(CliError::refused)?;
+            let stream = stream_for_salvage(&loss.stream).map_err(CliError::refused)?;
             let mut wanted = loss.revision_set();
             while !wanted.is_empty() {
                 let entries = backup

@@ -4,19 +4,29 @@ use axum::response::Response;
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use hivemind_api::model::{ApiErrorKind, GiveUpBody, Losses, SalvageBody, Salvaged, StreamLoss};
-use hivemind_client::internal::requests;
+use hivemind_client::StreamName;
+use hivemind_client::internal::{requests, stream_for_salvage};
 use hivemind_core::wire::access::Right;
 use hivemind_core::wire::codec;
 
 use super::RegionAccess;
-use super::streams::{STREAM, stream_name};
+use super::bad_path;
 use crate::api_error::ApiError;
 use crate::operation::{Method, Operation, Route};
+use crate::query::parameter::{Parameter, Rule};
 use crate::request::context::{RequestContext, bad_body};
 
 /// The maximum size of the records in one request. The decoder counts each integer with its full
 /// width.
 const MAX_DECODED_BYTES: usize = 4 << 20;
+
+const STREAM: Parameter = Parameter::in_path(
+    "stream",
+    "The name of a stream or table, as the list of losses has it.",
+    &[Rule::Pattern(
+        r"^([a-z0-9_-]{1,64}|\.(acme|pieces|sessions))$",
+    )],
+);
 
 pub(crate) const ROUTES: &[Route] = &[
     Operation::read_records::<Losses>(
@@ -49,6 +59,10 @@ pub(crate) const ROUTES: &[Route] = &[
 
 fn region_of(request: &RequestContext) -> RegionAccess<'_> {
     RegionAccess::new(request).with_purpose("a salvage")
+}
+
+fn stream_name(request: &RequestContext) -> Result<StreamName, ApiError> {
+    stream_for_salvage(request.path_parameter(0)).map_err(bad_path)
 }
 
 async fn lost_streams(region: &RegionAccess<'_>) -> Result<Vec<StreamLoss>, ApiError> {
