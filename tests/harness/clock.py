@@ -50,7 +50,10 @@ class Clock:
 
     def set(self, days_ahead: int) -> None:
         """It applies at once, and to later starts."""
-        self._seconds = days_ahead * 86_400
+        self.set_seconds(days_ahead * 86_400)
+
+    def set_seconds(self, seconds_ahead: int) -> None:
+        self._seconds = seconds_ahead
         if self._program and self._program.is_running():
             pid = self._program.process.pid
             with Path(f"/proc/{pid}/mem").open("r+b", buffering=0) as memory:

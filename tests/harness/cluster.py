@@ -14,6 +14,7 @@ from .waiting import until
 class Cluster(Sandbox):
     #: The node that has created the cluster.
     founder: Node
+    recovery_key: str
 
     def __init__(self, folder: Path | None = None) -> None:
         super().__init__(folder)
@@ -28,7 +29,8 @@ class Cluster(Sandbox):
         self.voters = list(voters)
         self.founder = voters[0]
         self._credential.touch(mode=0o600)
-        self._credential.write_text(self.founder.create().splitlines()[0])
+        credential, self.recovery_key = self.founder.create().splitlines()[:2]
+        self._credential.write_text(credential)
         self.founder.start()
         until(lambda: self.founder.api("status").get("leader"))
         for voter in voters[1:]:

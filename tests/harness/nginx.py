@@ -34,6 +34,10 @@ def start_nginx(folder: Path, directives: str, program: Path = DEBIAN_NGINX) -> 
     # Some builds expect a folder for their first log.
     (folder / "nginx").write_text(f'#!/bin/sh\nexec {program} -e {folder}/error.log "$@"\n')
     (folder / "nginx").chmod(0o755)
+    return _run_nginx(folder)
+
+
+def _run_nginx(folder: Path) -> int:
     run(folder / "nginx", "-c", folder / "nginx.conf")
     return int(until((folder / "nginx.pid").read_text))
 
@@ -56,6 +60,12 @@ class Nginx:
 
     def stop(self) -> None:
         os.kill(self.pid, signal.SIGTERM)
+
+    def restart(self) -> None:
+        """Call it in the network namespace of the node."""
+        self.stop()
+        until(lambda: not (self.folder / "nginx.pid").exists())
+        self.pid = _run_nginx(self.folder)
 
     def workers(self) -> set[str]:
         """The process ids of the workers that accept connections."""

@@ -4,6 +4,7 @@ use std::net::{Ipv4Addr, SocketAddr};
 use std::sync::Arc;
 use std::time::Duration;
 
+use hivemind_acme::AcmeTask;
 use hivemind_core::ids::NodeId;
 use hivemind_core::machine::HaltReason;
 use hivemind_core::problem::ProblemKind;
@@ -46,6 +47,7 @@ pub(super) struct Supervisor {
     node: Option<Node>,
     /// On running voters and DNS servers.
     web_hooks: Option<WebHookTask>,
+    acme: Option<AcmeTask>,
     /// On running DNS servers. A rollout asks it whether a drain has arrived.
     member_api: Option<HttpServer>,
     /// On the first voter.
@@ -78,6 +80,7 @@ impl Supervisor {
             dns_server,
             node: None,
             web_hooks: None,
+            acme: None,
             member_api: None,
             syslog: None,
             desired: watch::Sender::default(),
@@ -265,6 +268,7 @@ impl Supervisor {
             }
             self.web_hooks = Some(web_hooks);
         }
+        self.acme = Some(AcmeTask::start(handle.clone()));
         permit.release_after_join(handle.clone());
         let state = (handle.clone(), self.shared.clone());
         tasks.supervise(
@@ -452,6 +456,9 @@ impl Supervisor {
         }
         if let Some(web_hooks) = self.web_hooks.take() {
             web_hooks.stop().await;
+        }
+        if let Some(acme) = self.acme.take() {
+            acme.stop().await;
         }
         if let Some(syslog) = self.syslog.take() {
             syslog.stop().await;

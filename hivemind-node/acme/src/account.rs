@@ -6,8 +6,8 @@ use instant_acme::{Account, Key};
 use rustls::pki_types::PrivatePkcs8KeyDer;
 
 use crate::connection::CaConnection;
-use crate::fault::{AttemptError, Fault};
-use crate::records::{AccountRecord, Settings};
+use crate::fault::{AttemptError, Fault, FaultKind};
+use crate::records::{AccountRecord, RetiredAccount, Settings};
 use crate::store::Store;
 use crate::table::{Stored, account_key};
 
@@ -18,9 +18,13 @@ pub(crate) async fn open(
     record: &mut Stored<AccountRecord>,
 ) -> Result<Account, AttemptError> {
     let connection = CaConnection::new(settings).map_err(Fault::garbage)?;
-    let builder = Account::builder_with_http(Box::new(connection));
     let directory = settings.directory.clone();
-    let der = match stored_key(&record.value) {
+    if let Some(retired) = &record.value.retired {
+        deactivate(retired, &connection, &directory).await?;
+        record.value.retired = None;
+    }
+    let builder = Account::builder_with_http(Box::new(connection));
+    let der = match record.value.key.as_ref().and_then(decode) {
         Some(der) => der,
         None => {
             let (_, der) = Key::generate_pkcs8()?;
@@ -61,7 +65,26 @@ pub(crate) async fn open(
     Ok(account)
 }
 
-fn stored_key(record: &AccountRecord) -> Option<PrivatePkcs8KeyDer<'static>> {
-    let der = BASE64.decode(record.key.as_ref()?.0.as_bytes()).ok()?;
-    Some(der.into())
+/// The CA remembers validations for weeks, so a thief could use the account without any proxy.
+async fn deactivate(
+    retired: &RetiredAccount,
+    connection: &CaConnection,
+    directory: &str,
+) -> Result<(), Fault> {
+    let Some(der) = decode(&retired.key) else {
+        return Ok(());
+    };
+    let builder = Account::builder_with_http(Box::new(connection.clone()));
+    let account = builder.from_parts(retired.url.clone(), der, directory.to_owned());
+    match account.await?.deactivate().await.map_err(Fault::from) {
+        Err(fault) if fault.kind == FaultKind::Unavailable => return Err(fault),
+        // An earlier attempt may have succeeded.
+        Err(fault) => tracing::warn!(%fault, "cannot deactivate the former account at the CA"),
+        Ok(()) => {}
+    }
+    Ok(())
+}
+
+fn decode(key: &PrivateKey) -> Option<PrivatePkcs8KeyDer<'static>> {
+    Some(BASE64.decode(key.0.as_bytes()).ok()?.into())
 }

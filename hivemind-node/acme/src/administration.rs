@@ -20,11 +20,11 @@ use tokio::time::timeout;
 
 use crate::connection::CaConnection;
 use crate::fault::{Fault, quoted};
-use crate::records::{AccountRecord, Failure, NameRecord, Settings};
+use crate::records::{AccountRecord, Failure, NameRecord, RetiredAccount, Settings};
 use crate::status::status;
 use crate::store::Store;
+use crate::system::now;
 use crate::table::{SETTINGS_KEY, Stored, Table, account_key, name_key};
-use crate::task::now;
 
 const DEFAULT_DIRECTORY: &str = LetsEncrypt::Production.url();
 const DEFAULT_TERMS: &str = "https://letsencrypt.org/repository/";
@@ -88,14 +88,12 @@ impl Administration {
         request: &AcmeEnableBody,
     ) -> Result<Option<String>, AdministrationError> {
         let settings = enabled_settings(self.table.settings(), request)?;
-        let terms = terms_of(&settings).await?;
+        let terms = terms_of(&settings, self.is_dry_run).await?;
         if !request.agree_tos {
             let directory = &settings.directory;
             let terms = match terms {
                 Ok(Some(url)) => format!("read the CA's terms of service at {url}"),
-                Ok(None) => {
-                    "ask the CA for its terms of service, which it does not name".to_owned()
-                }
+                Ok(None) => "ask the CA for its terms of service".to_owned(),
                 Err(fault) => format!("read the terms of service that {directory} names ({fault})"),
             };
             return Err(Refused(format!(
@@ -116,16 +114,22 @@ impl Administration {
         Ok(terms.err().map(|fault| fault.reason))
     }
 
-    /// Removes these domains, or all. Their certificates stay in use, but are not renewed.
+    /// Removes these domains, or all. Their certificates stay in use, but are not renewed. Returns a
+    /// warning if one was not allowed.
     ///
     /// # Errors
     /// [`AdministrationError`].
-    pub async fn disable(&mut self, domains: &[String]) -> Result<(), AdministrationError> {
+    pub async fn disable(
+        &mut self,
+        domains: &[String],
+    ) -> Result<Option<String>, AdministrationError> {
         let mut settings = self.table.settings().clone();
         if domains.is_empty() {
             settings.domains.clear();
         }
         let domains = parse_domains(domains)?;
+        let unknown = domains.difference(&settings.domains).next();
+        let warning = unknown.map(|domain| format!("`{domain}` was not among the allowed domains"));
         settings.domains.retain(|domain| !domains.contains(domain));
         let is_covered = |domain: &&String| why_not_ordered(domain, &settings.domains).is_none();
         if let Some(domain) = domains.iter().find(is_covered) {
@@ -133,7 +137,8 @@ impl Administration {
                 "a domain above `{domain}` would still allow it; disable that one too. `hivemind acme` lists them"
             )));
         }
-        self.write_settings(settings).await
+        self.write_settings(settings).await?;
+        Ok(warning)
     }
 
     /// Ends the pause after a failure, for one name or for all. The failures still count.
@@ -141,14 +146,8 @@ impl Administration {
     /// # Errors
     /// [`AdministrationError`].
     pub async fn retry(&mut self, name: Option<&str>) -> Result<(), AdministrationError> {
-        let domains = &self.table.settings().domains;
-        if domains.is_empty() {
-            return Err(Refused(
-                "automatic certificates are off; run `hivemind acme enable DOMAIN`".to_owned(),
-            ));
-        }
-        let name =
-            name.map(|name| quoted(Url::split(name).host().trim_end_matches('.')).to_lowercase());
+        let domains = self.allowed_domains()?;
+        let name = name.map(quoted);
         if let Some(name) = &name {
             if let Some(reason) = why_not_ordered(name, domains) {
                 return Err(Refused(format!("`{name}` gets no certificate: {reason}")));
@@ -162,6 +161,43 @@ impl Administration {
         self.retry_account().await?;
         self.retry_names(|other| name.as_ref().is_none_or(|name| name == other))
             .await
+    }
+
+    /// Lets the proxies replace the account and all certificates. These stay in use until then.
+    ///
+    /// # Errors
+    /// [`AdministrationError`]. The request can be repeated.
+    pub async fn rotate(&mut self) -> Result<(), AdministrationError> {
+        self.allowed_domains()?;
+        // The account comes first, so that no new certificate is ordered with the former one.
+        let key = account_key(&self.table.settings().directory);
+        self.change(&key, |account: &mut AccountRecord| {
+            let current = account.key.take().zip(account.url.take());
+            let current = current.map(|(key, url)| RetiredAccount { key, url });
+            *account = AccountRecord {
+                retired: current.or(account.retired.take()),
+                ..AccountRecord::default()
+            };
+        })
+        .await?;
+        let names: Vec<String> = self.table.names.keys().cloned().collect();
+        for name in names {
+            self.change(&name_key(&name), |record: &mut NameRecord| {
+                record.renewal = record.renewal.min(now());
+                record.order = None;
+            })
+            .await?;
+        }
+        Ok(())
+    }
+
+    fn allowed_domains(&self) -> Result<&BTreeSet<String>, AdministrationError> {
+        let domains = &self.table.settings().domains;
+        if domains.is_empty() {
+            let reason = "automatic certificates are off; run `hivemind acme enable DOMAIN`";
+            return Err(Refused(reason.to_owned()));
+        }
+        Ok(domains)
     }
 
     async fn write_settings(&mut self, settings: Settings) -> Result<(), AdministrationError> {
@@ -188,8 +224,7 @@ impl Administration {
 
     async fn retry_account(&self) -> Result<(), AdministrationError> {
         let key = account_key(&self.table.settings().directory);
-        let account = self.table.account();
-        self.end_pause(&key, account, |one: &mut AccountRecord| &mut one.failure)
+        self.change(&key, |one: &mut AccountRecord| end_pause(&mut one.failure))
             .await
     }
 
@@ -197,48 +232,60 @@ impl Administration {
         &self,
         is_chosen: impl Fn(&str) -> bool,
     ) -> Result<(), AdministrationError> {
-        let mut chosen = Vec::new();
+        let mut keys = Vec::new();
         for (name, record) in &self.table.names {
             if record.value.failure.is_some() && is_chosen(name) {
-                chosen.push((name_key(name), record.clone()));
+                keys.push(name_key(name));
             }
         }
-        for (key, record) in chosen {
-            self.end_pause(&key, record, |one: &mut NameRecord| &mut one.failure)
+        for key in keys {
+            self.change(&key, |one: &mut NameRecord| end_pause(&mut one.failure))
                 .await?;
         }
         Ok(())
     }
 
-    async fn end_pause<T: Serialize + DeserializeOwned>(
-        &self,
-        key: &str,
-        mut record: Stored<T>,
-        failure_of: fn(&mut T) -> &mut Option<Failure>,
-    ) -> Result<(), AdministrationError> {
-        let now = now();
-        match failure_of(&mut record.value) {
-            Some(failure) if failure.next_attempt > now && !self.is_dry_run => {
-                failure.next_attempt = now;
-            }
-            _ => return Ok(()),
+    /// Changes a value that a proxy may write at the same time.
+    async fn change<T>(&self, key: &str, change: impl Fn(&mut T)) -> Result<(), AdministrationError>
+    where
+        T: Clone + Default + PartialEq + Serialize + DeserializeOwned,
+    {
+        if self.is_dry_run {
+            return Ok(());
         }
-        match self.store.update(key, &mut record).await {
-            // A proxy has just made an attempt.
-            Err(error) if error.is_conflict() => Ok(()),
-            written => Ok(written?),
+        loop {
+            let mut record: Stored<T> = self.store.get(key).await?;
+            let before = record.value.clone();
+            change(&mut record.value);
+            if record.value == before {
+                return Ok(());
+            }
+            match self.store.update(key, &mut record).await {
+                Err(error) if error.is_conflict() => {}
+                written => return Ok(written?),
+            }
         }
     }
 }
 
-/// The URL of the terms. It contacts only a CA that the operator has named.
+fn end_pause(failure: &mut Option<Failure>) {
+    if let Some(failure) = failure {
+        failure.next_attempt = failure.next_attempt.min(now());
+    }
+}
+
+/// The URL of the terms. It contacts only a CA that the operator has named, and none in a dry run.
 async fn terms_of(
     settings: &Settings,
+    is_dry_run: bool,
 ) -> Result<Result<Option<String>, Fault>, AdministrationError> {
     let connection = CaConnection::new(settings)
         .map_err(|error| Invalid(format!("the file of --directory-ca is not usable: {error}")))?;
     if settings.directory == DEFAULT_DIRECTORY {
         return Ok(Ok(Some(DEFAULT_TERMS.to_owned())));
+    }
+    if is_dry_run {
+        return Ok(Ok(None));
     }
     let terms = timeout(DIRECTORY_TIMEOUT, connection.terms(&settings.directory)).await;
     Ok(terms.unwrap_or_else(|_| Err(Fault::unavailable("the CA does not respond"))))
@@ -249,11 +296,9 @@ fn enabled_settings(
     request: &AcmeEnableBody,
 ) -> Result<Settings, AdministrationError> {
     let mut settings = former.clone();
-    if former.domains.is_empty() {
-        settings = Settings {
-            directory: DEFAULT_DIRECTORY.to_owned(),
-            ..Settings::default()
-        };
+    // The CA outlasts `disable`, so that a public one never replaces a private one unasked.
+    if settings.directory.is_empty() {
+        DEFAULT_DIRECTORY.clone_into(&mut settings.directory);
     }
     settings.domains.extend(parse_domains(&request.domains)?);
     if !(1..=MAX_DOMAINS).contains(&settings.domains.len()) {
@@ -370,6 +415,15 @@ mod tests {
         assert_eq!(Vec::from_iter(&second.domains), ["a.org", "b.org"]);
         assert_eq!(second.directory, first.directory);
         assert_eq!(second.directory_ca, first.directory_ca);
+
+        let disabled = Settings {
+            domains: BTreeSet::new(),
+            ..first.clone()
+        };
+        assert_eq!(
+            enabled(&disabled, json!({ "domains": ["a.org"] })).unwrap(),
+            first
+        );
 
         let moved = enabled(&second, json!({ "directory": "https://other.test/dir" })).unwrap();
         assert_eq!(moved.directory_ca, None);

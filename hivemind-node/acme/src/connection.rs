@@ -17,7 +17,7 @@ use tokio::time::timeout;
 
 use crate::fault::{Fault, quoted};
 use crate::records::Settings;
-use crate::task::now;
+use crate::system::now;
 
 const TIMEOUT: Duration = Duration::from_secs(15);
 /// A chain has a few kilobytes, and a value in the table at most 512.

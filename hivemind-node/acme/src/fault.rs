@@ -82,7 +82,7 @@ impl Fault {
             ),
             "unauthorized" | "incorrectResponse" => (
                 Refused,
-                "the CA has got no proof; let all addresses of the name lead to the proxies on port 80",
+                "the CA got a wrong response, probably from another web server; let all addresses of the name lead to the proxies",
             ),
             "caa" => (Refused, "a CAA record in DNS excludes this CA"),
             "rejectedIdentifier" => (Refused, "the CA issues no certificate for this name"),
@@ -127,12 +127,12 @@ impl From<instant_acme::Error> for Fault {
     }
 }
 
-/// The beginning of a text of the CA, on one line.
+/// A text of the CA, on one line. A long one loses its middle, because the cause is often last.
 pub(crate) fn quoted(text: &str) -> String {
     let printable = |c: char| if c.is_control() { ' ' } else { c };
-    text.trim()
-        .chars()
-        .take(MAX_DETAIL)
-        .map(printable)
-        .collect()
+    let mut characters: Vec<char> = text.trim().chars().map(printable).collect();
+    if characters.len() > MAX_DETAIL {
+        characters.splice(MAX_DETAIL / 2..characters.len() - MAX_DETAIL / 2, ['…']);
+    }
+    characters.into_iter().collect()
 }

@@ -15,11 +15,12 @@ use hivemind_sections::internal::{
 use tokio::sync::watch;
 use tokio::time::{Instant, sleep_until};
 
+use crate::lasting_error::LastingError;
 use crate::records::{Failure, NameRecord};
 use crate::schedule::Job;
 use crate::store::Store;
+use crate::system::now;
 use crate::table::{Table, failure_of, name_key, proxy_key};
-use crate::task::{LastingError, now};
 
 /// Each new certificate reloads nginx. So it waits this long for each other order that is due.
 const WAIT_PER_ORDER: Duration = Duration::from_secs(1);
@@ -32,7 +33,8 @@ pub(crate) struct Follower {
     /// The name of this proxy.
     proxy: String,
     role: Arc<Box<dyn ProxyHandle>>,
-    demand: CertificateDemand,
+    /// `None` until nginx has a configuration. The table then keeps the last one.
+    demand: Option<CertificateDemand>,
     /// For the orderer.
     tables: watch::Sender<Table>,
     /// Since when the role lacks a change.
@@ -40,8 +42,7 @@ pub(crate) struct Follower {
 }
 
 impl Follower {
-    /// Waits until nginx has a configuration. The role has read its saved certificates by then.
-    pub(crate) async fn new(
+    pub(crate) fn new(
         node: NodeHandle,
         proxy: String,
         role: Arc<Box<dyn ProxyHandle>>,
@@ -49,7 +50,7 @@ impl Follower {
     ) -> Self {
         Follower {
             store: Store::new(&node),
-            demand: role.next_demand(None).await,
+            demand: None,
             node,
             proxy,
             role,
@@ -68,10 +69,13 @@ impl Follower {
 
     /// Lists the table, and follows it until it must be listed again.
     async fn follow(&mut self, errors: &mut LastingError) -> Result<(), ClientError> {
-        let listed = self.store.list_and_watch().await?;
-        let Some((mut table, mut watcher)) = listed else {
+        let (mut table, mut watcher) = loop {
+            if let Some(listed) = self.store.list_and_watch().await? {
+                break listed;
+            }
             errors.clear();
-            return self.wait_for_table().await;
+            // No pause follows, because a route can change right after `hivemind acme enable`.
+            self.wait_for_table().await?;
         };
         if self.put_back_newer(&table).await? {
             return Ok(());
@@ -80,13 +84,13 @@ impl Follower {
         loop {
             let held_until = self.pass_on(&table);
             self.tables.send_replace(table.clone());
-            if table.demands.get(&self.proxy).map(|one| &**one) == Some(&self.demand) {
+            if table.demands.get(&self.proxy).map(|one| &**one) == self.demand.as_ref() {
                 written = None;
-            } else if written.as_ref() != Some(&self.demand) {
-                self.store
-                    .put(&proxy_key(&self.proxy), &self.demand)
-                    .await?;
-                written = Some(self.demand.clone());
+            } else if let Some(demand) = &self.demand
+                && written != self.demand
+            {
+                self.store.put(&proxy_key(&self.proxy), demand).await?;
+                written.clone_from(&self.demand);
             }
             errors.clear();
             tokio::select! {
@@ -95,7 +99,7 @@ impl Follower {
                     // The watcher cannot list a hidden table itself.
                     Ok(_) | Err(_) => return Ok(()),
                 },
-                demand = self.role.next_demand(Some(&self.demand)) => self.demand = demand,
+                demand = self.role.next_demand(self.demand.as_ref()) => self.demand = Some(demand),
                 () = sleep_until(held_until.unwrap_or_else(Instant::now)), if held_until.is_some() => {}
             }
         }
@@ -108,7 +112,7 @@ impl Follower {
         // The wait can miss a table that was created just before it. A route must not wait for that.
         tokio::select! {
             created = self.store.wait_until_created() => return created,
-            demand = self.role.next_demand(Some(&self.demand)) => self.demand = demand,
+            demand = self.role.next_demand(self.demand.as_ref()) => self.demand = Some(demand),
         }
         Ok(())
     }
@@ -176,7 +180,7 @@ impl Follower {
         let account = table.account().value;
         let new_name = NameRecord::default();
         let mut names = BTreeMap::new();
-        for name in table.names.keys().chain(&self.demand.names) {
+        for name in table.names.keys().chain(self.demanded_names()) {
             let record = table.names.get(name).map_or(&new_name, |one| &one.value);
             let failure = failure_of(record, &account, &settings.directory, now);
             let is_renewed =
@@ -201,6 +205,10 @@ impl Follower {
         }
     }
 
+    fn demanded_names(&self) -> impl Iterator<Item = &String> {
+        self.demand.iter().flat_map(|demand| &demand.names)
+    }
+
     fn due_orders(&self, table: &Table) -> usize {
         let now = now();
         let settings = table.settings();
@@ -208,7 +216,7 @@ impl Follower {
             Some(record) => record.value.due_job(&settings.directory, now) == Some(Job::Order),
             None => true,
         };
-        let due = self.demand.names.iter().filter(is_due);
+        let due = self.demanded_names().filter(is_due);
         due.filter(|name| why_not_ordered(name, &settings.domains).is_none())
             .count()
     }

@@ -20,12 +20,14 @@ mod certificate;
 mod connection;
 mod fault;
 mod follower;
+mod lasting_error;
 mod order;
 mod orderer;
 mod records;
 mod schedule;
 mod status;
 mod store;
+mod system;
 mod table;
 mod task;
 

@@ -14,18 +14,22 @@ use instant_acme::{
 };
 
 use crate::certificate;
-use crate::fault::{AttemptError, Fault, FaultKind};
+use crate::fault::{AttemptError, Fault, FaultKind, quoted};
 use crate::records::{AccountRecord, NameRecord, OpenOrder};
 use crate::schedule::{Job, next_check};
 use crate::store::Store;
+use crate::system::{now, random};
 use crate::table::{Stored, account_key, name_key};
-use crate::task::{now, random};
 
 /// How an order is polled while the CA validates or issues, unless it sends `Retry-After`.
 const POLLING: RetryPolicy = RetryPolicy::new()
     .initial_delay(Duration::from_millis(250))
     .backoff(1.2)
     .timeout(Duration::from_secs(60));
+
+/// A CA may respond with an internal error if it does not know the replaced certificate. So later
+/// attempts name none.
+const MAX_OUTAGES_WITH_REPLACES: u32 = 3;
 
 /// What the jobs of one round share.
 #[derive(Clone)]
@@ -46,7 +50,7 @@ impl Session {
         let mut record: Stored<NameRecord> = self.store.get(&key).await?;
         match record.value.due_job(&self.directory, now()) {
             None => return Ok(()),
-            Some(Job::CheckRenewal) => self.check_renewal(&mut record.value).await,
+            Some(Job::CheckRenewal) => self.check_renewal(name, &mut record.value).await,
             Some(Job::Order) => match self.obtain(name, &mut record).await {
                 Ok(()) => tracing::info!(name, "got a certificate"),
                 Err(AttemptError::Store(error)) => return Err(error),
@@ -115,8 +119,10 @@ impl Session {
     /// 9773, section 5).
     async fn new_order(&self, name: &str, record: &NameRecord) -> Result<Order, Fault> {
         let identifiers = [Identifier::Dns(name.to_owned())];
+        let outages = record.failure.as_ref().map_or(0, |one| one.outages);
         if let Some(issued) = &record.issued
             && issued.directory == self.directory
+            && outages < MAX_OUTAGES_WITH_REPLACES
             && let Some(replaced) = certificate::identifier(issued)
         {
             let renewal = NewOrder::new(&identifiers).replaces(replaced);
@@ -131,13 +137,16 @@ impl Session {
         Ok(self.account.new_order(&NewOrder::new(&identifiers)).await?)
     }
 
-    async fn check_renewal(&self, record: &mut NameRecord) {
+    async fn check_renewal(&self, name: &str, record: &mut NameRecord) {
         let Some(identifier) = record.issued.as_deref().and_then(certificate::identifier) else {
             record.next_check = None;
             return;
         };
         record.next_check = match self.account.renewal_info(&identifier).await {
             Ok((info, wish)) => {
+                if let Some(url) = info.explanation_url {
+                    tracing::info!(name, url = quoted(&url), "the CA explains its renewal time");
+                }
                 let window = info.suggested_window;
                 let [start, end] = [window.start, window.end]
                     .map(|time| u64::try_from(time.unix_timestamp()).unwrap_or(0));

@@ -20,12 +20,13 @@ use tokio::time::{Instant, sleep, timeout};
 
 use crate::account;
 use crate::fault::{AttemptError, FaultKind};
+use crate::lasting_error::LastingError;
 use crate::order::Session;
 use crate::records::{Failure, NameRecord};
 use crate::schedule::Job;
 use crate::store::{LOCK_TTL, Store};
+use crate::system::{now, random};
 use crate::table::{LOCK_KEY, Table, account_key, name_key, proxy_key};
-use crate::task::{LastingError, now, random};
 
 /// How often the times in the table are compared with the clock, which can jump.
 const TICK: Duration = Duration::from_secs(1);
@@ -35,6 +36,8 @@ const CONCURRENT_JOBS: usize = 16;
 const JOB_SPACING: Duration = Duration::from_millis(100);
 /// A challenge can reach any proxy, so an order waits until all respond to it, but only this long.
 const PROXY_WAIT: Duration = Duration::from_secs(5);
+/// After a reload, the old workers of nginx accept requests for a moment.
+const RELOAD_WAIT: Duration = Duration::from_secs(1);
 /// The proxy that has failed to reach the CA leaves the next attempt to others for this many seconds.
 const HEAD_START: u64 = 2;
 
@@ -60,8 +63,8 @@ pub(crate) struct Orderer {
     /// The name of this proxy.
     proxy: String,
     tables: watch::Receiver<Table>,
-    /// Since when each order has waited for some proxies.
-    waiting: BTreeMap<String, Instant>,
+    /// For each due order, how many proxies respond to its challenge, and since when.
+    waiting: BTreeMap<String, (usize, Instant)>,
 }
 
 impl Orderer {
@@ -157,9 +160,17 @@ impl Orderer {
             if responding == 0 {
                 continue;
             }
-            let since = former.remove(name).unwrap_or_else(Instant::now);
-            self.waiting.insert(name.clone(), since);
-            if responding == demands.len() || since.elapsed() >= PROXY_WAIT {
+            let since = match former.remove(name) {
+                Some((count, since)) if count >= responding => since,
+                _ => Instant::now(),
+            };
+            self.waiting.insert(name.clone(), (responding, since));
+            let wait = if responding == demands.len() {
+                RELOAD_WAIT
+            } else {
+                PROXY_WAIT
+            };
+            if since.elapsed() >= wait {
                 plan.names.push(name.clone());
             }
         }

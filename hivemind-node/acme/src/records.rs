@@ -36,6 +36,15 @@ pub(crate) struct AccountRecord {
     pub(crate) email: Option<String>,
     /// It delays all names.
     pub(crate) failure: Option<Failure>,
+    /// The account before `hivemind acme rotate`, until the CA has deactivated it.
+    pub(crate) retired: Option<RetiredAccount>,
+}
+
+/// An account whose key may be stolen.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct RetiredAccount {
+    pub(crate) key: PrivateKey,
+    pub(crate) url: String,
 }
 
 /// The state of one server name.

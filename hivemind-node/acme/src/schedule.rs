@@ -17,9 +17,12 @@ const DAY: u64 = 24 * HOUR;
 /// The pauses after refusals. The last one repeats. Let's Encrypt allows five failed validations
 /// of a name in an hour, and these leave one for `hivemind acme retry`.
 const AFTER_REFUSAL: [u64; 6] = [15, 2 * MINUTE, 15 * MINUTE, HOUR, 2 * HOUR, 4 * HOUR];
+/// After this many refusals, about two weeks, each pause is a day. Let's Encrypt blocks a name after
+/// 1,152 failed validations in a row, and forgives one a day.
+const MAX_FREQUENT_REFUSALS: u32 = 90;
 /// The pauses after the CA was unavailable. These attempts continue the same order.
 const AFTER_OUTAGE: [u64; 7] = [5, 10, 20, 40, 2 * MINUTE, 5 * MINUTE, 15 * MINUTE];
-/// An order that has made no end for this long is replaced.
+/// An order that is still open after this time is replaced.
 const MAX_ORDER_AGE: u64 = HOUR;
 
 /// What a server name needs next.
@@ -37,7 +40,12 @@ impl Failure {
         let pause = match fault.kind {
             FaultKind::Refused => {
                 failure.outages = 0;
-                next_pause(&AFTER_REFUSAL, &mut failure.refusals)
+                let pause = next_pause(&AFTER_REFUSAL, &mut failure.refusals);
+                if failure.refusals > MAX_FREQUENT_REFUSALS {
+                    DAY
+                } else {
+                    pause
+                }
             }
             FaultKind::Unavailable | FaultKind::UnknownAccount => {
                 next_pause(&AFTER_OUTAGE, &mut failure.outages)
@@ -197,6 +205,16 @@ mod tests {
             refusals.retain(|(_, kind)| *kind == FaultKind::Refused);
             assert!(refusals.len() >= 10, "it keeps trying: {refusals:?}");
             assert!(refusals.windows(5).all(|five| five[4].0 - five[0].0 > HOUR));
+        }
+    }
+
+    #[test]
+    fn years_of_refusals_do_not_get_a_name_blocked() {
+        let mut failure = Failure::default();
+        while failure.next_attempt < 3_000 * DAY {
+            let now = failure.next_attempt;
+            failure = Failure::after(Some(&failure), &Fault::refused("no"), "proxy1", now);
+            assert!(u64::from(failure.refusals) < 1_152 + now / DAY);
         }
     }
 

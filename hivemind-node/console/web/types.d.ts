@@ -61,6 +61,8 @@ interface RouteOnProxy {
   served?: boolean;
   reason?: string;
   certificate_expires_ms?: number;
+  certificate_renewal_ms?: number;
+  certificate_error?: string;
 }
 interface HttpRoute {
   server_name: string;

@@ -94,6 +94,15 @@ groups:
           summary: 'nginx on {{ $labels.host }} is down, or gets no changes.'
           description: '`hivemind problems` says what to do.'
 
+      - alert: HivemindCertificateExpiring
+        # Fires if an automatic certificate is near its end, because it was not renewed.
+        expr: max by (job, name) (label_replace(hivemind:problem{id=~"role/nginx/expiry/.+"}, "name", "$1", "id", "role/nginx/expiry/(.+)"))
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: 'The certificate of {{ $labels.name }} expires soon, or has expired.'
+          description: '`hivemind acme` shows why it was not renewed.'
+
       - alert: HivemindDiskFull
         # Fires if any host has less than its `min_free_space`.
         expr: max by (job, host) (hivemind_host_problems{kind="disk_full"})
@@ -108,7 +117,7 @@ groups:
         expr: |
           hivemind:problem{
             severity="critical", kind!="disk_full",
-            id!~"cluster/quorum|region/.+/no-leader|service/.+/unhealthy|host/[^/]+/(down|nginx)|site/.+/cut-off"
+            id!~"cluster/quorum|region/.+/no-leader|service/.+/unhealthy|host/[^/]+/(down|nginx)|site/.+/cut-off|role/nginx/expiry/.+"
           }
         for: 1m
         labels: { severity: critical }

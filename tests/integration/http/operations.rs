@@ -69,6 +69,12 @@ async fn every_operation_matches_the_openapi_document() {
         &runs.changes(run, 0, false).await.unwrap().summary.signed,
     ));
     let same_run = format!(r#"{{"signed":"{signed}","targets":["web1"]}}"#);
+    // No host is a proxy, so nothing is ordered from this URL.
+    let acme = format!(
+        r#"{{"domains":["a.test"],"agree_tos":true,"directory":"https://{}/"}}"#,
+        cluster.at
+    );
+    assert_eq!(post("/api/v1/acme/enable", &acme).await.status, 200);
     let bodies = [
         ("/api/v1/tokens", r#"{"label":"a","ttl_s":60,"uses":1}"#),
         ("/api/v1/credentials", r#"{"label":"a","right":"read"}"#),
@@ -80,6 +86,7 @@ async fn every_operation_matches_the_openapi_document() {
             "/api/v1/credentials/{credential}/lifetime",
             r#"{"ttl_s":60}"#,
         ),
+        ("/api/v1/acme/enable", &acme),
         ("/api/v1/regions/{region}/size", r#"{"voters":3}"#),
         ("/api/v1/grants", r#"{"enabled":false}"#),
         ("/api/v1/sites/away", r#"{"site":"aurora","away_s":60}"#),
@@ -435,7 +442,7 @@ async fn every_operation_matches_the_openapi_document() {
             );
         }
     }
-    assert_eq!(operations, 187);
+    assert_eq!(operations, 192);
 }
 
 #[test]

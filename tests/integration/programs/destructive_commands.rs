@@ -14,7 +14,7 @@ use crate::backup_files::tool;
 use crate::damaged_copies::three_voters;
 
 /// They change nothing in the cluster, or in a data folder.
-pub(crate) const READS: &str = "app list, app show, backup verify, ca, ca show, check, completions, config, configs, consul status, consumer list, consumer show, \
+pub(crate) const READS: &str = "acme, app list, app show, backup verify, ca, ca show, check, completions, config, configs, consul status, consumer list, consumer show, \
     credential list, credential show, doctor, events, explain, features list, grants show, history, hook list, hook show, kv export, \
     kv history, kv list, kv show, kv watch, logs, man, member list, member show, members, problems, queue list, queue show, \
     region copies, region list, region show, site list, \
@@ -22,7 +22,7 @@ pub(crate) const READS: &str = "app list, app show, backup verify, ca, ca show, 
     status, stream list, stream show, timeline, token list, token show, ui, voters, voters list, watch";
 
 /// They only add something, or another command undoes them.
-const ADDS_OR_CAN_BE_UNDONE: &str = "app edit, app set, consul back, consul switch, consumer create, credential create, credential set, drain, features hold, \
+const ADDS_OR_CAN_BE_UNDONE: &str = "acme disable, acme enable, acme retry, app edit, app set, consul back, consul switch, consumer create, credential create, credential set, drain, features hold, \
     features release, grants off, grants on, hook create, hook resume, hook test, import consul, install-nginx, kv import, kv protect, kv rollback, kv set, leader prefer, lock, reload, \
     resume, service create, service drain, service report, service resume, session create, session renew, srv edit, srv set, stream append, \
     consumer retry, queue retry, site set, stream protect, timing, token create";
@@ -99,6 +99,7 @@ const DESTRUCTIVE: &[(&str, &str, i32)] = &[
     ("leader transfer", "FOLLOWER", 0),
     ("voters remove", "eu3", 0),
     ("voters add", "eu3", 0),
+    ("acme rotate", "", 1),
     ("ca retire", "--now", 1),
     ("ca rotate", "", 0),
     ("ca retire", "", 1),

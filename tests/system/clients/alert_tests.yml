@@ -108,6 +108,8 @@ tests:
         values: _x5 1x19 stale
       - series: 'hivemind_problem{job="c", instance="a", id="host/h/nginx", kind="role", subject="host/h", severity="critical"}'
         values: _x5 1x19 stale
+      - series: 'hivemind_problem{job="c", instance="a", id="role/nginx/expiry/a.org", kind="role", subject="role/nginx", severity="critical"}'
+        values: _x5 1x19 stale
       - series: 'hivemind_problem{job="c", instance="a", id="host/h/clock", kind="clock", subject="host/h", severity="warning"}'
         values: _x5 1x19 stale
       - series: 'hivemind_problem{job="c", instance="a", id="host/h/down", kind="absent_host", subject="host/h", severity="warning"}'
@@ -120,6 +122,7 @@ tests:
         expr: *firing
         exp_samples:
           - { labels: '{alertname="HivemindProxyFailing", severity="critical", job="c", host="h"}', value: 1 }
+          - { labels: '{alertname="HivemindCertificateExpiring", severity="critical", job="c", name="a.org"}', value: 1 }
           - { labels: '{alertname="HivemindDiskFull", severity="critical", job="c", host="h"}', value: 1 }
           - labels: '{alertname="HivemindUrgentProblem", severity="critical", job="c", host="h", kind="disk_hangs", id="host/h/disk-hangs", subject="host/h"}'
             value: 1

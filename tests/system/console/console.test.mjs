@@ -247,13 +247,21 @@ story(
       const list = await send("GET", "api/v1/http-routes");
       list.routes[0].certificate = "shop";
       list.routes[0].proxies = [
-        { proxy: "eu1", served: true, certificate_expires_ms: Date.UTC(2041, 5, 15) },
+        {
+          proxy: "eu1",
+          served: true,
+          certificate_expires_ms: Date.UTC(2041, 5, 15),
+          certificate_renewal_ms: Date.UTC(2041, 4, 15),
+          certificate_error: "the CA says: <i>no</i>",
+        },
         { proxy: "eu2", served: false, reason: "the include `<b>office</b>` is not usable" },
       ];
       await request.fulfill({ json: list });
     });
     await see(row(page, "on 1 of 2 proxies"), "eu2: the include <b>office</b> is not usable");
     await see(row(page, "on 1 of 2 proxies"), /expires Jun 1\d 2041/);
+    await see(row(page, "on 1 of 2 proxies"), /renews May 1\d 2041/);
+    await see(row(page, "on 1 of 2 proxies"), "the CA says: <i>no</i>");
   },
 );
 

@@ -6,7 +6,9 @@ use std::ops::Bound;
 use hivemind_types::time::Timestamp;
 use hivemind_types::wire::grants::Right;
 
-use crate::model::{MAX_ANSWER_BYTES, RUNS_STREAM, Record, Revision, StreamName, Subject};
+use crate::model::{
+    ACME_TABLE, MAX_ANSWER_BYTES, RUNS_STREAM, Record, Revision, StreamName, Subject,
+};
 use crate::request::access::Access;
 use crate::request::browse::{ChangeQuery, Changes, Folder, Moment};
 use crate::request::error::Fault;
@@ -68,6 +70,8 @@ pub(crate) fn last_changes(
 ) -> Result<Changes, ReadError> {
     let is_selected = |(name, stream): &(&StreamName, &Stream)| {
         (stream.config.is_table || name.as_str() == RUNS_STREAM)
+            // The clients of a voter or proxy borrow its rights.
+            && name.as_str() != ACME_TABLE
             && (query.streams.is_empty() || query.streams.contains(name))
             && stream.last > query.after
     };

@@ -10,18 +10,25 @@ use crate::access::AccessRules;
 use crate::model::ACME_TABLE;
 
 /// Whether a voter, a proxy without grants, and a host with all grants have a right.
-fn rights_after(events: &[Event], right: Right) -> [bool; 3] {
+fn rights(has_feature: bool, are_grants_on: bool, right: Right) -> [bool; 3] {
     let mut members = [(1, "eu1"), (2, "proxy1"), (3, "web1")].map(|(number, name)| {
         let mut member = named_member(number, name);
         member.grants = Grants::default();
+        // A cluster begins with the features of its first member.
+        if has_feature {
+            member.features.insert(FeatureName::new(V0_1_5).unwrap());
+        }
         member
     });
     members[1].roles = vec![role("nginx", &[], &[])];
     members[2].grants = Grants::everything();
     let mut state = view_of(members).cluster_state;
-    for event in events {
-        apply(&mut state, event);
-    }
+    apply(
+        &mut state,
+        &Event::GrantsSwitched {
+            are_on: are_grants_on,
+        },
+    );
     let rules = AccessRules::of(&state).for_region("global");
     [1, 2, 3].map(|number| {
         let access = rules.access(id(number), None).unwrap();
@@ -31,17 +38,13 @@ fn rights_after(events: &[Event], right: Right) -> [bool; 3] {
 
 #[test]
 fn only_voters_and_proxies_use_the_table_and_only_with_the_feature() {
-    let feature = Event::FeatureEnabled {
-        feature: FeatureName::new(V0_1_5).unwrap(),
-    };
-    for right in [Right::Read, Right::Write] {
-        assert_eq!(rights_after(&[], right), [false; 3]);
-        for are_on in [true, false] {
-            let events = [feature.clone(), Event::GrantsSwitched { are_on }];
-            assert_eq!(rights_after(&events, right), [true, true, false]);
+    for are_grants_on in [true, false] {
+        for right in [Right::Read, Right::Write] {
+            assert_eq!(rights(true, are_grants_on, right), [true, true, false]);
+            assert_eq!(rights(false, are_grants_on, right), [false; 3]);
         }
+        assert_eq!(rights(false, are_grants_on, Right::Admin), [false; 3]);
     }
-    assert_eq!(rights_after(&[], Right::Admin), [false; 3]);
 }
 
 #[test]

@@ -47,7 +47,7 @@ pub struct AcmeName {
     pub next_attempt_ms: Option<u64>,
 }
 
-/// Allows domains. While others are allowed, a missing field keeps its value.
+/// Allows domains. A missing field keeps its former value.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
 #[non_exhaustive]
 #[serde(deny_unknown_fields)]
@@ -97,7 +97,7 @@ pub struct AcmeChange {
     pub outcome: ActionOutcome,
     /// The new settings, and the names as they were before.
     pub status: AcmeStatus,
-    /// Why the voter could not read the CA's directory.
+    /// What may be a mistake, such as a directory that the voter could not read.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub warning: Option<String>,
 }

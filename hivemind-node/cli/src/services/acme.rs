@@ -8,8 +8,11 @@ use hivemind_api::model::{
     AcmeChange, AcmeDisableBody, AcmeEnableBody, AcmeName, AcmeRetryBody, AcmeStatus,
 };
 use hivemind_api::text_table::table;
+use hivemind_core::wire::feature::V0_1_5;
+use hivemind_sections::Url;
 
 use crate::connection::client::ApiClient;
+use crate::connection::features::require_named_feature;
 use crate::error::CliError;
 use crate::system_clock::{format_time, wall_time};
 use crate::terminal::printer::{Printer, counted};
@@ -39,6 +42,9 @@ pub enum AcmeSubcommand {
         /// Server name. Default: all that have failed
         name: Option<String>,
     },
+    /// Replace the account and all certificates, for example after a proxy was stolen
+    #[command(after_help = "Example:\n  hivemind acme rotate")]
+    Rotate,
 }
 
 /// The options of `hivemind acme enable`.
@@ -66,11 +72,14 @@ pub(crate) async fn run(
     subcommand: Option<&AcmeSubcommand>,
     printer: &Printer,
 ) -> Result<(), CliError> {
+    // A voter with an older version would only say that it lacks the route.
+    require_named_feature(client, V0_1_5, "`hivemind acme`").await?;
     match subcommand {
         None => show(client, printer).await,
         Some(AcmeSubcommand::Enable(args)) => enable(client, args, printer).await,
         Some(AcmeSubcommand::Disable { domains }) => disable(client, domains, printer).await,
         Some(AcmeSubcommand::Retry { name }) => retry(client, name.as_ref(), printer).await,
+        Some(AcmeSubcommand::Rotate) => rotate(client, printer).await,
     }
 }
 
@@ -123,6 +132,9 @@ async fn disable(
     body.domains = domains.to_vec();
     let change: AcmeChange = client.post(&format!("{PATH}/disable"), &body).await?;
     printer.result(&change, |change| describe_settings(&change.status))?;
+    if let Some(warning) = &change.warning {
+        printer.note(&format!("warning: {warning}"));
+    }
     let is_left = |name: &&AcmeName| name.expires_ms.is_some() && name.renewal_ms.is_none();
     let left = change.status.names.iter().filter(is_left).count();
     if left > 0 {
@@ -140,16 +152,33 @@ async fn retry(
     printer: &Printer,
 ) -> Result<(), CliError> {
     let mut body = AcmeRetryBody::default();
-    body.name = name.cloned();
+    // People paste the address from their browser.
+    body.name = name.map(|name| {
+        Url::split(name)
+            .host()
+            .trim_end_matches('.')
+            .to_ascii_lowercase()
+    });
     let change: AcmeChange = client.post(&format!("{PATH}/retry"), &body).await?;
     printer.result(&change, |change| {
         let status = &change.status;
-        let has_failed = status.names.iter().any(|one| one.next_attempt_ms.is_some());
+        let is_chosen = |one: &&AcmeName| body.name.as_ref().is_none_or(|name| *name == one.name);
+        let mut chosen = status.names.iter().filter(is_chosen);
+        let has_failed = chosen.any(|one| one.next_attempt_ms.is_some());
         if has_failed || status.account_error.is_some() {
             "a proxy tries again now; `hivemind acme` shows the result\n".to_owned()
         } else {
             "no order has failed\n".to_owned()
         }
+    })
+}
+
+async fn rotate(client: &ApiClient, printer: &Printer) -> Result<(), CliError> {
+    let path = format!("{PATH}/rotate");
+    let change: AcmeChange = client.post(&path, &serde_json::json!({})).await?;
+    printer.result(&change, |_| {
+        "the proxies get a new account and new certificates; `hivemind acme` shows the result\n"
+            .to_owned()
     })
 }
 
@@ -162,8 +191,16 @@ fn note_next_step(status: &AcmeStatus, printer: &Printer) {
     } else if !status.has_proxy {
         printer.note("no host has the role nginx, so none orders certificates yet");
     } else if status.names.is_empty() {
-        printer.note("a route gets a certificate with `certificate = \"auto\"` in its host file");
+        printer.note(
+            "each route with `certificate = \"auto\"` gets one; `hivemind routes` shows its state",
+        );
+    } else if status.names.iter().any(is_being_ordered) {
+        printer.note("an order takes seconds; if it lasts, see `hivemind problems`");
     }
+}
+
+fn is_being_ordered(name: &AcmeName) -> bool {
+    name.expires_ms.is_none() && name.error.is_none()
 }
 
 fn describe_settings(status: &AcmeStatus) -> String {

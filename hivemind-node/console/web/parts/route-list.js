@@ -56,10 +56,18 @@ function healthCell({ service, healthy, instances }) {
   return badge(state, `${number(healthy)} of ${number(instances)}`);
 }
 
-/** With the earliest expiry on any proxy. @param {HttpRoute} route */
+/** With the earliest expiry and renewal on any proxy. @param {HttpRoute} route */
 function certificateCell({ certificate, proxies }) {
   const expiries = proxies.flatMap(({ certificate_expires_ms }) => certificate_expires_ms ?? []);
-  return [certificate, expiries.length > 0 && h("p.note", {}, "expires ", time(Math.min(...expiries)))];
+  const renewals = proxies.flatMap(({ certificate_renewal_ms }) => certificate_renewal_ms ?? []);
+  // A proxy that does not serve the route has the same text as its reason.
+  const errors = new Set(proxies.flatMap(({ served, certificate_error }) => (served && certificate_error) || []));
+  return [
+    certificate,
+    expiries.length > 0 && h("p.note", {}, "expires ", time(Math.min(...expiries))),
+    renewals.length > 0 && h("p.note", {}, "renews ", time(Math.min(...renewals))),
+    [...errors].map((error) => h("p.note", {}, advice(error))),
+  ];
 }
 
 /** The worst first. @param {HttpRoute[]} routes @param {string} ifEmpty */

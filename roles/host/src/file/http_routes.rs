@@ -27,7 +27,7 @@ const KEYS: &[&str] = &[
     "include",
     // string: Respond with 308 and this URL, followed by the path and query of the request.
     "redirect",
-    // string: The name of a TLS certificate on the proxies. HTTP is then redirected to HTTPS.
+    // string: `auto` for an automatic certificate, or the name of your own on the proxies. HTTP is then redirected to HTTPS.
     // Default: plain HTTP.
     "certificate",
     // table of strings: At most 32 response headers. They replace the instance's headers of the
@@ -51,7 +51,7 @@ const EXAMPLE: &str =
 const NAMES_EXAMPLE: &str = "`names = [\"www.example.org\"]`";
 const PATH_EXAMPLE: &str = "`path = \"/shop/\"`";
 const SERVICE_EXAMPLE: &str = "`service = \"web\"`";
-const CERTIFICATE_EXAMPLE: &str = "`certificate = \"example.org\"`";
+const CERTIFICATE_EXAMPLE: &str = "`certificate = \"auto\"`";
 const INCLUDE_EXAMPLE: &str = "`include = \"office\"`";
 const REDIRECT_EXAMPLE: &str = "`redirect = \"https://www.example.org\"`";
 const HEADERS_EXAMPLE: &str = "`headers = { X-Frame-Options = \"DENY\" }`";
@@ -168,7 +168,7 @@ fn read_options(table: &TableReader<'_>, errors: &mut ErrorList) -> RouteOptions
     options.grpc = is_on("grpc", "`grpc = true`");
     options.buffering = is_on("buffering", "`buffering = true`");
     if options.grpc && table.optional("certificate").is_none() {
-        let example = "`certificate = \"example.org\"`, because proxies accept gRPC only over TLS";
+        let example = "`certificate = \"auto\"`, because proxies accept gRPC only over TLS";
         table.error("certificate", FileProblem::MissingKey { example }, errors);
     }
     options

@@ -89,8 +89,13 @@ pub fn why_not_ordered(name: &str, domains: &BTreeSet<String>) -> Option<String>
     if parents.chain([name]).any(|domain| domains.contains(domain)) {
         return None;
     }
+    let reason = if domains.is_empty() {
+        "automatic certificates are off"
+    } else {
+        "it is outside the allowed domains"
+    };
     Some(format!(
-        "it is outside the allowed domains; run `hivemind acme enable {name} --agree-tos`, or {OWN}"
+        "{reason}; run `hivemind acme enable {name} --agree-tos`, or {OWN}"
     ))
 }
 

@@ -11,7 +11,7 @@ use hivemind_core::wire::feature::V0_1_5;
 
 use crate::api_error::ApiError;
 use crate::operation::{Operation, Responder, Route};
-use crate::request::context::{RequestContext, bad_body};
+use crate::request::context::RequestContext;
 use crate::routes::changes::view_for_dry_run;
 use crate::routes::records::api_error;
 
@@ -44,6 +44,12 @@ pub(crate) const ROUTES: &[Route] = &[
     )
     .optional_json::<AcmeRetryBody>()
     .handled_by(|request| Box::pin(retry(request))),
+    Operation::voter_change::<AcmeChange>(
+        "/api/v1/acme/rotate",
+        "rotateAcme",
+        "Replace the account at the CA and all automatic certificates",
+    )
+    .handled_by(|request| Box::pin(rotate(request))),
 ];
 
 async fn show(request: &RequestContext) -> Result<Response, ApiError> {
@@ -65,14 +71,20 @@ async fn enable(request: &RequestContext) -> Result<Response, ApiError> {
 async fn disable(request: &RequestContext) -> Result<Response, ApiError> {
     let body: AcmeDisableBody = request.body()?;
     let mut administration = begin(request).await?;
-    administration.disable(&body.domains).await?;
-    respond(request, &administration, None)
+    let warning = administration.disable(&body.domains).await?;
+    respond(request, &administration, warning)
 }
 
 async fn retry(request: &RequestContext) -> Result<Response, ApiError> {
     let body: AcmeRetryBody = request.body()?;
     let mut administration = begin(request).await?;
     administration.retry(body.name.as_deref()).await?;
+    respond(request, &administration, None)
+}
+
+async fn rotate(request: &RequestContext) -> Result<Response, ApiError> {
+    let mut administration = begin(request).await?;
+    administration.rotate().await?;
     respond(request, &administration, None)
 }
 
@@ -101,7 +113,7 @@ fn respond(
 impl From<AdministrationError> for ApiError {
     fn from(error: AdministrationError) -> Self {
         match error {
-            AdministrationError::Invalid(reason) => bad_body(reason),
+            AdministrationError::Invalid(reason) => ApiError::new(ApiErrorKind::BadBody, reason),
             AdministrationError::Refused(reason) => ApiError::new(ApiErrorKind::Conflict, reason),
             AdministrationError::Store(error) => api_error(error),
         }
