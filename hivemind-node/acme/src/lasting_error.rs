@@ -15,7 +15,7 @@ const RETRIES: Backoff = Backoff::new(Duration::from_millis(250), Duration::from
 /// An error is a problem after this many in a row.
 const TOLERATED_ERRORS: u32 = 5;
 
-/// Pauses after errors of the region, and shows those that last as a problem.
+/// Pauses after errors of the region, and reports a lasting one.
 pub(crate) struct LastingError {
     node: NodeHandle,
     /// The name of the problem.

@@ -5,7 +5,7 @@
 //! All state is in one table of the region `global`, which only voters and proxies can use. So a
 //! restart or another proxy adds no attempt, and a backup has the account and the certificates.
 //!
-//! | who | does | where |
+//! | node | job | where |
 //! |---|---|---|
 //! | a voter, for an operator | writes the CA and the allowed domains | [`Administration`] |
 //! | each proxy | writes the names that it needs, and passes the certificates to its role | `follower` |

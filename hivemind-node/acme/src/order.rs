@@ -91,7 +91,11 @@ impl Session {
             return Err(why_invalid(&mut order).await.into());
         }
         let chain = order.poll_certificate(&POLLING).await?;
-        let issued = certificate::accept(chain, name, &open, now())?;
+        let mut issued = certificate::accept(chain, name, &open, now())?;
+        // The proxies keep the later of two certificates, and their clocks can differ.
+        if let Some(former) = &record.value.issued {
+            issued.obtained = issued.obtained.max(former.obtained + 1);
+        }
         record.value = NameRecord::with(Arc::new(issued));
         Ok(())
     }
@@ -154,7 +158,7 @@ impl Session {
                 Some(next_check(Some(wish.as_secs()), now()))
             }
             Err(instant_acme::Error::Unsupported(_)) => None,
-            // The renewal keeps its time, so this is no problem.
+            // The renewal keeps its time, so no operator must act.
             Err(error) => {
                 let fault = Fault::from(error);
                 tracing::debug!(%fault, "the CA suggests no time for a renewal");

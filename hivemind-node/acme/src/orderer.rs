@@ -1,7 +1,7 @@
 //! Does what is due, on one proxy at a time.
 //!
-//! A proxy holds the lock only for a *round*, which ends when nothing is due. So one that cannot
-//! reach the CA does not keep the others from trying.
+//! A proxy holds the lock only for a *round*, which ends when nothing is due. So if it cannot
+//! reach the CA, the others can try.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::convert::Infallible;

@@ -117,17 +117,17 @@ fn set<T: Clone>(map: &mut OrdMap<String, T>, key: &str, record: &Record, value:
     }
 }
 
-/// What keeps a name from its next certificate: its own failure, or that of the account.
+/// What keeps a name from its next certificate: its own failure, or the account's.
 pub(crate) fn failure_of<'a>(
     record: &'a NameRecord,
     account: &'a AccountRecord,
     directory: &str,
     now: u64,
 ) -> Option<&'a Failure> {
-    let mut of_account = account.failure.as_ref();
+    // For example, the operator has returned to the CA of the current certificate.
     if record.renewal_at(directory) > now {
-        of_account = None;
+        return None;
     }
-    let failures = record.failure.iter().chain(of_account);
+    let failures = record.failure.iter().chain(&account.failure);
     failures.max_by_key(|failure| failure.next_attempt)
 }

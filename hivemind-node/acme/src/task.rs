@@ -70,7 +70,7 @@ async fn run_on_proxy(node: &NodeHandle) -> Infallible {
     let (sender, tables) = watch::channel(Table::default());
     let follower = Follower::new(node.clone(), proxy.clone(), role, sender);
     let orderer = Orderer::new(node.clone(), proxy, tables);
-    // Boxed, because their states are large, and most nodes are no proxies.
+    // Boxed, because their states are large, and most nodes are not proxies.
     tokio::select! {
         never = Box::pin(follower.run()) => never,
         never = Box::pin(orderer.run()) => never,

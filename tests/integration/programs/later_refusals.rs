@@ -49,7 +49,8 @@ const SENT_ONCE: &str = "kv purge a, kv transaction steps.json, stream create ne
     features enable sessions, features hold sessions, features release sessions, drain, resume, leave web1 --yes, evict web1 --yes,
     member delete web1 --yes, member set eu1 --roles host, voters add web1, voters remove web1, leader transfer web1,
     leader prefer --region global oslo, timing --down-after 3s, reload, recover --acknowledge, recovery-key --yes, runs cancel 1.1,
-    site set aurora --away 30d, region verify global, region confirm-date --yes, kv protect a, hook test problems HOOK";
+    site set aurora --away 30d, region verify global, region confirm-date --yes, kv protect a, hook test problems HOOK,
+    acme enable a.test --directory https://127.0.0.1:1/, acme disable, acme retry, acme rotate";
 
 /// Commands that change only this machine, or do not use the HTTP API.
 const LOCAL: &str =

@@ -141,3 +141,16 @@ def test_an_unreachable_ca_is_shown_and_a_lost_account_is_registered_again() -> 
         cluster.publish(route(WWW), route(f"new.{DOMAIN}"))
         cluster.wait_for(f"new.{DOMAIN}")
         assert cluster.ca.accounts() == 1
+
+
+def test_a_change_to_a_refusing_ca_and_back_costs_no_certificate() -> None:
+    with HttpsCluster() as cluster:
+        cluster.enable()
+        cluster.publish(route(WWW))
+        before = cluster.wait_for(WWW)
+        # With its other URL, it counts as another CA.
+        Gateway(cluster).respond = lambda request: problem(403, "caa") if request.step == "order" else request.forward()
+        until(lambda: "CAA" in cluster.state_of(WWW).get("error", ""))
+        cluster.enable()
+        until(lambda: "error" not in cluster.state_of(WWW))
+        assert (cluster.wait_for(WWW), cluster.ca.issued()) == (before, 1)

@@ -1,4 +1,4 @@
-//! Who may use the table of the automatic certificates.
+//! The permissions on the table of the automatic certificates.
 
 use hivemind_types::testing::fixture::{apply, id, named_member, role, view_of};
 use hivemind_types::wire::event::Event;

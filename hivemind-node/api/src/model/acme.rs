@@ -61,7 +61,7 @@ pub struct AcmeEnableBody {
     /// An address at which the CA can reach you. An empty one removes it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub email: Option<String>,
-    /// The URL of the CA's directory. Default: that of Let's Encrypt.
+    /// The URL of the CA's directory. Default: Let's Encrypt.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub directory: Option<String>,
     /// The certificates to trust for that URL, in PEM format. Default: those of each proxy's system.

@@ -55,8 +55,8 @@ enum Tls<'a> {
     Yes,
     /// The operator's certificate is not usable, for this reason.
     Unusable(String),
-    /// The automatic certificate is missing. If that is a problem, its server name has it, with
-    /// this text.
+    /// The automatic certificate is missing, for this reason. Once an order has failed, the server
+    /// name has a problem with the same text.
     Awaited(&'a str),
 }
 

@@ -256,7 +256,7 @@ impl Certificates {
     pub(crate) fn refuse(&mut self, own: &[&str], reason: &str) -> bool {
         let quoted = |path: &Path| format!("\"{}\"", path.display());
         let automatic = self.automatic.keys().map(String::as_str);
-        // Searching for an automatic one copies it, so only those that the message names count.
+        // Searching for an automatic one copies it, so its name must be in the message.
         let mut names = (own.iter().copied()).chain(automatic.filter(|name| reason.contains(name)));
         let refused = names.find_map(|name| {
             let copy = self.find(name).files.ok()?;

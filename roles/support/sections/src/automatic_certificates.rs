@@ -39,7 +39,7 @@ pub struct AutomaticCertificate {
 pub struct IssuedCertificate {
     /// The certificate and its chain, in PEM format.
     pub chain: String,
-    /// Its key.
+    /// Its private key, in PEM format.
     pub key: PrivateKey,
     /// The URL of the CA's directory.
     pub directory: String,

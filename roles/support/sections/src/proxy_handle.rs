@@ -46,7 +46,7 @@ pub trait ProxyHandle: Send + Sync {
     /// The automatic certificates that the proxy has, also from before its last start.
     fn certificates(&self) -> Option<Arc<AutomaticCertificates>>;
 
-    /// Replaces these.
+    /// Gives the proxy other automatic certificates. It saves them, and reloads nginx if necessary.
     fn set_certificates(&self, certificates: AutomaticCertificates);
 
     /// Waits until nginx has a configuration whose demand is not the `known` one.
