@@ -8,9 +8,13 @@ use hivemind_sim::latency_samples::LatencyMetric;
 use hivemind_sim::scenario::{RunResult, Scenario, SimRunOptions, run};
 
 fn passing(scenario: Scenario, nodes: u32, seconds: Option<u64>) -> RunResult {
+    passing_with_seed(scenario, nodes, seconds, 1)
+}
+
+fn passing_with_seed(scenario: Scenario, nodes: u32, seconds: Option<u64>, seed: u64) -> RunResult {
     let options = SimRunOptions {
         nodes,
-        seed: 1,
+        seed,
         duration: seconds.map(Duration::from_secs),
         scenario,
         faults: FaultLevel::None,
@@ -35,10 +39,26 @@ fn millis(result: &RunResult, wanted: LatencyMetric) -> (u128, u128) {
     (found.median.as_millis(), found.max.as_millis())
 }
 
+/// The push misses a node now and then, which then pulls the event. So the slowest event of one
+/// seed is a matter of luck, and changes with the size of any message.
+#[test]
+fn an_event_reaches_all_nodes_quickly() {
+    let mut slowest = [1, 2, 3, 4, 5].map(|seed| {
+        let result = passing_with_seed(Scenario::Event, 100, None, seed);
+        let (median, max) = millis(&result, LatencyMetric::EventAppliedByMost);
+        assert!(
+            median <= 50 && max <= 1_000,
+            "seed {seed}: {median} and {max} ms"
+        );
+        max
+    });
+    slowest.sort_unstable();
+    assert!(slowest[2] <= 500, "{slowest:?}");
+}
+
 #[test]
 fn all_nodes_can_act_at_once() {
     for (scenario, metric, limit) in [
-        (Scenario::Event, LatencyMetric::EventAppliedByMost, 500),
         (Scenario::MassStart, LatencyMetric::Healthy, 5_000),
         (Scenario::MassJoin, LatencyMetric::Healthy, 5_000),
         (

@@ -12,6 +12,7 @@ from harness.network import free_port
 from harness.nginx import Nginx, start_nginx
 
 LAST_RELEASE = "733a5fb4"
+NEWEST_FEATURE = "v0-1-5"
 PORTS = {"blue": 9041, "green": 9042, "api": 9043}
 
 
@@ -26,7 +27,13 @@ class Shop(Cluster):
         self.first.roles.append("host")
         services = "".join(f'[[service]]\nname = "{name}"\nport = {port}\n' for name, port in PORTS.items())
         self.first.publish("services", f'addresses = ["127.0.0.1"]\n{services}')
+        # A proxy of the last release can join only without this version's feature.
+        self.first.own_options.append("--hold-features")
         self.bootstrap([self.first])
+        self.first.hivemind("features", "release", "--all")
+        for feature in self.first.api("features")["features"]:
+            if feature["name"] != NEWEST_FEATURE:
+                self.first.hivemind("features", "enable", feature["name"], "--yes")
 
     def proxy(self, name: str, programs: Path = PROGRAMS) -> Node:
         node = Node(self, name, programs=programs)
