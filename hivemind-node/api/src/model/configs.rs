@@ -251,6 +251,9 @@ pub struct ListedInstance {
     /// Whether clients get it because its port accepts connections, although its daemon restarts or is silent. Missing if they do not.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub kept: bool,
+    /// The id of the rollout or reboot that has drained it. Missing if it is not drained, or by an operator.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub drained_by_run: Option<String>,
     /// Since when its host is down, in milliseconds since 1970. The other fields are the last known ones. Only in lists with `down=true`,
     /// unless it is served.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -281,6 +284,7 @@ impl From<InstanceDetail> for ListedInstance {
             flapping: false,
             lost_listener: false,
             kept: false,
+            drained_by_run: None,
             down_since_ms: None,
             site: None,
             distance: None,

@@ -27,6 +27,10 @@ pub struct ServiceEntry {
     pub name: String,
     /// The TCP port. 0: it has none, and proxies leave it out.
     pub port: u16,
+    /// Whether it has health checks, but no port and no clients. DNS servers and proxies leave it
+    /// out.
+    #[serde(skip_serializing_if = "is_default")]
+    pub is_worker: bool,
     /// An IP address or a host name. Empty: the addresses of the host.
     #[serde(skip_serializing_if = "is_default")]
     pub address: String,
