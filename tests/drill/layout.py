@@ -61,6 +61,11 @@ class Instance:
         return f"{self.service.name}@{self.host.name}"
 
     @property
+    def id(self) -> str:
+        """What hivemind calls it on its host."""
+        return f"{self.service.name}:{self.port}"
+
+    @property
     def outlives_restart(self) -> bool:
         """Whether it stays served after SIGTERM. That needs a port that readers try, and `when_all_fail = "all"`."""
         is_port_tried = self.service.has_check or bool(self.service.server_name)

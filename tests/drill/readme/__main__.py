@@ -1,4 +1,4 @@
-"""Deploys, rolls back, drains and reboots on the three machines of the README, and judges what their users have seen."""
+"""Deploys, rolls back, drains and reboots on the three machines of the README, or on one, and judges what their users have seen."""
 
 import argparse
 import os
@@ -12,6 +12,7 @@ from pathlib import Path
 
 from ..events.event import BaseEvent
 from ..judges import COMMON_JUDGES, Cause, cause_of
+from ..layout import Layout
 from ..pager import receive_reports
 from ..plan import format_round, fresh_seed, parse_round_of
 from ..record import Record, Request
@@ -20,29 +21,36 @@ from ..span import Span
 from ..trial import BaseTrial
 from ..users import summary
 from .application import SLOW
-from .cluster import ThreeMachines
-from .hosts import ApplicationKilled, Drain, MissedRollouts, PowerLoss, Reboot
-from .layout import API, APPLICATIONS, DATABASE, README, SHOP, WEB
-from .rollouts import BrokenRollout, Rollback, Rollout, RolloutsOverlap
+from .cluster import Machines
+from .hosts import ApplicationKilled, Drain, MissedRollouts, PowerLoss, Reboot, RebootHangs
+from .layout import API, DATABASE, NAMES, ONE_MACHINE, README, SHOP, WEB
+from .one_machine import AllowedOutage, CrashingInstance, FailedDownload, PerInstance
+from .rollouts import BrokenRollout, CrashingRelease, Rollback, Rollout, RolloutsOverlap, TwoHostsBroken, WorkerRollout
 from .routes import BlueGreenSwitch
 
 COMMAND = "tests/drill/run --readme"
-Event = BaseEvent[ThreeMachines]
-ROLLOUTS: list[type[Event]] = [Rollout, RolloutsOverlap, Rollback, BrokenRollout]
-MACHINE_EVENTS: list[type[Event]] = [ApplicationKilled, MissedRollouts, Drain, Reboot, PowerLoss, BlueGreenSwitch]
+Event = BaseEvent[Machines]
+ROLLOUTS: list[type[Event]] = [Rollout, RolloutsOverlap, Rollback, BrokenRollout, CrashingRelease, TwoHostsBroken, WorkerRollout]
+MACHINE_EVENTS: list[type[Event]] = [ApplicationKilled, MissedRollouts, Drain, Reboot, RebootHangs, PowerLoss, BlueGreenSwitch]
+ONE_MACHINE_EVENTS: list[type[Event]] = [PerInstance, CrashingInstance, AllowedOutage, FailedDownload]
 
 
-def draw(seed: int) -> list[list[Event]]:
+def draw(layout: Layout, seed: int) -> list[list[Event]]:
     """Each kind of event happens once, and each application gets a rollout. The seed chooses the order and the subjects."""
     generator = random.Random(seed)
 
     def event(kind: type[Event], subject: str = "") -> Event:
-        return kind(README, subject or generator.choice(kind.subjects(README)), generator.choice(kind.durations))
+        return kind(layout, subject or generator.choice(kind.subjects(layout)), generator.choice(kind.durations))
+
+    if layout is ONE_MACHINE:
+        return [[event(kind)] for kind in generator.sample(ONE_MACHINE_EVENTS, len(ONE_MACHINE_EVENTS))]
 
     first, second = generator.sample([WEB.name, API.name], 2)
     rollouts = [event(Rollback, first), event(RolloutsOverlap, second), event(BrokenRollout, SHOP.name), event(Rollout, DATABASE.name)]
+    rollouts.append(event(CrashingRelease, "all"))
     generator.shuffle(rollouts)
-    plan = [rollouts, *([event(kind)] for kind in MACHINE_EVENTS)]
+    short_rollouts = [[event(CrashingRelease, generator.choice(NAMES))], [event(TwoHostsBroken), event(WorkerRollout)]]
+    plan = [rollouts, *short_rollouts, *([event(kind)] for kind in MACHINE_EVENTS)]
     generator.shuffle(plan)
     return plan
 
@@ -59,9 +67,10 @@ def figures(record: Record, switches: list[Span]) -> Iterator[str]:
         unstated = causes.count(Cause.UNSTATED)
         return f"{unstated} of {len(requests)} have failed, and {len(causes) - unstated} more as a stated cost"
 
-    if slow := [request for request in during(ROLLOUTS) if request.work.startswith("slow")]:
-        for service in APPLICATIONS:
-            yield f"slow POSTs to {service.name} during rollouts: {failures([request for request in slow if request.service == service])}"
+    slow = [request for request in during([*ROLLOUTS, PerInstance]) if request.work.startswith("slow")]
+    for service in record.layout.services.values():
+        if requests := [request for request in slow if request.service == service]:
+            yield f"slow POSTs to {service.name} during rollouts: {failures(requests)}"
     for span in switches:
         requests = [one for one in record.requests if one.service == SHOP and span.start <= one.span.start <= span.end]
         yield f"requests to {SHOP.name} from the switch until after the return: {failures(requests)}"
@@ -77,24 +86,30 @@ def main() -> int:
     parser = argparse.ArgumentParser(COMMAND, description=__doc__)
     source = parser.add_mutually_exclusive_group()
     source.add_argument("--seed", type=int, default=fresh_seed(), help="draws the events; default: a fresh one")
-    parse_round = partial(parse_round_of, ROLLOUTS + MACHINE_EVENTS, README)
-    source.add_argument("--rounds", nargs="+", type=parse_round, help="such as reboot:all:75 rollback:web:0+rollout:api:0")
+    source.add_argument("--rounds", nargs="+", help="such as reboot:all:75 rollback:web:0+rollout:api:0")
+    parser.add_argument("--one-machine", action="store_true", help="the layout with a single machine, which has its own events")
     parser.add_argument("--logs", type=Path, help="the directory for the logs; default: a new one in target/drill-readme")
     options = parser.parse_args()
-    logs = options.logs or Path(f"target/drill-readme/{options.seed}")
+    layout, kinds = (ONE_MACHINE, ONE_MACHINE_EVENTS) if options.one_machine else (README, ROLLOUTS + MACHINE_EVENTS)
+    try:
+        plan = [parse_round_of(kinds, layout, text) for text in options.rounds or []] or draw(layout, options.seed)
+    except argparse.ArgumentTypeError as error:
+        parser.error(str(error))
+    logs = options.logs or Path(f"target/drill-readme/{options.seed}{'-one-machine' if options.one_machine else ''}")
     try:
         logs.mkdir(parents=True, exist_ok=True)
     except OSError as error:
         parser.error(f"cannot create {logs}: {error.strerror}; name another directory with --logs")
-    plan = options.rounds or draw(options.seed)
     rounds = " ".join(map(format_round, plan))
     selection = f"--rounds {rounds}" if options.rounds else f"--seed {options.seed}"
+    if options.one_machine:
+        selection = f"--one-machine {selection}"
     command = f"RELEASE_FOLDER={shlex.quote(os.environ['RELEASE_FOLDER'])} {COMMAND} {selection}"
     print(command, f"rounds: {rounds}", sep="\n", flush=True)
 
-    with ThreeMachines(logs) as cluster:
-        print(f"3 machines run; 0 s is {time.strftime('%H:%M:%S', time.gmtime())} UTC in their logs")
-        works = cluster.browser.works()
+    with Machines(layout, logs) as cluster:
+        print(f"the cluster runs; 0 s is {time.strftime('%H:%M:%S', time.gmtime())} UTC in their logs")
+        works = cluster.browser.works(layout)
         trial = BaseTrial(cluster, works, show=partial(print, flush=True))
         url = receive_reports(cluster.offices[0].network, trial.record, trial.users.now)
         cluster.hivemind("hook", "create", "problems", url).expect()
@@ -105,7 +120,8 @@ def main() -> int:
             trial.play(plan)
         trial.wait_for_problems_to_end()
         trial.wait_for_reports()
-        print(cluster.authority.summary())
+        if cluster.authority:
+            print(cluster.authority.summary())
     print(*cluster.figures, *figures(trial.record, cluster.switches), summary(trial.record.requests, works), sep="\n")
     return conclude(trial.record, COMMON_JUDGES, logs, command)
 

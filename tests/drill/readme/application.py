@@ -1,10 +1,15 @@
 """The process of an application: `application.py SERVICE PORT`. It has no graceful shutdown, so SIGTERM cuts its requests.
 
 The file `release` in its working directory names its release. `bad-…` passes the health check, but fails all other requests.
-`broken-…` fails both. The file `served` gets a line with the release for each request of a client.
+`broken-…` fails both. `crashing-…` passes the health check, and exits at the first other request.
+The file `served` gets a line with the release for each request of a client.
+
+With the port 0, it is a worker. Its release `crashing-…` exits after a second.
 """
 
 import contextlib
+import os
+import signal
 import socket
 import sys
 import threading
@@ -32,6 +37,12 @@ class Application:
             while True:
                 connection, _ = listener.accept()
                 threading.Thread(target=self._respond, args=[connection], daemon=True).start()
+
+    def work(self) -> None:
+        time.sleep(LOADING)
+        if self._release.startswith("crashing"):
+            sys.exit(1)
+        signal.pause()
 
     def _respond(self, connection: socket.socket) -> None:
         with connection, connection.makefile() as request, contextlib.suppress(OSError):
@@ -62,6 +73,8 @@ class Application:
     def _handle(self, method: str, path: str) -> HTTPStatus:
         with Path("served").open("a") as served:
             served.write(f"{self._release}\n")
+        if self._release.startswith("crashing"):
+            os._exit(1)
         if self._release.startswith("bad"):
             return HTTPStatus.INTERNAL_SERVER_ERROR
         if path.startswith("/primary/") and not Path("primary").exists():
@@ -73,4 +86,8 @@ class Application:
 
 
 if __name__ == "__main__":
-    Application(sys.argv[1]).serve(int(sys.argv[2]))
+    application = Application(sys.argv[1])
+    if port := int(sys.argv[2]):
+        application.serve(port)
+    else:
+        application.work()

@@ -1,4 +1,4 @@
-"""Sets the three machines up as the quick start does, and gives the events what an operator would type or look at."""
+"""Sets the machines up as the quick start does, and gives the events what an operator would type or look at."""
 
 import contextlib
 import itertools
@@ -6,8 +6,11 @@ import random
 import re
 import shlex
 import shutil
+import ssl
+import threading
 import time
-from collections.abc import Collection
+from collections.abc import Collection, Iterator
+from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 from typing import Any
 
@@ -19,14 +22,14 @@ from systemd_machine import Machine
 from ..authority import Authority
 from ..company import PROBLEMS_TIMEOUT
 from ..costs import CACHED
-from ..layout import Service, Site
+from ..layout import Layout, Service, Site
 from ..office import DNS_PORT, Office
 from ..record import Problem
 from ..span import Span
 from ..works import DNS_SERVER_TIMEOUT
-from .files import ABANDONED_LOG, NOTICE_LOG, files, host_file, units
-from .layout import APPLICATIONS, DATABASE, NAMES, PRIMARY, README, ROUTED, SITE
-from .works import Browser
+from .files import ABANDONED_LOG, NOTICE_LOG, enabled_units, files, host_file, units_of
+from .layout import DATABASE, NAMES, PRIMARY, SITE, WORKER, routed
+from .works import Browser, Traffic
 
 ROLES = "--roles host,dns_processor,nginx,observer"
 DNS = f"--set dns_processor.listen=0.0.0.0:{DNS_PORT}"
@@ -35,6 +38,8 @@ HTTP_PORT = 6553
 RUN_LIMIT = 600
 #: In seconds. The quorum is never lost, but a machine boots with the certificates that it had. A third outlasts the slow reboot.
 CERTIFICATE_LIFETIME = 330
+#: The seconds between two requests of the busy client.
+BUSY_PAUSE = 0.05
 
 
 class Command:
@@ -49,6 +54,9 @@ class Command:
 
     def status(self) -> int:
         return self._program.process.wait(RUN_LIMIT)
+
+    def has_ended(self) -> bool:
+        return not self._program.is_running()
 
     def has_failed(self) -> bool:
         """Whether it has printed the summary of a run that has failed."""
@@ -69,13 +77,15 @@ class Command:
         return until(printed)
 
 
-class ThreeMachines(Reader):
-    def __init__(self, logs: Path) -> None:
+class Machines(Reader):
+    def __init__(self, layout: Layout, logs: Path) -> None:
         super().__init__()
-        self.layout = README
+        self.layout = layout
         self.offices: list[Office] = []
+        #: `None` with 0.1.4, which has no automatic certificates.
+        self.authority: Authority | None = None
         #: The hosts whose database has the tag `primary`.
-        self.primaries = {NAMES[0]}
+        self.primaries = {NAMES[0]} if DATABASE.name in layout.services else set()
         #: What the events have measured.
         self.figures: list[str] = []
         #: From each blue-green switch until after the return of the absent machine.
@@ -85,41 +95,62 @@ class ThreeMachines(Reader):
         self._releases = itertools.count(1)
 
     def set_up(self) -> None:
-        for name in NAMES:
+        for name in self.layout.hosts:
             self.callback(self._save_logs, self.boot(name))
-        first, *others = NAMES
+        first, *others = self.layout.hosts
         self.sh(first, f"hivemind init {ROLES} {DNS}")
         self.wait_for_daemon(first)
-        token = self.machines[first].sh(f"hivemind token create --voter {ROLES} --uses 2").strip()
         for name in others:
+            token = self.machines[first].sh(f"hivemind token create --voter {ROLES}").strip()
             self.sh(name, f"hivemind join {token} --voter {ROLES} {DNS}")
         public_key = self.machines[first].sh("hivemind signing-key --signing-key-file /run/shared/signing-key").strip()
+        is_last_release = self.machines[first].sh("hivemind --version").split()[1] == "0.1.4"
+        # 0.1.4 has no workers either.
+        workers = [WORKER] if others and not is_last_release else []
         for machine in self.machines.values():
-            self._install(machine, public_key)
-        self._order_certificates()
-        self.browser = Browser(self.authority.trust, self._tried_for)
+            self._install(machine, public_key, workers)
+        trust = self._install_own_certificate() if is_last_release else self._order_certificates()
+        self.browser = Browser(trust, self._tried_for)
         host_names = {machine.network.address: name for name, machine in self.machines.items()}
-        self.offices = [Office(SITE, self.plug_in("office"), list(README.services.values()), host_names, dns_servers=list(host_names))]
+        self.offices = [Office(SITE, self.plug_in("office"), list(self.layout.services.values()), host_names, list(host_names))]
         self.offices[0].start_resolver(self)
         until(self.is_whole, RUN_LIMIT / 3)
 
-    def _order_certificates(self) -> None:
+    def _order_certificates(self) -> ssl.SSLContext:
+        self._publish_routes("auto")
         proxies = {name: machine.network.address for name, machine in self.machines.items()}
-        names = [service.server_name for service in ROUTED]
+        names = [service.server_name for service in routed(self.layout)]
         self.authority = Authority(self, self.plug_in("ca"), proxies, names, CERTIFICATE_LIFETIME)
         pebble = self.authority.pebble
         self.callback(shutil.copy, pebble.program.log, self._logs)
         shutil.copy(pebble.directory_ca, self.shared / "ca.pem")
         options = ["--agree-tos", "--directory", pebble.directory, "--directory-ca", "/run/shared/ca.pem"]
         self.hivemind("acme", "enable", "example.org", *options).expect()
+        return self.authority.trust
 
-    def _install(self, machine: Machine, public_key: str) -> None:
+    def _install_own_certificate(self) -> ssl.SSLContext:
+        request = "req -x509 -newkey rsa:2048 -nodes -subj /CN=drill -addext subjectAltName=DNS:*.example.org -keyout own.key -out own.pem"
+        run("openssl", *request.split(), cwd=self.shared)
+        for machine in self.machines.values():
+            machine.sh("install -D -m 600 -t /etc/nginx/certificates /run/shared/own.*")
+        self._publish_routes("own")
+        return ssl.create_default_context(cafile=self.shared / "own.pem")
+
+    def _publish_routes(self, certificate: str) -> None:
+        for name, service in itertools.product(self.machines, routed(self.layout)):
+            self.publish(name, service.name, host_file(service, certificate=certificate))
+
+    def _install(self, machine: Machine, public_key: str, workers: list[Service]) -> None:
+        applications = [service for service in self.layout.services.values() if service != PRIMARY] + workers
         machine.network.sh("echo 1 > /proc/sys/net/ipv4/ip_forward")
         machine.sh("install -D -m 600 -t ~/.config/hivemind /run/shared/signing-key")
-        for path, text in files(public_key).items():
+        for path, text in files(applications, public_key).items():
             _write(machine.root / path, text)
-        self._tag(machine.name)
-        machine.sh(f"systemctl enable --now nginx hivemind-nginx.path hivemind-commands.socket {' '.join(units())}")
+        if self.primaries:
+            self._tag(machine.name)
+        for worker in workers:
+            self.publish(machine.name, worker.name, host_file(worker))
+        machine.sh(f"systemctl enable --now nginx hivemind-nginx.path hivemind-commands.socket {' '.join(enabled_units(applications))}")
 
     def hivemind(self, *words: str, on: str | None = None) -> Command:
         """By default, the operator logs in to any machine that is up."""
@@ -133,24 +164,59 @@ class ThreeMachines(Reader):
     def roll_out(self, service: Service, release: str, *options: str) -> Command:
         return self.hivemind("run", "--rollout", service.name, *options, "--", "deploy", service.name, release)
 
+    def deploy_by_hand(self, name: str, service: Service, release: str) -> None:
+        self.machines[name].sh(f"deploy {service.name} {release}")
+
+    def repair(self, service: Service) -> None:
+        """Restarts the instances with a faulty release, and resumes all. It changes nothing after a rollback that has worked."""
+        for name, machine in self.machines.items():
+            for unit in units_of(service):
+                if not (machine.root / f"srv/{unit}/release").read_text().startswith("good"):
+                    machine.sh(f"deploy {unit} good-0")
+            self.hivemind("service", "resume", service.name, on=name).status()
+
+    @contextlib.contextmanager
+    def busy_client(self, service: Service) -> Iterator[Traffic]:
+        """Sends requests through nginx within the context. The users send too few to time an outage, or to hit each new release at once."""
+        [office] = self.offices
+        traffic = Traffic()
+        is_over = threading.Event()
+
+        def send_requests() -> None:
+            with office.network.entered():
+                while not is_over.is_set():
+                    start = time.monotonic()
+                    outcome = self.browser.through_any_proxy("GET", office, service)
+                    is_over.wait(BUSY_PAUSE)
+                    traffic.add(outcome, time.monotonic() - start)
+
+        with ThreadPoolExecutor(1) as pool:
+            client = pool.submit(send_requests)
+            try:
+                yield traffic
+            finally:
+                is_over.set()
+            client.result()
+
     def new_release(self, quality: str = "good") -> str:
         """`application` explains the qualities."""
         return f"{quality}-{next(self._releases)}"
 
     def deployed(self, release: str) -> list[str]:
-        """The hosts on which its command has started, in that order."""
+        """The hosts on which its command has started, in that order. With `--per-instance`, the ids of the instances."""
         return _lines(self.shared / f"deployed-{release}")
 
     def release_on(self, name: str, service: Service) -> str:
         return (self.machines[name].root / f"srv/{service.name}/release").read_text().strip()
 
     def served(self, name: str, service: Service) -> list[str]:
-        """The release of each request that this instance has received from clients."""
-        return _lines(self.machines[name].root / f"srv/{service.name}/served")
+        """The release of each request that the instances on this host have received from clients."""
+        return [line for unit in units_of(service) for line in _lines(self.machines[name].root / f"srv/{unit}/served")]
 
     def certificates_outlast(self, seconds: float) -> bool:
         """Whether those of all proxies are still valid after this time."""
-        return all(one.certificate and one.certificate.not_after > one.time + seconds for one in self.authority.served())
+        served = self.authority.served() if self.authority else []
+        return all(one.certificate and one.certificate.not_after > one.time + seconds for one in served)
 
     def running(self) -> list[str]:
         return [name for name, machine in self.machines.items() if machine.is_running()]
@@ -193,18 +259,18 @@ class ThreeMachines(Reader):
     def is_whole(self) -> bool:
         """Asserts that all voters are current, and that all DNS servers and proxies serve all instances."""
         for group in self._api(NAMES[0], "voters")["groups"]:
-            assert [copy["state"] for copy in group["copies"]] == ["current"] * len(NAMES), f"a voter is not current: {group}"
-        expected = {service: set(NAMES) for service in APPLICATIONS} | {PRIMARY: self.primaries}
-        for name, service in itertools.product(NAMES, expected):
+            assert [copy["state"] for copy in group["copies"]] == ["current"] * len(self.machines), f"a voter is not current: {group}"
+        for name, service in itertools.product(self.machines, self.layout.services.values()):
             hosts = self.in_dns(service, name)
-            assert hosts == expected[service], f"{name} has {service.name} on {sorted(hosts)}"
-        for name, service in itertools.product(NAMES, ROUTED):
+            expected = self.primaries if service == PRIMARY else set(service.hosts)
+            assert hosts == expected, f"{name} has {service.name} on {sorted(hosts)}"
+        for name, service in itertools.product(self.machines, routed(self.layout)):
             self._assert_in_nginx(name, service)
         return True
 
     def _assert_in_nginx(self, proxy: str, service: Service) -> None:
         [office] = self.offices
-        missing = {instance.name for instance in README.instances_of(service)}
+        missing = {instance.name for instance in self.layout.instances_of(service)}
         with office.network.entered():
             # nginx chooses at random.
             for _ in range(10 * len(missing)):

@@ -5,7 +5,7 @@ from pathlib import Path
 from harness.nginx import TRIED
 
 from ..layout import Service
-from .layout import API, APPLICATIONS, ROUTED
+from .layout import API, WEB, WORKER
 
 #: Its time of modification is when the last shutdown began.
 SHUTDOWN_STAMP = "var/lib/shutdown-began"
@@ -13,11 +13,15 @@ ABANDONED_LOG = "var/log/nginx/abandoned.log"
 NOTICE_LOG = "var/log/nginx/notice.log"
 
 #: `deploy SERVICE RELEASE` returns before the release is ready. The drill can hold it up with a file.
+#: The download of `missing-…` fails. After a crash loop, systemd refuses a restart without `reset-failed`.
 DEPLOY = """#!/bin/sh -e
-hostname >> "/run/shared/deployed-$2"
+unit=$1${HIVEMIND_PORT:+@$HIVEMIND_PORT}
+echo "${HIVEMIND_INSTANCE:-$(hostname)}" >> "/run/shared/deployed-$2"
+case $2 in missing-*) exit 1 ;; esac
 while [ -e "/run/shared/hold-$2" ]; do sleep 1; done
-echo "$2" > "/srv/$1/release"
-systemctl restart "$1"
+echo "$2" > "/srv/$unit/release"
+systemctl reset-failed "$unit"
+systemctl restart "$unit"
 """
 #: Publishes a port with DNAT, as container engines do. The network of a machine outlives its reboots, so this replaces what is left.
 CONTAINER_NETWORK = f"""#!/bin/sh -e
@@ -44,16 +48,35 @@ log_format abandoned "$remote_port $upstream_addr";
 access_log /{ABANDONED_LOG} abandoned if=$is_abandoned;
 """
 ONESHOT = "Type=oneshot\nRemainAfterExit=yes"
+HELPER_UNITS = {
+    "container-network.service": f"[Unit]\nBefore={API.name}.service\n[Service]\n{ONESHOT}\nExecStart=container-network",
+    "shutdown-stamp.service": f"[Unit]\nAfter=nginx.service\n[Service]\n{ONESHOT}\nExecStop=touch /{SHUTDOWN_STAMP}",
+    # Docker also listens at a published port, but DNAT leads all clients past that socket, except those on loopback.
+    "published-port.socket": f"[Socket]\nListenStream=0.0.0.0:{API.port}",
+}
 
 
-def host_file(service: Service, tag: str = "") -> str:
-    text = f'[[service]]\nname = "{service.name}"\nport = {service.port}\ncheck = "/health"\n'
+def host_file(service: Service, tag: str = "", certificate: str = "auto") -> str:
+    if service == WORKER:
+        return f'[[service]]\nname = "{service.name}"\ncheck = ["/usr/bin/systemctl", "is-active", "{service.name}"]\n'
+    text = "".join(f'[[service]]\nname = "{service.name}"\nport = {port}\ncheck = "/health"\n' for port in ports(service))
     if tag:
         return text + f'tags = ["{tag}"]\nwhen_all_fail = "empty"\n'
-    return text + f'[[http]]\nnames = ["{service.server_name}"]\nservice = "{service.name}"\ncertificate = "auto"\n'
+    return text + f'[[http]]\nnames = ["{service.server_name}"]\nservice = "{service.name}"\ncertificate = "{certificate}"\n'
 
 
-def files(public_key: str) -> dict[str, str]:
+def ports(service: Service) -> range:
+    return range(service.port, service.port + service.per_host)
+
+
+def units_of(service: Service) -> list[str]:
+    """One for each instance on a machine. Each has a directory with its name in /srv."""
+    if service.per_host == 1:
+        return [service.name]
+    return [f"{service.name}@{port}" for port in ports(service)]
+
+
+def files(applications: list[Service], public_key: str) -> dict[str, str]:
     """By their paths below the root."""
     texts = {
         "usr/local/bin/deploy": DEPLOY,
@@ -64,23 +87,25 @@ def files(public_key: str) -> dict[str, str]:
         "etc/nginx/conf.d/drill.conf": NGINX_TRACING,
         "etc/nginx/modules-enabled/drill.conf": f"error_log /{NOTICE_LOG} notice;\n",
     }
-    texts |= {f"srv/{service.name}/release": "good-0" for service in APPLICATIONS}
-    texts |= {f"etc/hivemind/hosts.d/{service.name}.toml": host_file(service) for service in ROUTED}
-    texts |= {f"etc/systemd/system/{name}": text for name, text in units().items()}
+    texts |= {f"srv/{unit}/release": "good-0" for service in applications for unit in units_of(service)}
+    units = HELPER_UNITS | dict(map(_unit_file, applications))
+    texts |= {f"etc/systemd/system/{name}": f"{text}\n[Install]\nWantedBy=multi-user.target\n" for name, text in units.items()}
     return texts
 
 
-def units() -> dict[str, str]:
-    texts = {
-        "container-network.service": f"[Unit]\nBefore={API.name}.service\n[Service]\n{ONESHOT}\nExecStart=container-network",
-        "shutdown-stamp.service": f"[Unit]\nAfter=nginx.service\n[Service]\n{ONESHOT}\nExecStop=touch /{SHUTDOWN_STAMP}",
-        # Docker also listens at a published port, but DNAT leads all clients past that socket, except those on loopback.
-        "published-port.socket": f"[Socket]\nListenStream=0.0.0.0:{API.port}",
-    }
-    for service in APPLICATIONS:
-        lines = ["[Service]", f"WorkingDirectory=/srv/{service.name}"]
-        lines.append(f"ExecStart=/usr/bin/python3 -S /srv/application.py {service.name} {service.port}")
-        if service == API:
-            lines.append("NetworkNamespacePath=/run/netns/container")
-        texts[f"{service.name}.service"] = "\n".join(lines)
-    return {name: f"{text}\n[Install]\nWantedBy=multi-user.target\n" for name, text in texts.items()}
+def enabled_units(applications: list[Service]) -> list[str]:
+    helpers = list(HELPER_UNITS) if API in applications else []
+    return helpers + [unit for service in applications for unit in units_of(service)]
+
+
+def _unit_file(service: Service) -> tuple[str, str]:
+    """Its name and its text."""
+    is_template = service.per_host > 1
+    port = "%i" if is_template else service.port
+    lines = ["[Service]", "WorkingDirectory=/srv/%N", f"ExecStart=/usr/bin/python3 -S /srv/application.py {service.name} {port}"]
+    # The event `application-killed` decides when `web` starts again.
+    if service != WEB:
+        lines.append("Restart=always")
+    if service == API:
+        lines.append("NetworkNamespacePath=/run/netns/container")
+    return f"{service.name}{'@' if is_template else ''}.service", "\n".join(lines)

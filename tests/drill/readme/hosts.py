@@ -16,9 +16,9 @@ from ..office import DNS_PORT
 from ..record import Loss
 from ..works import DNS_SERVER_TIMEOUT, at_address
 from .application import LOADING, SLOW, WARM_UP
-from .cluster import RUN_LIMIT, ThreeMachines
+from .cluster import RUN_LIMIT, Machines
 from .files import SHUTDOWN_STAMP
-from .layout import APPLICATIONS, NAMES, PRIMARY, README, SHOP, WEB
+from .layout import APPLICATIONS, BLOG, NAMES, PRIMARY, README, SHOP, WEB
 from .rollouts import on
 
 #: The seconds between two looks at a state that may be brief.
@@ -33,6 +33,10 @@ RELOAD = 0.5
 KILL_NOTICED = 2
 #: The seconds for which a machine is off while it misses rollouts, at most. It is usually 210.
 MISSED_ROLLOUTS = 260
+#: The seconds from the shutdown of a host that does not return until a rollout has changed the others, at most. It is usually 75.
+PASSED_BY = 120
+#: Without this hook, a machine stays off after `systemctl reboot`.
+BOOT_HOOK = "/lib/systemd/system-shutdown/record"
 #: The exit status of a run that still waits for an unreachable host.
 INCOMPLETE = 4
 
@@ -43,7 +47,7 @@ def unchecked_warm_up(costs: Costs, host: Host) -> contextlib.AbstractContextMan
 
 
 @contextlib.contextmanager
-def without_power(cluster: ThreeMachines, costs: Costs, host: Host) -> Iterator[None]:
+def without_power(cluster: Machines, costs: Costs, host: Host) -> Iterator[None]:
     machine = cluster.machines[host.name]
     costs.failure_of(README.instances_on(host))
     start = time.monotonic()
@@ -66,7 +70,7 @@ def without_power(cluster: ThreeMachines, costs: Costs, host: Host) -> Iterator[
             time.sleep(RELOAD)
 
 
-class MachineEvent(BaseEvent[ThreeMachines]):
+class MachineEvent(BaseEvent[Machines]):
     @classmethod
     def subjects(cls, layout: Layout) -> list[str]:
         return list(layout.hosts)
@@ -84,7 +88,7 @@ class PowerLoss(MachineEvent):
     kind = "power-loss"
     durations = (3, 10, 30)
 
-    def happen(self, cluster: ThreeMachines, costs: Costs) -> None:
+    def happen(self, cluster: Machines, costs: Costs) -> None:
         with without_power(cluster, costs, self.host):
             self.last()
         # Otherwise, a slow request could meet two dead machines, and their costs together would excuse too much.
@@ -97,7 +101,7 @@ class ApplicationKilled(MachineEvent):
     kind = "application-killed"
     durations = (2, 15)
 
-    def happen(self, cluster: ThreeMachines, costs: Costs) -> None:
+    def happen(self, cluster: Machines, costs: Costs) -> None:
         [office] = cluster.offices
         machine = cluster.machines[self.subject]
         name = office.dns_name(WEB)
@@ -144,7 +148,7 @@ class MissedRollouts(MachineEvent):
     kind = "missed-rollouts"
     durations = (180,)
 
-    def happen(self, cluster: ThreeMachines, costs: Costs) -> None:
+    def happen(self, cluster: Machines, costs: Costs) -> None:
         costs.reloads_for(self.layout.instances_of(WEB) * 2)
         name = self.subject
         withdrawn, last, cancelled = (cluster.new_release() for _ in range(3))
@@ -186,7 +190,7 @@ class Drain(MachineEvent):
     durations = (25,)
     is_planned = True
 
-    def happen(self, cluster: ThreeMachines, costs: Costs) -> None:
+    def happen(self, cluster: Machines, costs: Costs) -> None:
         name = self.subject
         costs.reloads_for(self.layout.instances_on(self.host))
         cluster.switch_over([name])
@@ -220,7 +224,7 @@ class Reboot(MachineEvent):
     def subjects(cls, layout: Layout) -> list[str]:
         return ["all", "switchover"]
 
-    def happen(self, cluster: ThreeMachines, costs: Costs) -> None:
+    def happen(self, cluster: Machines, costs: Costs) -> None:
         costs.reloads_for(self.layout.instances)
         [primary] = cluster.primaries
         replicas = cluster.replicas()
@@ -240,7 +244,7 @@ class Reboot(MachineEvent):
         boots = {name: machine.boots for name, machine in cluster.machines.items()}
         assert boots == expected, f"not each machine has rebooted once: {boots} instead of {expected}"
 
-    def _reboot(self, cluster: ThreeMachines, costs: Costs, names: Sequence[str], operator: str) -> None:
+    def _reboot(self, cluster: Machines, costs: Costs, names: Sequence[str], operator: str) -> None:
         boots = {name: cluster.machines[name].boots for name in names}
         selection = ["--all"] if names == NAMES else on(names)
         command = cluster.hivemind("run", "--reboot", *selection, on=operator)
@@ -266,3 +270,43 @@ class Reboot(MachineEvent):
             command = cluster.hivemind("runs", "logs", run_id, on=order[0])
         output = command.expect()
         assert f"{len(names)} of {len(names)} host" in output, output
+
+
+class RebootHangs(MachineEvent):
+    """A machine stays off after `run --reboot`, until a rollout has changed the others."""
+
+    kind = "reboot-hangs"
+    durations = (75,)
+
+    def happen(self, cluster: Machines, costs: Costs) -> None:
+        name = self.subject
+        machine = cluster.machines[name]
+        others = [other for other in NAMES if other != name]
+        costs.reloads_for([*self.layout.instances_on(self.host), *self.layout.instances_of(BLOG)])
+        if name in cluster.primaries:
+            cluster.switch_over(others[:1])
+        # The drain before the shutdown takes up to 40 s.
+        until(lambda: cluster.certificates_outlast(PASSED_BY + 60), RUN_LIMIT)
+        machine.sh(f"chmod -x {BOOT_HOOK}")
+        reboot = cluster.hivemind("run", "--reboot", *on([name]), on=others[0])
+        until(lambda: not machine.is_running() or reboot.has_ended(), RUN_LIMIT)
+        (machine.root / BOOT_HOOK.lstrip("/")).chmod(0o755)
+        assert not machine.is_running(), f"{name} has not shut down: {reboot.output()}"
+        release = cluster.new_release()
+        start = time.monotonic()
+        try:
+            rollout = cluster.roll_out(BLOG, release)
+            with contextlib.suppress(TimeoutError):
+                until(lambda: all(release in cluster.served(other, BLOG) for other in others) and rollout.has_ended(), PASSED_BY)
+            reached = cluster.deployed(release)
+            has_ended = rollout.has_ended()
+            seconds = time.monotonic() - start
+        finally:
+            machine.power_on()
+            costs.connections_of(self.host, time.time() - (machine.root / SHUTDOWN_STAMP).stat().st_mtime)
+        cluster.figures.append(f"{self}: the rollout has reached {len(reached)} of the 2 other hosts within {seconds:.0f} s")
+        reboot.expect()
+        until(lambda: release in cluster.served(name, BLOG), RUN_LIMIT / 3)
+        assert sorted(reached) == others and has_ended, f"the rollout has waited for {name}: {rollout.output()}"
+        rollout.expect(INCOMPLETE)
+        assert cluster.deployed(release) == [*reached, name], f"{release} was deployed on {cluster.deployed(release)}"

@@ -1,23 +1,56 @@
 """Deploys and rollbacks. Each event repairs the service before it asserts, so that one fault does not hide those of later rounds."""
 
+import itertools
 import time
 from collections.abc import Iterable
 
-from harness import until
+from harness import lookup, until
 
-from ..costs import Costs
+from ..costs import CACHED, Costs
 from ..events.event import BaseEvent, Part
 from ..layout import Instance, Layout, Service
+from ..office import DNS_PORT
 from ..record import Loss
-from .cluster import RUN_LIMIT, ThreeMachines
-from .layout import APPLICATIONS, DATABASE, NAMES, ROUTED
+from .cluster import RUN_LIMIT, Machines
+from .layout import APPLICATIONS, BLOG, DATABASE, NAMES, ROUTED, WORKER
 
 
 def on(names: Iterable[str]) -> list[str]:
     return [f"--on={name}" for name in names]
 
 
-class ServiceEvent(BaseEvent[ThreeMachines]):
+def crash_and_roll_back(event: BaseEvent[Machines], cluster: Machines, costs: Costs, service: Service, options: list[str]) -> None:
+    """Rolls out a release that passes its health check and crashes at each real request, and then a good one with `--replace`."""
+    instances = cluster.layout.instances_of(service)
+    crashing = cluster.new_release("crashing")
+    good = cluster.new_release()
+    with cluster.busy_client(service) as traffic:
+        rollout = cluster.roll_out(service, crashing, *options)
+        until(lambda: cluster.deployed(crashing) or rollout.has_ended(), RUN_LIMIT)
+        assert cluster.deployed(crashing), f"the rollout has run no command: {rollout.output()}"
+        first = cluster.deployed(crashing)[0]
+        [victim] = [one for one in instances if first in (one.host.name, one.id)]
+        with costs.meanwhile(Loss.REQUESTS, [victim]):
+            status = rollout.status()
+            reached = cluster.deployed(crashing)
+            rollback = cluster.roll_out(service, good, "--replace", *options)
+            until(lambda: first in cluster.deployed(good) or rollback.has_ended(), RUN_LIMIT)
+        rollback.status()
+    cluster.repair(service)
+    crashes = sum(cluster.served(name, service).count(crashing) for name in service.hosts)
+    # The failed rollout drains two instances, and the first one twice. That one also leaves at each crash.
+    costs.reloads_for([*instances, *instances[:2], *[victim] * (1 + crashes)])
+    figure = f"the crashing release has reached {len(reached)} of {len(instances)} instances; exit status {status}"
+    cluster.figures.append(f"{event}: {figure}; the rollback has reached {len(cluster.deployed(good))}; {traffic}")
+    assert reached == [first], f"the crashing release has reached {reached}"
+    output = rollout.expect(1)
+    reason = "".join(output.partition("exit status")[1:])
+    assert victim.id in reason and "--replace" in reason, f"the failure does not name {victim.id} and --replace: {output}"
+    output = rollback.expect()
+    assert cluster.deployed(good)[0] == first, f"the rollback has not begun with {first}: {output}"
+
+
+class ServiceEvent(BaseEvent[Machines]):
     durations = (150,)
     is_planned = True
 
@@ -39,7 +72,7 @@ class ServiceEvent(BaseEvent[ThreeMachines]):
     def needs(self) -> Iterable[Part]:
         return self.layout.voters
 
-    def assert_deployed_once(self, cluster: ThreeMachines, release: str) -> None:
+    def assert_deployed_once(self, cluster: Machines, release: str) -> None:
         assert sorted(cluster.deployed(release)) == list(NAMES), f"{release} was deployed on {cluster.deployed(release)}"
 
 
@@ -52,15 +85,17 @@ class Rollout(ServiceEvent):
     def subjects(cls, layout: Layout) -> list[str]:
         return [service.name for service in APPLICATIONS]
 
-    def happen(self, cluster: ThreeMachines, costs: Costs) -> None:
+    def happen(self, cluster: Machines, costs: Costs) -> None:
         costs.reloads_for(self.instances)
         release = cluster.new_release()
+        start = time.monotonic()
         selection = []
         if self.service == DATABASE:
             cluster.roll_out(DATABASE, release, *on(cluster.replicas())).expect()
             selection = on(cluster.primaries)
             cluster.switch_over(cluster.replicas()[:1])
         cluster.roll_out(self.service, release, *selection).expect()
+        cluster.figures.append(f"{self}: it has taken {time.monotonic() - start:.1f} s")
         self.assert_deployed_once(cluster, release)
 
 
@@ -69,7 +104,7 @@ class RolloutsOverlap(ServiceEvent):
 
     kind = "rollouts-overlap"
 
-    def happen(self, cluster: ThreeMachines, costs: Costs) -> None:
+    def happen(self, cluster: Machines, costs: Costs) -> None:
         costs.reloads_for([*self.instances, self.instances[-1]])
         release = cluster.new_release()
         canary = cluster.new_release()
@@ -87,7 +122,7 @@ class Rollback(ServiceEvent):
 
     kind = "rollback"
 
-    def happen(self, cluster: ThreeMachines, costs: Costs) -> None:
+    def happen(self, cluster: Machines, costs: Costs) -> None:
         # The bad rollout drains two hosts.
         costs.reloads_for([*self.instances, *self.instances[:2]])
         bad = cluster.new_release("bad")
@@ -121,7 +156,7 @@ class BrokenRollout(ServiceEvent):
     kind = "broken-rollout"
     is_planned = False
 
-    def happen(self, cluster: ThreeMachines, costs: Costs) -> None:
+    def happen(self, cluster: Machines, costs: Costs) -> None:
         costs.reloads_for(self.instances)
         broken = cluster.new_release("broken")
         good = cluster.new_release()
@@ -134,3 +169,102 @@ class BrokenRollout(ServiceEvent):
         rollout.expect(1)
         assert cluster.deployed(good)[:1] == reached, "the repair has not begun with the host that was left drained"
         self.assert_deployed_once(cluster, good)
+
+
+class BlogEvent(ServiceEvent):
+    """Its subject is a host."""
+
+    durations = (60,)
+    is_planned = False
+
+    @classmethod
+    def subjects(cls, layout: Layout) -> list[str]:
+        return list(layout.hosts)
+
+    @property
+    def service(self) -> Service:
+        return BLOG
+
+
+class CrashingRelease(BlogEvent):
+    """A rollout to all hosts, or a canary. The canary's host is also the last one, so no next turn can notice the crash."""
+
+    kind = "crashing-release"
+
+    @classmethod
+    def subjects(cls, layout: Layout) -> list[str]:
+        return ["all", *layout.hosts]
+
+    def happen(self, cluster: Machines, costs: Costs) -> None:
+        crash_and_roll_back(self, cluster, costs, BLOG, [] if self.subject == "all" else on([self.subject]))
+
+
+class TwoHostsBroken(BlogEvent):
+    """Only the subject has a working release. The others fail their health checks, and are not drained."""
+
+    kind = "two-hosts-broken"
+
+    def happen(self, cluster: Machines, costs: Costs) -> None:
+        victims = [instance for instance in self.instances if instance.host.name != self.subject]
+        costs.reloads_for(self.instances)
+        costs.failure_of(victims)
+        broken = cluster.new_release("broken")
+        for victim in victims:
+            cluster.deploy_by_hand(victim.host.name, BLOG, broken)
+        until(lambda: all(cluster.in_dns(BLOG, server) == {self.subject} for server in NAMES))
+        time.sleep(CACHED)
+        good = cluster.new_release()
+        with cluster.busy_client(BLOG) as traffic:
+            rollback = cluster.roll_out(BLOG, good, "--replace")
+            status = rollback.status()
+        cluster.repair(BLOG)
+        order = cluster.deployed(good)
+        cluster.figures.append(f"{self}: the rollback has reached {len(order)} of 3 hosts {order}; exit status {status}; {traffic}")
+        rollback.expect()
+        self.assert_deployed_once(cluster, good)
+        assert order[-1] == self.subject, f"the healthy host was not the last of {order}"
+        assert not traffic.failures, traffic
+
+
+class WorkerRollout(ServiceEvent):
+    """A good release, one that crashes after a second, and its rollback. systemd restarts the worker up to its default limit."""
+
+    kind = "worker-rollout"
+    durations = (45,)
+    is_planned = False
+
+    @classmethod
+    def subjects(cls, layout: Layout) -> list[str]:
+        return [WORKER.name]
+
+    @property
+    def service(self) -> Service:
+        return WORKER
+
+    def happen(self, cluster: Machines, costs: Costs) -> None:
+        good = cluster.new_release()
+        start = time.monotonic()
+        output = cluster.roll_out(WORKER, good).expect()
+        seconds = time.monotonic() - start
+        crashing = cluster.new_release("crashing")
+        rollout = cluster.roll_out(WORKER, crashing)
+        status = rollout.status()
+        reached = cluster.deployed(crashing)
+        rollback = cluster.roll_out(WORKER, cluster.new_release(), "--replace")
+        rollback.status()
+        cluster.repair(WORKER)
+        figure = f"the crashing release has reached {len(reached)} of 3 hosts; exit status {status}"
+        cluster.figures.append(f"{self}: the good release has taken {seconds:.1f} s; {figure}")
+        self.assert_deployed_once(cluster, good)
+        assert "clients" not in output, f"the rollout of a worker waits for clients: {output}"
+        assert len(reached) == 1, f"the crashing release has reached {reached}"
+        rollout.expect(1)
+        rollback.expect()
+        self._assert_not_in_dns(cluster)
+
+    def _assert_not_in_dns(self, cluster: Machines) -> None:
+        [office] = cluster.offices
+        for name, kind in itertools.product(NAMES, ["A", "SRV"]):
+            with cluster.machines[name].network.entered():
+                reply = lookup(DNS_PORT, office.dns_name(WORKER), kind)
+            assert not reply.answers, f"{name} has the worker in DNS: {reply.answers}"

@@ -8,7 +8,7 @@ from harness import until
 from ..costs import Costs
 from ..span import Span
 from .application import LOADING, SLOW, WARM_UP
-from .cluster import ThreeMachines
+from .cluster import Machines
 from .files import host_file
 from .hosts import RELOAD, MachineEvent, without_power
 from .layout import SHOP
@@ -35,7 +35,7 @@ class BlueGreenSwitch(MachineEvent):
     kind = "blue-green-switch"
     durations = (10,)
 
-    def happen(self, cluster: ThreeMachines, costs: Costs) -> None:
+    def happen(self, cluster: Machines, costs: Costs) -> None:
         # One for the switch, and one back.
         costs.reloads(2)
         with without_power(cluster, costs, self.host):
@@ -67,7 +67,7 @@ class BlueGreenSwitch(MachineEvent):
             cluster.machines[name].sh(f"systemctl stop {GREEN}")
         assert to_green and not to_blue and not after_return, figure
 
-    def _route_to(self, cluster: ThreeMachines, names: list[str], service: str) -> None:
+    def _route_to(self, cluster: Machines, names: list[str], service: str) -> None:
         """Changes the route on these machines, and waits until their proxies use it."""
         for name in names:
             cluster.publish(name, SHOP.name, host_file(SHOP).replace(f'service = "{SHOP.name}"', f'service = "{service}"'))
@@ -75,7 +75,7 @@ class BlueGreenSwitch(MachineEvent):
         until(lambda: all(f"http://hivemind_{service};" in config.read_text() for config in configs))
         time.sleep(2 * RELOAD)
 
-    def _requests_to_blue(self, cluster: ThreeMachines, seconds: float) -> int:
+    def _requests_to_blue(self, cluster: Machines, seconds: float) -> int:
         def total() -> int:
             return sum(len(cluster.served(name, SHOP)) for name in cluster.running())
 
@@ -83,5 +83,5 @@ class BlueGreenSwitch(MachineEvent):
         time.sleep(seconds)
         return total() - before
 
-    def _green_log(self, cluster: ThreeMachines, name: str) -> Path:
+    def _green_log(self, cluster: Machines, name: str) -> Path:
         return cluster.machines[name].root / f"srv/{GREEN}/served"

@@ -5,22 +5,42 @@ import random
 import socket
 import ssl
 from collections.abc import Callable
-from dataclasses import replace
+from dataclasses import dataclass, field, replace
 from functools import partial
 
 from harness import until
 
-from ..layout import Service
+from ..layout import Layout, Service
 from ..office import Office
 from ..record import Outcome
 from ..works import HTTP_TIMEOUT, LOG_TIMEOUT, PAGE, Work, at_first_address, hosts_in, lookup, outcome_of, outcome_of_error, through_dns
 from .application import SLOW
-from .layout import API, DATABASE, PRIMARY, ROUTED, WEB
+from .layout import API, DATABASE, ONE_MACHINE, PAIR, PRIMARY, SHOP, WEB, routed
 
 #: In seconds.
 CONNECT_TIMEOUT = 1
 #: Each service gets a slow request about every 2 s, so each instance nearly always has some.
 SLOW_USERS = 13
+
+
+@dataclass
+class Traffic:
+    """What one client has seen, which sends one request after the other."""
+
+    requests: int = 0
+    failures: list[Outcome] = field(default_factory=list)
+    #: The seconds from the start of each failed request to that of the next request, in all.
+    outage: float = 0
+
+    def add(self, outcome: Outcome, seconds: float) -> None:
+        self.requests += 1
+        if outcome.error:
+            self.failures.append(outcome)
+            self.outage += seconds
+
+    def __str__(self) -> str:
+        text = f"{len(self.failures)} of {self.requests} requests have failed"
+        return f"{text} (the first: {self.failures[0]})" if self.failures else text
 
 
 class Browser:
@@ -29,10 +49,15 @@ class Browser:
         self._tls = trust
         self._tried_for = tried_for
 
-    def works(self) -> list[Work]:
+    def works(self, layout: Layout) -> list[Work]:
+        gets = Work("requests through nginx", partial(self.through_any_proxy, "GET"), only=routed(layout))
+        posts = Work("slow POSTs through nginx", partial(self.through_any_proxy, "POST"), seconds=SLOW, users=SLOW_USERS)
+        if layout is ONE_MACHINE:
+            # An address cannot lead a client of DNS to the other instance on the same machine.
+            return [gets, replace(posts, only=[PAIR]), Work("lookups", lookup)]
         return [
-            Work("requests through nginx", partial(self.through_any_proxy, "GET"), only=ROUTED),
-            Work("slow POSTs through nginx", partial(self.through_any_proxy, "POST"), only=ROUTED, seconds=SLOW, users=SLOW_USERS),
+            gets,
+            replace(posts, only=[WEB, SHOP, API]),
             Work("requests through DNS", through_dns, only=[WEB, API, PRIMARY]),
             Work("slow POSTs through DNS", _post_through_dns, only=[DATABASE], seconds=SLOW, users=SLOW_USERS),
             Work("lookups", lookup),
