@@ -49,8 +49,8 @@ pub use request::released::command::{RegionCommand, RegionResult};
 pub use request::released::error::RegionError;
 pub use request::released::query::{RegionAnswer, RegionQuery};
 pub use request::runs::{RunAnswer, RunChanges, RunCommand, RunError, RunQuery};
-pub use state::file_identities::VERSION as SNAPSHOT_VERSION;
 pub use state::run_table::RunTable;
+pub use state::run_table::turn_changes::VERSION as SNAPSHOT_VERSION;
 pub use state::snapshot::files_of_snapshot;
 
 #[doc(hidden)]
@@ -86,7 +86,9 @@ pub mod internal {
     pub use crate::repair::distrust::{distrust_records, has_other_history, trust_records};
     pub use crate::request::key_rights::check_registry_key;
     pub use crate::request::reply_parts::PageStart;
-    pub use crate::request::runs::{FileRefusal, ReplacedTurn, TurnOutlook};
+    pub use crate::request::runs::{
+        FileRefusal, ReplacedTurn, RolloutProgress, TurnChange, TurnOutlook,
+    };
     pub use crate::request::transaction::Fence;
     pub use crate::request::wait_queue::{Ticket, Turn, Wanted};
     pub use crate::request::{

@@ -9,11 +9,12 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
+use hivemind_records::internal::{Operation, Rollouts, TurnChange};
 use hivemind_types::internal::is_reboot;
 
+use super::absences::{self, Absences};
 use super::departures::{Departures, end_of_gone_target};
 use super::executor::STOP_WAITING;
-use super::reboots::{self, Absences};
 use super::relay::{report_digest, step_digest};
 use super::rollout_turns::{Candidates, RolloutTurns};
 use super::voter_view::VoterView;
@@ -262,13 +263,13 @@ impl Dispatcher {
         Some(last)
     }
 
-    /// Sends the steps that are due. Returns a command to propose. [`Dispatcher::handle_outcome`]
+    /// Sends the steps that are due. Returns an operation to propose. [`Dispatcher::handle_outcome`]
     /// must follow that.
     pub(crate) fn handle_timer(
         &mut self,
         view: VoterView<'_>,
         ctx: &mut Context<'_>,
-    ) -> Option<RunCommand> {
+    ) -> Option<Operation> {
         let now = ctx.now.time;
         self.next_round.take_if(|next| *next <= now)?;
         let mut round = Round {
@@ -276,7 +277,7 @@ impl Dispatcher {
             rollouts: RolloutTurns::new(view),
             ..Round::default()
         };
-        self.absences.refresh(view);
+        self.absences.refresh(view, ctx.node, now);
         self.trees.retain(|id, _| {
             view.runs
                 .run(*id)
@@ -345,6 +346,11 @@ impl Dispatcher {
             if view.is_too_new(node) {
                 continue;
             }
+            // A later deploy may pass this turn, even if it has the same subject.
+            if *state == TargetState::Waiting && kills.is_none() && Rollouts::is_stalled_reboot(run)
+            {
+                continue;
+            }
             let is_next = round.busy.insert((&spec.method, &spec.domain, node));
             let step = match state {
                 TargetState::Waiting
@@ -382,9 +388,9 @@ impl Dispatcher {
             }
             // A host that fetches a file answers only when it has all of it.
             let ignores_offers =
-                step == Step::Offer && attempts.count > reboots::MAX_OFFERS && spec.file.is_none();
+                step == Step::Offer && attempts.count > absences::MAX_OFFERS && spec.file.is_none();
             if ignores_offers && is_reboot(spec) && view.leader == ctx.node {
-                self.report_for(run, host, reboots::skipped());
+                self.report_for(run, host, absences::skipped());
             }
             free_slots -= u32::from(step == Step::Offer && attempts.count <= MAX_EXCLUSIVE_OFFERS);
             self.attempts.insert((summary.id, node), attempts);
@@ -427,13 +433,13 @@ impl Dispatcher {
             .or_insert(report);
     }
 
-    /// Schedules the next round, and returns the command to propose.
+    /// Schedules the next round, and returns the operation to propose.
     fn finish_round(
         &mut self,
         round: Round<'_>,
         view: VoterView<'_>,
         ctx: &mut Context<'_>,
-    ) -> Option<RunCommand> {
+    ) -> Option<Operation> {
         let Round {
             revoked,
             open_targets,
@@ -462,10 +468,14 @@ impl Dispatcher {
             }
             return None;
         }
-        if self.is_proposing
-            || (self.reports.is_empty() && revoked.is_empty() && last_departure.is_none())
-        {
+        if self.is_proposing {
             return None;
+        }
+        if self.reports.is_empty() && revoked.is_empty() && last_departure.is_none() {
+            let (id, host) = self.absences.due_mark(view, now)?;
+            self.is_proposing = true;
+            let change = TurnChange::MarkAbsent;
+            return Some(Operation::ChangeTurn { id, host, change });
         }
         self.departures = last_departure.map_or(Departures::Idle, Departures::Proposed);
         self.is_proposing = true;
@@ -473,7 +483,8 @@ impl Dispatcher {
             .take(MAX_BATCH)
             .map(|((_, host), report)| (host, report))
             .collect();
-        Some(RunCommand::Update { reports, revoked })
+        let command = RunCommand::Update { reports, revoked };
+        Some(Operation::Runs { command })
     }
 
     /// Sends this voter's share of the steps: one message for each neighborhood.

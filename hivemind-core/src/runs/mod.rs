@@ -18,18 +18,18 @@
 //! |---|---|---|
 //! | `dispatcher` | voters | sends steps until the targets have ended, and proposes their reports in batches |
 //! | `rollout_turns` | voters | orders the rollouts, and their hosts |
-//! | `reboots` | voters | ends the turns of a reboot whose hosts are absent |
+//! | `absences` | voters | lets deploys pass a turn whose host is absent, and ends those of a reboot |
 //! | `departures` | voters | ends the runs of ephemeral hosts that are gone |
 //! | `relay` | all members | passes steps to neighbors and to the driver, and reports back to the voter |
 //! | `requests` | all members | asks voters for the admitted hosts, and through them for output |
 //! | `executor` | outside the machine | decides on a host what starts. The package runs it in a service of its own |
 
+mod absences;
 mod allow_list;
 mod departures;
 mod dispatcher;
 mod executor;
 mod journal;
-mod reboots;
 mod relay;
 mod requests;
 mod rollout_turns;

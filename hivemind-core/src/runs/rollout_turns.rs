@@ -4,8 +4,7 @@
 //!
 //! - Rollouts that exclude each other run the oldest first. The exception is an *urgent* rollout:
 //!   one that replaces others, or one for which a drained host is late.
-//! - Within a rollout, hosts that were left drained are first. So a release that is still broken
-//!   costs no further host.
+//! - Within a rollout, [`plan_turn`] decides: hosts that serve no clients are first.
 //!
 //! A rollout is urgent only while it can start a turn. So it never waits for a run that waits for
 //! it.
@@ -13,7 +12,9 @@
 use std::collections::BTreeSet;
 
 use hivemind_records::internal::Rollouts;
-use hivemind_types::internal::{RolloutExt as _, drained_label, is_reboot};
+use hivemind_types::internal::{
+    RolloutExt as _, Standing, Substitutes, TurnFacts, TurnPlan, is_reboot, plan_turn,
+};
 
 use super::voter_view::VoterView;
 use crate::ids::NodeName;
@@ -65,7 +66,7 @@ impl UrgentRollout<'_> {
 pub(super) struct RolloutTurns<'a> {
     /// The oldest first.
     urgent: Vec<UrgentRollout<'a>>,
-    /// The rollouts so far that can go on.
+    /// The rollouts so far that have a waiting host, and can go on.
     rolling: Vec<&'a Rollout>,
 }
 
@@ -85,7 +86,7 @@ impl<'a> RolloutTurns<'a> {
         };
         let is_behind = self.rolling.iter().any(|other| other.excludes(rollout));
         let waiting = waiting_hosts(run, view);
-        if !waiting.is_empty() || run.summary().active > 0 {
+        if !waiting.is_empty() && !Rollouts::is_stalled_reboot(run) {
             self.rolling.push(rollout);
         }
         if Rollouts(view.runs).is_excluded(run)
@@ -151,17 +152,50 @@ fn first_hosts<'a>(
     waiting: &Hosts<'a>,
     view: VoterView<'a>,
 ) -> Option<Hosts<'a>> {
+    let standings: Vec<(&NodeName, Standing)> = waiting
+        .iter()
+        .map(|host| (*host, standing(run, rollout, host, view)))
+        .collect();
+    let first_waiting = standings.iter().map(|(_, standing)| *standing).min()?;
+    // The voters do not know the readers. The host asks them when it has taken its turn.
+    let may_begin = |standing| {
+        let facts = TurnFacts {
+            standing,
+            first_waiting: Some(first_waiting),
+            substitutes: Substitutes::Healthy,
+            is_repair_pending: false,
+            allows_outage: rollout.allows_outage,
+        };
+        plan_turn(facts) != TurnPlan::Wait
+    };
+    let ready: Hosts<'a> = standings
+        .into_iter()
+        .filter(|(_, standing)| may_begin(*standing))
+        .map(|(host, _)| host)
+        .collect();
+    let preferred = preferred_hosts(run, rollout, &ready, view);
+    if first_waiting == Standing::Serving {
+        return preferred;
+    }
+    Some(preferred.unwrap_or(ready))
+}
+
+/// Orders the hosts that may begin. `None` if their order does not matter.
+fn preferred_hosts<'a>(
+    run: &'a Run,
+    rollout: &Rollout,
+    ready: &Hosts<'a>,
+    view: VoterView<'a>,
+) -> Option<Hosts<'a>> {
     let select = |is_first: &dyn Fn(&NodeName) -> bool| {
-        let hosts: Hosts<'a> = waiting
+        let hosts: Hosts<'a> = ready
             .iter()
             .copied()
             .filter(|host| is_first(host))
             .collect();
         if hosts.is_empty() { None } else { Some(hosts) }
     };
-    if let Some(drained) = select(&|host| is_left_drained(host, rollout, view)) {
-        Some(drained)
-    } else if rollout.reboots {
+    if rollout.reboots {
         select(&|host| rollout.last_host.as_ref() != Some(host))
     } else if rollout.replaces {
         // The hosts that were changed last have the release that is being replaced.
@@ -173,15 +207,23 @@ fn first_hosts<'a>(
     }
 }
 
-fn is_left_drained(host: &NodeName, rollout: &Rollout, view: VoterView<'_>) -> bool {
-    if rollout.reboots {
-        let member = view.cluster_state.member_by_name(host);
-        return member.is_some_and(|member| member.is_drained) && has_failed_reboot(host, view);
+/// Adds the drain of a whole host, which its description does not have.
+fn standing(run: &Run, rollout: &Rollout, host: &NodeName, view: VoterView<'_>) -> Standing {
+    let member = view.cluster_state.member_by_name(host);
+    let is_drained = member.is_some_and(|member| member.is_drained);
+    if is_drained && rollout.reboots && has_failed_reboot(host, view) {
+        return Standing::LeftDrained;
     }
-    let label = drained_label(&rollout.service);
-    view.runs
-        .description(host)
-        .is_some_and(|description| description.labels.contains(&label))
+    // Its reboot ends the operator's session. A host that needs its repair pauses for it.
+    if rollout.last_host.as_ref() == Some(host) {
+        return Standing::Serving;
+    }
+    let described = Rollouts(view.runs).standing(run, host);
+    if is_drained {
+        described.min(Standing::Idle)
+    } else {
+        described
+    }
 }
 
 fn has_failed_reboot(host: &NodeName, view: VoterView<'_>) -> bool {

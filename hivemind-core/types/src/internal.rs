@@ -26,8 +26,9 @@ pub use crate::replication::stream_name::{
     ACME_TABLE, CHUNKS_TABLE, SESSIONS_TABLE, StreamName, StreamNameError, built_in_name,
 };
 pub use crate::ship_interest::{ShipInterest, UsedPart};
+pub use crate::turn_plan::{Standing, Substitutes, TurnFacts, TurnPlan, plan_turn};
 pub use crate::wire::reboot::{is_after_reboot, is_bare_reboot, is_reboot};
-pub use crate::wire::rollout::{RolloutExt, drained_label};
+pub use crate::wire::rollout::{RolloutExt, drained_label, idle_label, standing_of};
 
 /// Deserializes a free text from another node as short, printable ASCII.
 ///

@@ -31,5 +31,6 @@ pub mod size_text;
 pub mod testing;
 pub mod text_file;
 pub mod time;
+mod turn_plan;
 pub mod view;
 pub mod wire;

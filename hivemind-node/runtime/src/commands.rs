@@ -47,6 +47,9 @@ pub struct Call {
     pub arguments: Vec<String>,
     /// The file of the run, with a verified hash. It is deleted when the handler ends.
     pub file: Option<PathBuf>,
+    /// In a rollout with [`is_per_instance`](hivemind_core::wire::run::Rollout::is_per_instance): the
+    /// id of the instance to change, and its port or 0.
+    pub instance: Option<(String, u16)>,
     pub(crate) output: mpsc::Sender<Vec<u8>>,
 }
 
@@ -59,6 +62,7 @@ impl Call {
 }
 
 /// What handles a command.
+#[derive(Clone)]
 pub(crate) enum Method {
     ShellCommand,
     Executable(PathBuf),

@@ -1,7 +1,14 @@
 //! What the executor asks the daemon during a rollout. A request may be lost, and does no harm if
 //! it arrives twice.
+//!
+//! The root service can be older than the daemon, so the released messages cannot grow. A request
+//! has its [`Scope`] beside it, and a reply its [`Details`].
+
+use std::collections::BTreeSet;
 
 use hivemind_core::wire::run::RunId;
+use hivemind_records::internal::RolloutProgress;
+use hivemind_types::internal::{Standing, Substitutes};
 use serde::{Deserialize, Serialize};
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -13,7 +20,7 @@ pub(crate) enum Action {
     /// Discards the results of the checks.
     Recheck,
     Resume,
-    /// Leaves the service drained, and reports that as a problem.
+    /// Leaves the instances drained unless clients need them, and reports that as a problem.
     Abandon,
     /// Only for a reboot: fails if the host has the last healthy instance of a service or tag.
     CheckServices,
@@ -21,6 +28,73 @@ pub(crate) enum Action {
     CheckVotes,
     /// Only for a reboot: fails if a replica on the host is behind.
     CheckCaughtUp,
+    /// A survey that also finds the substitutes, and asks the region about the other turns.
+    Guard,
+    /// Ends the drain of instances that the command has not changed.
+    Undrain,
+    /// A read that looks behind redirects to HTTPS, even for instances in rotation.
+    Verify,
+    /// A read that keeps the checks of a resumed release running often.
+    Watch,
+    /// Like `Abandon`, for a release that has failed after its resume. Otherwise it does nothing.
+    DrainFaulty,
+    /// Lets another host have the slot of this turn.
+    Pause,
+    /// Takes the slot back, if it is free.
+    Continue,
+}
+
+/// The instances of the service that a request is not about, by their ids. Any new instance belongs
+/// to the current step, because a release can register under another id.
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+pub(crate) struct Scope {
+    pub(crate) others: BTreeSet<String>,
+    /// Those of `others` that the turn has not changed yet.
+    pub(crate) pending: BTreeSet<String>,
+}
+
+/// The instance for which a command runs.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct Instance {
+    pub(crate) id: String,
+    /// 0 if it has none.
+    pub(crate) port: u16,
+}
+
+/// What a [`ServiceState`] says since version 0.1.5.
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+pub(crate) struct Details {
+    pub(crate) standing: Standing,
+    /// Whether all instances are workers, which have no clients.
+    pub(crate) is_worker: bool,
+    /// The instance that a turn should change first: one that serves no clients, if there is any.
+    pub(crate) first_instance: Option<Instance>,
+    /// After a guard: what clients get without the instances.
+    pub(crate) substitutes: Substitutes,
+    /// After a guard: a service or tag without a healthy substitute, for people.
+    pub(crate) last_instance_of: Option<String>,
+    /// After a guard or a resume, if the region has responded.
+    pub(crate) progress: Option<RolloutProgress>,
+    /// What has failed since the turn has resumed it, for people.
+    pub(crate) fault: Option<String>,
+    /// After a pause or its end: whether the region has agreed.
+    pub(crate) is_accepted: bool,
+}
+
+impl Details {
+    /// Why a turn cannot go on without a healthy substitute, for people.
+    pub(crate) fn refusal(&self, advice: &str) -> String {
+        match &self.last_instance_of {
+            Some(name) => format!(
+                "this host has the last healthy instance of {name}; {advice}, or pass --allow-outage"
+            ),
+            None => {
+                "no DNS server, proxy or observer can tell whether another instance is healthy; \
+                     start a node with the role observer, or pass --allow-outage"
+                    .to_owned()
+            }
+        }
+    }
 }
 
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -31,6 +105,9 @@ pub(crate) struct RolloutRequest {
     pub(crate) run: RunId,
     pub(crate) service: String,
     pub(crate) action: Action,
+    /// `None` from an executor of version 0.1.4 or older.
+    #[serde(skip)]
+    pub(crate) scope: Option<Scope>,
 }
 
 #[derive(Debug, Serialize, Deserialize)]
@@ -39,6 +116,25 @@ pub(crate) struct RolloutReply {
     pub(crate) number: u64,
     /// The state after the action. The error is for people.
     pub(crate) state: Result<ServiceState, String>,
+    /// Whether the executor can decode [`Details`].
+    #[serde(skip)]
+    pub(crate) takes_details: bool,
+}
+
+impl RolloutReply {
+    /// Takes the details out of the state, which does not encode them.
+    pub(crate) fn take_details(&mut self) -> Details {
+        let details = self.state.as_mut().map(|state| &mut state.details);
+        details.map(std::mem::take).unwrap_or_default()
+    }
+
+    /// Undoes [`take_details`](Self::take_details).
+    pub(crate) fn with_details(mut self, details: Details) -> Self {
+        if let Ok(state) = &mut self.state {
+            state.details = details;
+        }
+        self
+    }
 }
 
 impl RolloutRequest {
@@ -47,11 +143,13 @@ impl RolloutRequest {
             nonce: self.nonce,
             number: self.number,
             state,
+            takes_details: self.scope.is_some(),
         }
     }
 }
 
-/// A service on this host, without its instances in the registry. For a reboot, all services.
+/// The instances in the [`Scope`] of a request, without those in the registry. For a reboot, those
+/// of all services.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub(crate) struct ServiceState {
     pub(crate) instances: Vec<InstanceState>,
@@ -65,6 +163,8 @@ pub(crate) struct ServiceState {
     /// After a survey: the number of open TCP connections to the instances, or
     /// [`UNKNOWN_CONNECTIONS`].
     pub(crate) connections: usize,
+    #[serde(skip)]
+    pub(crate) details: Details,
 }
 
 /// The daemon cannot count the connections. This is a number, so that an executor of an older
@@ -83,6 +183,36 @@ pub(crate) struct InstanceState {
     pub(crate) is_drained: bool,
     pub(crate) check: CheckResult,
     pub(crate) output: String,
+}
+
+impl InstanceState {
+    /// Why it is not known to work, for people.
+    pub(crate) fn fault(&self) -> Option<String> {
+        let id = &self.id;
+        let output = &self.output[..self.output.floor_char_boundary(MAX_QUOTED_OUTPUT)];
+        match self.check {
+            CheckResult::Passing => None,
+            CheckResult::Unchecked => Some(format!("{id} has no check any more")),
+            CheckResult::Pending => Some(format!("the check of {id} has no new result")),
+            CheckResult::Warning => Some(format!("the check of {id} has a warning: {output}")),
+            CheckResult::Failing => Some(format!("the check of {id} fails: {output}")),
+        }
+    }
+}
+
+/// The length of a result is limited, and the [`advice`] at its end must fit.
+const MAX_QUOTED_OUTPUT: usize = 140;
+
+/// The next step after a failed turn, for people.
+pub(crate) fn advice(service: &str, is_drained: bool) -> String {
+    if is_drained {
+        format!(
+            "{service} stays drained here. Roll back with --replace, or repair the release and retry: \
+             either starts with this host"
+        )
+    } else {
+        "roll back with --replace, or repair the release and retry".to_owned()
+    }
 }
 
 /// The worst result among the checks of an instance.
@@ -114,4 +244,8 @@ pub(crate) struct ReaderState {
     /// A service or tag that it has only on this host, for people. It stays in the daemon.
     #[serde(skip)]
     pub(crate) last_instance_of: Option<String>,
+    /// Whether its clients get another instance, even a failing one. For a reboot: whether any
+    /// service has a healthy one. It stays in the daemon.
+    #[serde(skip)]
+    pub(crate) serves_other: bool,
 }

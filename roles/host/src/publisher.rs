@@ -244,7 +244,15 @@ impl<'a> Publisher<'a> {
                 self.services.labels.clone_from(labels);
                 self.services.has_changed = true;
             }
-            let response = self.services.handle(&request, self.watch).await;
+            let mut response = self.services.handle(&request, self.watch).await;
+            if let Ok(response) = &mut response {
+                if request.verifies_redirects {
+                    self.listeners.add_hints(&mut response.services);
+                } else if !request.changes.is_empty() && !request.dry_run {
+                    // The response to a change has only the instances whose checks start afresh.
+                    self.listeners.forget(&response.services.entries);
+                }
+            }
             responses.push((
                 response,
                 request.dry_run || request.changes.is_empty(),

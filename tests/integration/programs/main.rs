@@ -60,6 +60,7 @@ mod registry;
 mod removed_files;
 mod retries;
 mod roles;
+mod rollout_judging;
 mod rollouts;
 mod run_files;
 mod runs;

@@ -14,7 +14,8 @@ use serde_json::Value;
 
 use crate::runs::{Cluster, assert_fails};
 
-const ROLLOUT: &str = "--rollout web --drain-time 0s --drain-timeout 0s --min-healthy 100ms";
+pub(crate) const ROLLOUT: &str =
+    "--rollout web --drain-time 0s --drain-timeout 0s --min-healthy 100ms --watch-time 0";
 
 /// Adds an instance of `web`, and returns its name with the port.
 fn add_instance(cluster: &Cluster, host: &Host, name: &str) -> String {
@@ -50,26 +51,26 @@ fn add_instance(cluster: &Cluster, host: &Host, name: &str) -> String {
 }
 
 /// A script that installs a release, and notes its host.
-fn install(cluster: &Cluster, release: &str) -> String {
+pub(crate) fn install(cluster: &Cluster, release: &str) -> String {
     format!(
         "cd {}; host=${{HIVEMIND_SUBJECT%%.*}}; echo {release} > $host; echo $host >> touched",
         cluster.voter.path("").display()
     )
 }
 
-fn roll_out(cluster: &Cluster, options: &str, release: &str) -> CommandOutput {
+pub(crate) fn roll_out(cluster: &Cluster, options: &str, release: &str) -> CommandOutput {
     cluster.run(&format!("{ROLLOUT} {options}"), &install(cluster, release))
 }
 
 /// The hosts that have installed a release since the last call.
-fn take_touched(cluster: &Cluster) -> String {
+pub(crate) fn take_touched(cluster: &Cluster) -> String {
     let touched = fs::read_to_string(cluster.voter.path("touched")).unwrap_or_default();
     fs::write(cluster.voter.path("touched"), "").unwrap();
     touched.trim().replace('\n', " ")
 }
 
 /// Waits until the instances have these statuses, in any order.
-fn wait_for_statuses(cluster: &Cluster, sorted: &str) {
+pub(crate) fn wait_for_statuses(cluster: &Cluster, sorted: &str) {
     cluster.voter.poll(&["services", "web"], |list: &Value| {
         let mut statuses: Vec<&str> = list["services"]
             .as_array()
@@ -233,17 +234,18 @@ fn a_rollout_of_the_root_service_survives_the_daemon_and_keeps_the_drain_of_an_o
     );
     allow("shellcommand");
 
-    let cancelled = cluster.detach(
-        "--rollout web --allow-outage --drain-time 1h",
-        &cluster.gated_script(),
-    );
-    wait_for_statuses(&cluster, "draining");
+    // Without a substitute, nothing would be drained.
+    let substitute = instance("outside", "http://192.0.2.9:80");
+    send(&cluster.voter, "PUT", "/srv/web/outside", &substitute);
+    wait_for_statuses(&cluster, "passing unchecked");
+    let cancelled = cluster.detach("--rollout web --drain-time 1h", &cluster.gated_script());
+    wait_for_statuses(&cluster, "draining unchecked");
     cluster
         .voter
         .hivemind(&["runs", "cancel", &cancelled])
         .success();
     cluster.wait_for(&cancelled, "cancelled");
-    wait_for_statuses(&cluster, "passing");
+    wait_for_statuses(&cluster, "passing unchecked");
 
     let id = cluster.detach(&options, &cluster.gated_script());
     until(
@@ -261,7 +263,7 @@ fn a_rollout_of_the_root_service_survives_the_daemon_and_keeps_the_drain_of_an_o
     );
     assert_eq!(cluster.starts(), 1);
     cluster.voter.poll(&["services", "web"], |list: &Value| {
-        list["services"][0]["output"] == "new disk"
+        list.to_string().contains("new disk")
     });
 
     // The drain outlasts an instance that the release removes.
@@ -317,11 +319,10 @@ fn a_rollout_and_a_drain_name_a_dns_server_that_has_failed() {
         });
     wait_for_statuses(&cluster, "passing");
 
-    assert!(
-        roll_out(&cluster, "--allow-outage", "good")
-            .success()
-            .contains("dns1")
-    );
+    let (web2, _daemon) = cluster.start("web2");
+    add_instance(&cluster, &web2, "web2");
+    wait_for_statuses(&cluster, "passing passing");
+    assert!(roll_out(&cluster, "", "good").success().contains("dns1"));
     let drained = web1.hivemind(&["drain", "--wait"]);
     assert!(
         drained.status == 0 && drained.stderr.contains("dns1"),

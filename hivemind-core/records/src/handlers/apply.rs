@@ -16,7 +16,7 @@ use crate::model::{
 };
 use crate::request::error::Fault;
 use crate::request::operations::{
-    ConfirmDate, CreateConsumer, Fetch, KeepOutput, UploadRunFile, WriteQueuedChunk,
+    ChangeTurn, ConfirmDate, CreateConsumer, Fetch, KeepOutput, UploadRunFile, WriteQueuedChunk,
 };
 use crate::request::retry::RequestStep;
 use crate::request::runs::RunCommand;
@@ -204,6 +204,14 @@ impl Applier<'_> {
                     })?;
             }
             Operation::Runs { command } => return self.change_runs(command, now),
+            Operation::ChangeTurn { id, host, change } => {
+                let mut effects = RunEffects::default();
+                let runs = &mut self.data.runs;
+                let has_effect = runs.change_turn(id, &host, change, now, &mut effects);
+                self.record_runs(effects, now)?;
+                let reply = Reply::to::<ChangeTurn>(&has_effect);
+                return Ok(wire::encode_result(Ok(reply)));
+            }
             Operation::UploadRunFile { upload, piece } => {
                 let length = run_blobs::upload(self.data, upload, piece, now)?;
                 return Ok(wire::encode_result(Ok(Reply::to::<UploadRunFile>(&length))));

@@ -17,8 +17,8 @@ use crate::request::access::Access;
 use crate::request::error::Fault;
 use crate::request::key_rights::{KeyRights, asks_for_marks};
 use crate::request::queries::{
-    BodyChunk, IsFetchUseful, IsRunOpen, KeptOutput, LaterTurns, QueueCredentials, ReadRunFile,
-    ReceivedBytes, ReplacedTurns, StartPage, WrittenQueueIds,
+    BodyChunk, IsFetchUseful, IsRunOpen, KeptOutput, LaterTurns, OtherTurns, QueueCredentials,
+    ReadRunFile, ReceivedBytes, ReplacedTurns, StartPage, WrittenQueueIds,
 };
 use crate::request::reply_parts::PageStart;
 use crate::request::retry::RequestStep;
@@ -446,6 +446,13 @@ impl<'a> Reader<'a> {
                     access.check(Right::Read, RUNS_STREAM)?;
                 }
                 Reply::to::<LaterTurns>(&Rollouts(&self.data.runs).outlook(*id, service, host))
+            }
+            Query::OtherTurns { id, host } => {
+                if !access.is_member(|member| member.name == *host) {
+                    access.check(Right::Read, RUNS_STREAM)?;
+                }
+                let is_up = |other: &_| access.is_up(other);
+                Reply::to::<OtherTurns>(&Rollouts(&self.data.runs).progress(*id, host, is_up))
             }
             Query::ReplacedTurns { id } => {
                 Reply::to::<ReplacedTurns>(&Rollouts(&self.data.runs).replaced_turns(*id))

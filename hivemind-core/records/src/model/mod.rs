@@ -35,6 +35,7 @@ pub use names::{
 pub(crate) use names::{SHORT_BYTES, STORED_ALL_KEYS, path_from_stored};
 pub(crate) use record::record_size;
 pub use record::{NewRecord, ReadStart, Record};
+pub(crate) use run::TurnMark;
 pub use run::{Cancellation, Run, RunSummary, Target};
 pub use status::{ConsumerScan, ConsumerStatus, StreamStatus};
 pub use topic::RegionTopic;

@@ -8,7 +8,7 @@ use hivemind_types::time::Timestamp;
 use hivemind_types::wire::access::CredentialId;
 use hivemind_types::wire::imbl_serde;
 use hivemind_types::wire::run::{
-    End, Progress, Rollout, RunId, RunSpec, SignedRun, TargetResult, TargetState,
+    End, Progress, RunId, RunSpec, SignedRun, TargetResult, TargetState,
 };
 use imbl::{OrdMap, OrdSet};
 use serde::{Deserialize, Serialize};
@@ -57,6 +57,14 @@ impl RunSummary {
     pub fn has_ended(&self) -> bool {
         self.succeeded + self.failed == self.targets
     }
+
+    fn count_of(&mut self, end: End) -> &mut u32 {
+        if end == End::Done(0) {
+            &mut self.succeeded
+        } else {
+            &mut self.failed
+        }
+    }
 }
 
 /// Why no further target of a run starts.
@@ -82,6 +90,15 @@ pub struct Target {
     pub version: u64,
 }
 
+/// Why an active turn of a rollout does not hold others back.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) enum TurnMark {
+    /// Its host waits for the repair of another one, which gets its slot.
+    Paused,
+    /// Its host has gone. It keeps its slot, because the command may be the cause.
+    Absent,
+}
+
 /// A run with all its targets. Clones share memory.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct Run {
@@ -97,6 +114,9 @@ pub struct Run {
     abandoned_at: Timestamp,
     /// The size that counts for the limit of all runs.
     bytes: u64,
+    /// The marks of active turns. A snapshot has them in a part of their own.
+    #[serde(skip)]
+    marks: OrdMap<NodeName, TurnMark>,
 }
 
 fn service_of(spec: &RunSpec) -> Option<&str> {
@@ -133,7 +153,10 @@ impl Run {
         let count = open.len() as u64;
         let spec = &signed.request.spec;
         let expires = Timestamp(now.0.saturating_add(spec.expires_ms));
-        let rollout_ms = spec.rollout.as_ref().map_or(0, Rollout::total_ms);
+        let rollout_ms = spec
+            .rollout
+            .as_ref()
+            .map_or(0, |rollout| rollout.total_ms() + rollout.extra_watch_ms());
         let abandoned_at = Timestamp(
             now.0
                 .saturating_add(spec.expires_ms + spec.timeout_ms + rollout_ms + REPORT_GRACE_MS),
@@ -163,6 +186,7 @@ impl Run {
             version: count,
             abandoned_at,
             bytes,
+            marks: OrdMap::new(),
         }
     }
 
@@ -195,12 +219,71 @@ impl Run {
 
     /// How many further targets may take the command now.
     pub fn free_slots(&self) -> u32 {
+        let working = self.working_turns();
         match self.summary.spec().at_once {
             // Two hosts that reboot together would each count on the other's vote.
-            _ if self.reboots() => u32::from(self.summary.active == 0),
+            _ if self.reboots() => u32::from(working == 0),
             0 => u32::MAX,
-            at_once => at_once.saturating_sub(self.summary.active),
+            at_once => at_once.saturating_sub(working),
         }
+    }
+
+    /// The number of active targets that have not paused.
+    fn working_turns(&self) -> u32 {
+        self.summary.active - self.count_marks(TurnMark::Paused)
+    }
+
+    fn count_marks(&self, mark: TurnMark) -> u32 {
+        self.marks.values().filter(|found| **found == mark).count() as u32
+    }
+
+    pub(crate) fn marks(&self) -> impl Iterator<Item = (&NodeName, TurnMark)> {
+        self.marks.iter().map(|(host, mark)| (host, *mark))
+    }
+
+    pub(crate) fn mark_of(&self, host: &NodeName) -> Option<TurnMark> {
+        self.marks.get(host).copied()
+    }
+
+    /// Sets or removes the mark of a turn. Returns whether the turn is active.
+    pub(crate) fn mark_turn(&mut self, host: &NodeName, mark: Option<TurnMark>) -> bool {
+        if !self.is_active_on(host) {
+            return false;
+        }
+        match mark {
+            Some(mark) => self.marks.insert(host.clone(), mark),
+            None => self.marks.remove(host),
+        };
+        true
+    }
+
+    pub(crate) fn is_active_on(&self, host: &NodeName) -> bool {
+        self.open.contains(host) && !self.is_waiting_for(host)
+    }
+
+    /// Whether another host than this one has an active turn without a mark.
+    pub(crate) fn has_other_working_turn(&self, host: &NodeName) -> bool {
+        let is_own_working = self.is_active_on(host) && !self.marks.contains_key(host);
+        self.summary.active > self.marks.len() as u32 + u32::from(is_own_working)
+    }
+
+    /// Whether it has an active turn with which the turns of another command must not overlap. A
+    /// deploy does not wait for an absent host, because its guard sees that the host is missing.
+    pub(crate) fn has_turn_that_excludes(&self, other: &RunSpec) -> bool {
+        let ignored = match service_of(other) {
+            Some(_) => self.count_marks(TurnMark::Absent),
+            None => 0,
+        };
+        self.summary.active > ignored && self.excludes(other)
+    }
+
+    /// Whether this is a reboot whose host does not return.
+    pub(crate) fn is_stalled_reboot(&self) -> bool {
+        self.reboots() && self.count_marks(TurnMark::Absent) > 0
+    }
+
+    pub(crate) fn is_open_rollout(&self) -> bool {
+        self.summary.spec().rollout.is_some() && !self.summary.has_ended()
     }
 
     pub(crate) fn bytes(&self) -> u64 {
@@ -211,7 +294,10 @@ impl Run {
     pub(crate) fn blocks(&self, host: &NodeName, later: &RunSpec) -> bool {
         // A rollback does not wait until other services are deployed, or a fleet has rebooted.
         let yields = self.summary.spec().rollout.is_some() && !self.replaces();
-        let is_overtaken = yields && replaces(later) && self.is_waiting_for(host);
+        // And no deploy waits for a reboot that cannot go on.
+        let may_pass = (yields && replaces(later))
+            || (self.is_stalled_reboot() && service_of(later).is_some());
+        let is_overtaken = may_pass && self.is_waiting_for(host);
         (self.has_subject_of(later) || self.excludes(later))
             && self.open.contains(host)
             && !is_overtaken
@@ -220,10 +306,7 @@ impl Run {
     /// Whether this is a rollback whose turn has begun on a host before that of an `earlier` run
     /// with its subject.
     pub(crate) fn has_overtaken(&self, earlier: &Run, host: &NodeName) -> bool {
-        self.replaces()
-            && self.has_subject_of(earlier.summary.spec())
-            && self.open.contains(host)
-            && !self.is_waiting_for(host)
+        self.replaces() && self.has_subject_of(earlier.summary.spec()) && self.is_active_on(host)
     }
 
     fn has_subject_of(&self, other: &RunSpec) -> bool {
@@ -358,12 +441,13 @@ impl Run {
             ))
         };
         summary.active = summary.active + is_active(&state) - is_active(&target.state);
+        // A release can fail after its turn has succeeded.
+        if let Some(former) = target.state.result() {
+            *summary.count_of(former.end) -= 1;
+        }
         if let Some(result) = state.result() {
-            *(if result.end == End::Done(0) {
-                &mut summary.succeeded
-            } else {
-                &mut summary.failed
-            }) += 1;
+            *summary.count_of(result.end) += 1;
+            self.marks.remove(host);
             self.open.remove(host);
             ended.push(host.clone());
         }

@@ -340,6 +340,19 @@ impl<'a> Access<'a> {
         }
     }
 
+    /// Whether a host is a member that has neither stopped nor failed, as far as this voter knows.
+    pub(crate) fn is_up(&self, host: &NodeName) -> bool {
+        let Some(state) = self
+            .origin
+            .and_then(|(rules, _)| rules.cluster_state.as_ref())
+        else {
+            return true;
+        };
+        state
+            .member_by_name(host)
+            .is_some_and(|member| !state.restarting().contains_key(&member.node))
+    }
+
     /// Whether the cluster has enabled a feature.
     pub(crate) fn has_feature(&self, feature: &str) -> bool {
         self.origin

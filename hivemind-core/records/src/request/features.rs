@@ -35,6 +35,15 @@ pub(super) const ROLLOUT_ORDER_AND_CHUNKS: &[&str] = &[
     feature::SESSIONS,
     RECORDS_2,
 ];
+/// Turns that pause or fail later, and rollouts with the options of 0.1.5.
+pub(super) const TURN_CHANGES: &[&str] = &[
+    feature::V0_1_5,
+    feature::V0_1_4,
+    feature::V0_1_3,
+    RECORDS_3,
+    feature::SESSIONS,
+    RECORDS_2,
+];
 
 /// The rules of a region, in the order in which features have added them.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]

@@ -17,13 +17,13 @@ use super::declaration::NeededRight::{Leader, On, OwnRules};
 use super::declaration::requests;
 use super::features::{
     CHUNKS, CLOCK_JUMPS, CLOSED_TABLES, FENCES, NEW_CONSUMERS, NONE, QUEUE_CREDENTIALS, QUEUES,
-    Rules, SESSIONS, UP_TO_RECORDS_3, VERSIONS, closes_table,
+    Rules, SESSIONS, TURN_CHANGES, UP_TO_RECORDS_3, VERSIONS, closes_table,
 };
 use super::queue::{QueueLength, QueuedBatch};
 use super::reply::Reply;
 use super::reply_parts::{Fetched, Written};
 use super::retry::{RequestKey, RequestStep};
-use super::runs::RunCommand;
+use super::runs::{RunCommand, TurnChange};
 use super::session::SessionCommand;
 use super::transaction::{Fence, Outcome, Step, Transaction};
 use crate::model::clock_jumps::KnownDate;
@@ -170,6 +170,11 @@ requests! {
     /// Changes the runs. If it sends one, the revision in the reply is its id.
     Runs { command: RunCommand } -> Option<Written> {
         wire: released, features: command.features(), right: OwnRules, retry: AtMostOnce
+    }
+
+    /// Changes the turn of a host in a rollout. The reply says whether that has had an effect.
+    ChangeTurn { id: RunId, host: NodeName, change: TurnChange } -> bool {
+        wire: 51, features: TURN_CHANGES, right: OwnRules, retry: AtMostOnce
     }
 
     /// Adds a chunk to the file for a run. `upload` is a random number. The reply is the length

@@ -17,13 +17,13 @@ use super::declaration::NeededRight::{On, OwnRules};
 use super::declaration::requests;
 use super::entries::{Entries, EntryQuery};
 use super::features::{
-    CHUNKS, NONE, QUEUE_CREDENTIALS, ROLLOUT_ORDER, SESSIONS, UP_TO_RECORDS_3, VERSIONS,
-    WAIT_QUEUES,
+    CHUNKS, NONE, QUEUE_CREDENTIALS, ROLLOUT_ORDER, SESSIONS, TURN_CHANGES, UP_TO_RECORDS_3,
+    VERSIONS, WAIT_QUEUES,
 };
 use super::queue::{CredentialsByHost, QueueReport};
 use super::reply_parts::{Loss, Page, PageStart, Readiness};
 use super::retry::{RequestKey, RequestStep};
-use super::runs::{ReplacedTurn, RunChanges, TurnOutlook};
+use super::runs::{ReplacedTurn, RolloutProgress, RunChanges, TurnOutlook};
 use super::transaction::{Outcome, Transaction};
 use super::wait_queue::{Ticket, Turn, Wanted};
 use crate::model::{
@@ -196,6 +196,11 @@ requests! {
     /// What later rollouts mean for the turn of a host. That host needs no grant.
     LaterTurns { id: RunId, service: String, host: NodeName } -> TurnOutlook {
         wire: 34, features: ROLLOUT_ORDER, right: OwnRules, retry: WithQuorum
+    }
+
+    /// How far a rollout has got. That host needs no grant.
+    OtherTurns { id: RunId, host: NodeName } -> RolloutProgress {
+        wire: 51, features: TURN_CHANGES, right: OwnRules, retry: WithQuorum
     }
 
     /// The turns of earlier rollouts that a rollout has replaced.

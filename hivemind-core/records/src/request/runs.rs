@@ -3,16 +3,19 @@
 use std::sync::Arc;
 
 use hivemind_types::ids::NodeName;
+use hivemind_types::internal::RolloutExt as _;
 use hivemind_types::wire::access::CredentialId;
 use hivemind_types::wire::grants::Right;
 use hivemind_types::wire::host_selector::HostDescription;
-use hivemind_types::wire::run::{MAX_TARGETS, RunId, RunReport, RunSpecError, SignedRun};
+use hivemind_types::wire::run::{End, MAX_TARGETS, RunId, RunReport, RunSpecError, SignedRun};
 use hivemind_types::wire::target_tree::TargetTree;
 use serde::{Deserialize, Serialize};
 use thiserror::Error;
 
 use super::access::{Access, AccessError};
-use super::features::{CHUNKS, NONE, ROLLOUT_ORDER, ROLLOUT_ORDER_AND_CHUNKS, ROLLOUTS};
+use super::features::{
+    CHUNKS, NONE, ROLLOUT_ORDER, ROLLOUT_ORDER_AND_CHUNKS, ROLLOUTS, TURN_CHANGES,
+};
 use crate::model::{RUNS_STREAM, RunSummary, SubjectFilter, Target};
 
 /// A change of the runs.
@@ -110,6 +113,39 @@ pub struct TurnOutlook {
     pub has_overdue_turn: bool,
 }
 
+/// How far a rollout has got, for one of its hosts. Hosts that are down do not count.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct RolloutProgress {
+    /// Whether a turn has not ended, also on a host that is down.
+    pub is_open: bool,
+    /// Whether no further command may start.
+    pub is_stopped: bool,
+    /// Whether a turn is active, or about to begin.
+    pub is_under_way: bool,
+    /// Whether another host waits for its turn.
+    pub has_waiting_host: bool,
+    /// Whether the turn of another host may still bring an instance back.
+    pub is_repair_pending: bool,
+    /// How the turn of this host has ended.
+    pub own_end: Option<End>,
+}
+
+/// A change of one turn in a rollout.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum TurnChange {
+    /// The host has undone its drain, and lets another one have its slot.
+    Pause,
+    /// Ends the pause, unless another host is in its turn.
+    Continue,
+    /// The turn had succeeded, but its release has failed since.
+    Fail {
+        /// What has failed, for people.
+        reason: String,
+    },
+    /// The host has gone during its turn. Only a voter may say that.
+    MarkAbsent,
+}
+
 /// A turn that a later rollout has replaced.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ReplacedTurn {
@@ -174,6 +210,7 @@ impl RunCommand {
         let spec = &run.request.spec;
         let has_chunks = spec.file.is_some() || spec.keeps_output;
         match &spec.rollout {
+            Some(rollout) if rollout.needs_v0_1_5() => TURN_CHANGES,
             Some(rollout) if rollout.replaces || rollout.reboots => {
                 if has_chunks {
                     ROLLOUT_ORDER_AND_CHUNKS

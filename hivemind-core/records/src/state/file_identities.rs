@@ -12,8 +12,8 @@ use serde::{Deserialize, Serialize};
 use crate::storage::{FileId, FileIdentity};
 use crate::stream::map::StreamMap;
 
-/// The newest version of the format.
-pub const VERSION: u8 = 13;
+/// The version of the format.
+pub(crate) const VERSION: u8 = 13;
 const MAX_BYTES: usize = 256 << 20;
 
 #[derive(Default, Serialize, Deserialize)]

@@ -17,6 +17,8 @@
 //!
 //! While the clock has [jumps](ClockJumps) or a queue has credentials, formats 11 and 12 replace
 //! these. Both need the feature `v0-1-3`, and follow the queues.
+//!
+//! The [`SavedMarks`] and the [`FileIdentities`] can come before any of these formats.
 
 use hivemind_types::error::SnapshotError;
 use hivemind_types::time::Timestamp;
@@ -26,12 +28,13 @@ use serde::{Deserialize, Serialize};
 
 use super::batches::Batches;
 use super::data::{LastAuthor, RegionData};
-use super::file_identities::{self, FileIdentities};
+use super::file_identities::FileIdentities;
 use super::host_queues::HostQueues;
 use super::idempotency::Receipts;
 use super::protected_logs::ProtectedLogs;
 use super::revisions::Revisions;
 use super::run_table::RunTable;
+use super::run_table::turn_changes::{self, SavedMarks};
 use super::session_owners::SessionOwners;
 use super::sessions::{SessionTerms, Sessions};
 use super::streams::Streams;
@@ -143,6 +146,7 @@ pub(crate) fn encode_part(
             Rules::Records3 if region.queues.is_empty() => RECORDS_3_VERSION,
             Rules::Records3 => QUEUES_VERSION,
         };
+        SavedMarks::encode(&region.runs, bytes);
         bytes.push(version);
         encode_head(region, version, bytes);
         (0, Revision(0))
@@ -180,6 +184,7 @@ pub(crate) fn encode_manifest(region: &RegionData, files: &[FileId], bytes: &mut
         Rules::Sessions | Rules::Records3 if region.queues.is_empty() => RECORDS_3_MANIFEST_VERSION,
         Rules::Sessions | Rules::Records3 => QUEUES_MANIFEST_VERSION,
     };
+    SavedMarks::encode(&region.runs, bytes);
     FileIdentities::encode(&region.streams, bytes);
     bytes.push(version);
     codec::encode_into(files, bytes);
@@ -197,6 +202,7 @@ pub(crate) fn encode_manifest(region: &RegionData, files: &[FileId], bytes: &mut
 /// # Errors
 /// [`SnapshotError`] if the bytes are malformed, or of a newer version.
 pub fn files_of_snapshot(mut bytes: &[u8]) -> Result<Vec<FileId>, SnapshotError> {
+    SavedMarks::take(&mut bytes)?;
     FileIdentities::take(&mut bytes)?;
     if is_manifest(take_version(&mut bytes)?) {
         take::<_, MAX_HEAD_BYTES>(&mut bytes)
@@ -223,7 +229,7 @@ fn take_version(bytes: &mut &[u8]) -> Result<u8, SnapshotError> {
         .filter(|version| (FIRST_VERSION..=VERSION).contains(version))
         .ok_or(SnapshotError::Version {
             found,
-            expected: file_identities::VERSION,
+            expected: turn_changes::VERSION,
         })
 }
 
@@ -322,10 +328,12 @@ fn head(region: &RegionData) -> Head {
 /// # Errors
 /// [`SnapshotError`] if the bytes are not a valid region.
 pub(crate) fn decode(mut rest: &[u8]) -> Result<RegionData, SnapshotError> {
+    let marks = SavedMarks::take(&mut rest)?;
     let identities = FileIdentities::take(&mut rest)?;
     let version = take_version(&mut rest)?;
     let files: Vec<FileId> = take_if(is_manifest(version), &mut rest)?;
-    let head = take::<Head, MAX_HEAD_BYTES>(&mut rest)?;
+    let mut head = take::<Head, MAX_HEAD_BYTES>(&mut rest)?;
+    marks.assign_to(&mut head.runs);
     let is_upgraded = version > FIRST_VERSION;
     let additions: Vec<StreamAdditions> = take_if(is_upgraded, &mut rest)?;
     let (terms, key_states): (SessionTerms, Vec<Option<KeyState>>) =

@@ -25,6 +25,7 @@ mod run_blobs;
 mod salvage;
 mod sessions;
 mod streams;
+mod turn_changes;
 mod wait_queues;
 mod wire;
 

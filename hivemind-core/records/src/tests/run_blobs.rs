@@ -255,6 +255,13 @@ fn only_targets_and_senders_read_a_file_and_only_senders_read_output() {
         }),
         [true; 3]
     );
+    assert_eq!(
+        allowed(Query::OtherTurns {
+            id: run,
+            host: host("ship1")
+        }),
+        [true; 3]
+    );
 
     let unasked = Operation::KeepOutput {
         id: run,

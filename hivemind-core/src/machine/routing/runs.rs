@@ -1,7 +1,7 @@
 //! Passes messages, timers and requests about runs to their components, with the data of the region
 //! and of the cluster that these need.
 
-use hivemind_records::internal::{Operation, wire};
+use hivemind_records::internal::wire;
 
 use crate::context::DropReason;
 use crate::groups::AccessRules;
@@ -73,7 +73,7 @@ impl Machine {
         let Some(view) = voter_view!(self) else {
             return self.runs.dispatcher.pause();
         };
-        if let Some(command) = self.runs.dispatcher.handle_timer(view, &mut context!(self)) {
+        if let Some(operation) = self.runs.dispatcher.handle_timer(view, &mut context!(self)) {
             let call = Call {
                 request: DISPATCHER_REQUEST,
                 has_extended_timeout: false,
@@ -81,7 +81,7 @@ impl Machine {
             self.groups.propose(
                 call,
                 GLOBAL,
-                wire::encode_operation(&Operation::Runs { command }).into(),
+                wire::encode_operation(&operation).into(),
                 &context!(self),
             );
         }

@@ -8,11 +8,14 @@
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
 use crate::ids::{Digest256, NodeName};
+use crate::wire::rollout::DEFAULT_WATCH_MS;
 use crate::wire::run::{MethodName, Rollout, RunFile, RunSpec};
 
 const ROLLOUT: &str = "@rollout";
 const REPLACE: &str = "@replace";
 const REBOOT: &str = "@reboot";
+const WATCH: &str = "@watch";
+const PER_INSTANCE: &str = "@per-instance";
 const FILE: &str = "@file";
 const KEEP_OUTPUT: &str = "@keep-output";
 
@@ -46,10 +49,13 @@ impl Serialize for RunSpec {
     fn serialize<S: Serializer>(&self, to: S) -> Result<S::Ok, S::Error> {
         let rollout = self.rollout.as_ref();
         let replaces = rollout.is_some_and(|rollout| rollout.replaces);
+        let is_per_instance = rollout.is_some_and(|rollout| rollout.is_per_instance);
         let later_fields = [
             (ROLLOUT, rollout.map(format_rollout)),
             (REPLACE, replaces.then(String::new)),
             (REBOOT, rollout.and_then(format_reboot)),
+            (WATCH, rollout.and_then(format_watch)),
+            (PER_INSTANCE, is_per_instance.then(String::new)),
             (FILE, self.file.as_ref().map(format_file)),
             (KEEP_OUTPUT, self.keeps_output.then(String::new)),
         ];
@@ -81,6 +87,9 @@ impl<'de> Deserialize<'de> for RunSpec {
                 rollout.reboots = true;
                 rollout.last_host = reboot.last_host;
             }
+            let watch_ms = take_field(&mut spec.environment, WATCH, parse_watch);
+            rollout.watch_ms = watch_ms.unwrap_or(DEFAULT_WATCH_MS);
+            rollout.is_per_instance = take_flag(&mut spec.environment, PER_INSTANCE);
         }
         spec.file = take_field(&mut spec.environment, FILE, parse_file);
         spec.keeps_output = take_flag(&mut spec.environment, KEEP_OUTPUT);
@@ -116,6 +125,14 @@ fn parse_reboot(last_host: &str) -> Option<Rollout> {
         reboot.last_host = Some(NodeName::new(last_host).ok()?);
     }
     Some(reboot)
+}
+
+fn format_watch(rollout: &Rollout) -> Option<String> {
+    (rollout.watch_ms != DEFAULT_WATCH_MS).then(|| rollout.watch_ms.to_string())
+}
+
+fn parse_watch(text: &str) -> Option<u64> {
+    text.parse().ok()
 }
 
 fn format_file(file: &RunFile) -> String {
@@ -219,6 +236,22 @@ mod tests {
             format = format.with_bytes(name, bytes);
         }
         format.assert_unchanged();
+    }
+
+    #[test]
+    fn the_encoding_of_a_watch_time_and_of_turns_per_instance_fits_the_other_options() {
+        let mut spec = RunSpec::program(["true"]).with_rollout(Rollout {
+            replaces: true,
+            watch_ms: 0,
+            is_per_instance: true,
+            ..Rollout::new("web")
+        });
+        spec.keeps_output = true;
+        let bytes = codec::encode(&spec);
+        assert_eq!(codec::decode::<RunSpec, 4096>(&bytes).unwrap(), spec);
+        Format::new("rollout-steps", 1_u8)
+            .with_bytes("spec", bytes)
+            .assert_unchanged();
     }
 
     #[test]

@@ -1,9 +1,16 @@
 //! The options of a run that takes a service or a host out of rotation while its command runs.
 
+use super::host_selector::HostDescription;
 use crate::ids::NodeName;
+use crate::turn_plan::Standing;
 
 /// The start of the built-in label with a service that a rollout has drained on a host.
 const DRAINED_LABEL: &str = "@rollout=";
+/// The start of the built-in label with a service whose instances on a host are all drained or
+/// failing.
+const IDLE_LABEL: &str = "@idle=";
+/// The default of [`Rollout::watch_ms`].
+pub(crate) const DEFAULT_WATCH_MS: u64 = 5_000;
 
 /// Each target drains a service, runs the command, waits for a fresh passing check, and resumes the
 /// service. After a failure, the service stays drained there. See
@@ -25,8 +32,15 @@ pub struct Rollout {
     /// They must pass once more after this time, in milliseconds. Default: 2 seconds. 0: one result
     /// is enough.
     pub min_healthy_ms: u64,
-    /// Whether a target also drains the last healthy instances.
+    /// How long the last target watches its instances under their clients before it succeeds, in
+    /// milliseconds. Default: 5 seconds. Another value needs the feature `v0-1-5`. A reboot ignores
+    /// it.
+    pub watch_ms: u64,
+    /// Whether a target also changes the last healthy instances.
     pub allows_outage: bool,
+    /// Whether a target changes its instances one after the other, and runs the command once for
+    /// each. It needs the feature `v0-1-5`. A reboot ignores it.
+    pub is_per_instance: bool,
     /// Whether it cancels the earlier rollouts of the service on its targets, except where their
     /// command has started. It needs the feature `v0-1-4`.
     pub replaces: bool,
@@ -45,7 +59,9 @@ impl Rollout {
             drain_timeout_ms: 30_000,
             healthy_timeout_ms: 60_000,
             min_healthy_ms: 2_000,
+            watch_ms: DEFAULT_WATCH_MS,
             allows_outage: false,
+            is_per_instance: false,
             replaces: false,
             reboots: false,
             last_host: None,
@@ -63,7 +79,7 @@ impl Rollout {
         }
     }
 
-    /// The sum of its times, in milliseconds.
+    /// The sum of its times until the resume, in milliseconds.
     pub fn total_ms(&self) -> u64 {
         [
             self.drain_time_ms,
@@ -80,15 +96,52 @@ impl Rollout {
 pub trait RolloutExt {
     /// Whether the turns of the two must not overlap.
     fn excludes(&self, other: &Rollout) -> bool;
+
+    /// Whether it has an option that version 0.1.4 cannot read.
+    fn needs_v0_1_5(&self) -> bool;
+
+    /// The time that [`Rollout::watch_ms`] adds to its default, in milliseconds.
+    fn extra_watch_ms(&self) -> u64;
 }
 
 impl RolloutExt for Rollout {
     fn excludes(&self, other: &Rollout) -> bool {
         self.reboots || other.reboots || self.service == other.service
     }
+
+    fn needs_v0_1_5(&self) -> bool {
+        self.is_per_instance || self.watch_ms != DEFAULT_WATCH_MS
+    }
+
+    fn extra_watch_ms(&self) -> u64 {
+        self.watch_ms.saturating_sub(DEFAULT_WATCH_MS)
+    }
 }
 
 /// The label of a host on which a rollout has drained this service.
 pub fn drained_label(service: &str) -> String {
     format!("{DRAINED_LABEL}{service}")
+}
+
+/// The label of a host on which no instance of this service is both healthy and in rotation.
+pub fn idle_label(service: &str) -> String {
+    format!("{IDLE_LABEL}{service}")
+}
+
+/// The standing of a host in a rollout, as far as its description tells. A reboot can repair any
+/// service, but does not end the drains of deploys.
+pub fn standing_of(host: &HostDescription, rollout: &Rollout) -> Standing {
+    if rollout.reboots {
+        return match host.label_value(IDLE_LABEL) {
+            Some(_) => Standing::Idle,
+            None => Standing::Serving,
+        };
+    }
+    if host.labels.contains(&drained_label(&rollout.service)) {
+        Standing::LeftDrained
+    } else if host.labels.contains(&idle_label(&rollout.service)) {
+        Standing::Idle
+    } else {
+        Standing::Serving
+    }
 }

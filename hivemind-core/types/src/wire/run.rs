@@ -235,7 +235,9 @@ impl RunSpec {
             && self.rollout.as_ref().is_some_and(|rollout| rollout.reboots);
         let is_duration = |ms: u64| ms > 0 && Duration::from_millis(ms) <= MAX_DURATION;
         let has_invalid_times = |rollout: &Rollout| {
-            !is_duration(rollout.healthy_timeout_ms) || !is_duration(rollout.total_ms())
+            !is_duration(rollout.healthy_timeout_ms)
+                || !is_duration(rollout.total_ms())
+                || Duration::from_millis(rollout.watch_ms) > MAX_DURATION
         };
         let has_limits = self
             .max_memory
@@ -351,7 +353,8 @@ pub enum TargetState {
     },
     /// The command runs.
     Running,
-    /// Nothing happens any more.
+    /// The command has ended. While a rollout goes on, a success can still become a failure: if the
+    /// release fails under its clients.
     Ended(Box<TargetResult>),
 }
 

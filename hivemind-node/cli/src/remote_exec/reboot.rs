@@ -23,7 +23,7 @@ pub(super) async fn check(
     let is_target = |host: &String| targets.binary_search(host).is_ok();
     let mut outages = Vec::new();
     if let Some(page) = unless_denied(fetch_services_with_down(client, None).await)? {
-        outages = last_instances(&page.services, targets);
+        outages = last_instances(&page.services, targets, ServiceStatus::Maintenance);
         let warnings = [
             (
                 ServiceStatus::Unchecked,

@@ -155,12 +155,17 @@ fn print_command(spec: &RunSpec, hosts: &[NodeName], printer: &Printer) {
         } else {
             ""
         };
+        let steps = if rollout.is_per_instance {
+            " --per-instance"
+        } else {
+            ""
+        };
         let kind = match &rollout.service {
             _ if rollout.reboots => "--reboot".to_owned(),
             service if rollout.replaces => format!("--rollout {service} --replace"),
             service => format!("--rollout {service}"),
         };
-        printer.note(&format!("  with {kind}{outage}"));
+        printer.note(&format!("  with {kind}{steps}{outage}"));
     }
 }
 

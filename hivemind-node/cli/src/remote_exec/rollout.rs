@@ -33,6 +33,15 @@ pub struct RolloutArgs {
         help_heading = "Rollout"
     )]
     pub replace: bool,
+    /// Change the instances of a host one after the other. The command runs once for each, with
+    /// $HIVEMIND_INSTANCE and $HIVEMIND_PORT. A single host with two instances then has no outage
+    #[arg(
+        long,
+        requires = "rollout",
+        conflicts_with = "reboot",
+        help_heading = "Rollout"
+    )]
+    pub per_instance: bool,
     /// Rolling reboot, one host at a time: drain it, run the command if there is one, reboot, wait
     /// for passing checks, and resume. Stop at the first failure
     #[arg(long, group = "turns", help_heading = "Rollout")]
@@ -49,7 +58,10 @@ pub struct RolloutArgs {
     /// It must pass once more after this time. Default: 2s
     #[arg(long, value_name = "TIME", value_parser = parse_duration, requires = "turns", help_heading = "Rollout")]
     pub min_healthy: Option<Duration>,
-    /// Also drain the last healthy instance or reboot a needed voter, and do not wait for a proxy
+    /// The last instance must then keep working under its clients for this time. Default: 5s
+    #[arg(long, value_name = "TIME", value_parser = parse_duration, requires = "rollout", conflicts_with = "reboot", help_heading = "Rollout")]
+    pub watch_time: Option<Duration>,
+    /// Also restart the last healthy instance or reboot a needed voter, and do not wait for a proxy
     /// that loads no changes
     #[arg(long, requires = "turns", help_heading = "Rollout")]
     pub allow_outage: bool,
@@ -73,6 +85,8 @@ impl RolloutArgs {
         rollout.min_healthy_ms = self
             .min_healthy
             .map_or(rollout.min_healthy_ms, milliseconds);
+        rollout.watch_ms = self.watch_time.map_or(rollout.watch_ms, milliseconds);
+        rollout.is_per_instance = self.per_instance;
         rollout.allows_outage = self.allow_outage;
         Some(rollout)
     }
@@ -127,9 +141,8 @@ impl Instances {
 
     /// Warns if a turn will empty a tag. The hosts protect only the service as a whole.
     pub(super) fn warn_about_tags(&self, targets: &[String], printer: &Printer) {
-        let healthy = self.0.iter().filter(is_healthy);
-        let hosts: BTreeSet<&String> = healthy.map(|listed| &listed.detail.instance.host).collect();
-        let last = last_instances(&self.0, targets);
+        let hosts = hosts_of(self.0.iter().filter(is_healthy));
+        let last = last_instances(&self.0, targets, ServiceStatus::Draining);
         if hosts.len() > 1 && !last.is_empty() {
             let last = name_list(last.iter().map(String::as_str));
             printer.note(&format!(
@@ -138,13 +151,13 @@ impl Instances {
         }
     }
 
-    /// Refuses a rollout to these hosts that would stop halfway, or take all healthy instances at
-    /// once. `targets` is sorted.
+    /// Refuses a rollout to these hosts that would stop halfway, or take all instances at once.
+    /// `targets` is sorted.
     pub(super) fn check(
         &self,
         targets: &[String],
         at_once: u32,
-        allows_outage: bool,
+        args: &RolloutArgs,
     ) -> Result<(), CliError> {
         let is_target =
             |listed: &ListedInstance| targets.binary_search(&listed.detail.instance.host).is_ok();
@@ -155,17 +168,22 @@ impl Instances {
                 "a rollout needs a health check to tell whether a release works, and there is none for {unchecked}; add `check` to the service"
             )));
         }
-        let hosts: BTreeSet<&String> = self
-            .0
-            .iter()
-            .filter(is_healthy)
-            .map(|listed| &listed.detail.instance.host)
-            .collect();
+        let healthy: Vec<&ListedInstance> = self.0.iter().filter(is_healthy).collect();
+        let hosts = hosts_of(healthy.iter().copied());
+        // These hosts go first, and then take the clients.
+        let repaired =
+            hosts_of(self.0.iter().filter(|listed| {
+                is_target(listed) && is_repairable(listed, ServiceStatus::Draining)
+            }));
+        let keeps_instance = args.per_instance && healthy.len() > hosts.len();
         // Hosts that start together would each count on the others. A single one notices that it is
         // the last.
-        if !allows_outage
-            && (2..=at_once as usize).contains(&hosts.len())
-            && self.0.iter().filter(is_healthy).all(is_target)
+        if !args.allow_outage
+            && !healthy.iter().all(|listed| listed.worker)
+            && !keeps_instance
+            && hosts.len() > 1
+            && hosts.union(&repaired).count() <= at_once as usize
+            && healthy.iter().all(|listed| is_target(listed))
         {
             let count = hosts.len();
             return Err(CliError::Refused(format!(
@@ -183,24 +201,51 @@ fn is_healthy(listed: &&ListedInstance) -> bool {
     ) && !listed.lost_listener
 }
 
-/// Describes each service and tag whose healthy instances are all on one of the sorted `targets`.
-pub(super) fn last_instances(instances: &[ListedInstance], targets: &[String]) -> Vec<String> {
+fn hosts_of<'a>(instances: impl Iterator<Item = &'a ListedInstance>) -> BTreeSet<&'a String> {
+    let hosts = instances.map(|listed| &listed.detail.instance.host);
+    hosts.collect()
+}
+
+/// Whether the turn of its host brings an instance back into rotation, if it succeeds. `own_drain` is
+/// the status that a failed turn of this kind leaves.
+fn is_repairable(listed: &ListedInstance, own_drain: ServiceStatus) -> bool {
+    let status = listed.detail.instance.status;
+    let is_left_drained = status == own_drain && listed.drained_by_run.is_some();
+    let is_broken = status == ServiceStatus::Failing || listed.lost_listener;
+    listed.down_since_ms.is_none() && (is_broken || is_left_drained)
+}
+
+/// Describes each service and tag whose healthy instances are all on one of the sorted `targets`,
+/// unless another target can [repair](is_repairable) one first.
+pub(super) fn last_instances(
+    instances: &[ListedInstance],
+    targets: &[String],
+    own_drain: ServiceStatus,
+) -> Vec<String> {
+    let is_target = |host: &String| targets.binary_search(host).is_ok();
     let mut hosts: BTreeMap<(&str, Option<String>), BTreeSet<&String>> = BTreeMap::new();
-    let is_up = |listed: &&ListedInstance| listed.down_since_ms.is_none();
-    for listed in instances.iter().filter(is_healthy).filter(is_up) {
+    let mut served = BTreeSet::new();
+    for listed in instances {
         let instance = &listed.detail.instance;
+        let serves = is_healthy(&listed) && listed.down_since_ms.is_none();
+        let will_serve = is_target(&instance.host) && is_repairable(listed, own_drain);
+        if !serves && !will_serve {
+            continue;
+        }
         let tags = instance.tags.iter().map(|tag| Some(tag.to_lowercase()));
         for tag in tags.chain([None]) {
-            hosts
-                .entry((&instance.name, tag))
-                .or_default()
-                .insert(&instance.host);
+            let name = (instance.name.as_str(), tag);
+            if serves {
+                served.insert(name.clone());
+            }
+            hosts.entry(name).or_default().insert(&instance.host);
         }
     }
     let mut found = Vec::new();
-    for ((service, tag), with_name) in &hosts {
+    for name @ (service, tag) in &served {
+        let with_name = &hosts[name];
         let host = with_name.first().expect("each name has a host");
-        if with_name.len() > 1 || targets.binary_search(host).is_err() {
+        if with_name.len() > 1 || !is_target(host) {
             continue;
         }
         let last = format!("{host} has the last healthy instance of {service}");

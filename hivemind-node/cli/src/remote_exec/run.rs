@@ -12,7 +12,7 @@ use hivemind_core::duration_text::parse as parse_duration;
 use hivemind_core::ids::{ClusterId, NodeName};
 use hivemind_core::size_text;
 use hivemind_core::wire::codec;
-use hivemind_core::wire::feature::V0_1_4;
+use hivemind_core::wire::feature::{V0_1_4, V0_1_5};
 use hivemind_core::wire::host_selector::{HostSelector, SITE_LABEL};
 use hivemind_core::wire::run::{
     DEFAULT_DOMAIN, MAX_TARGETS, MethodName, RunSpec, SHELL_COMMAND, SignedRun,
@@ -417,13 +417,19 @@ async fn select(
     if args.rollout.replace {
         require_named_feature(client, V0_1_4, "--replace").await?;
     }
+    if args.rollout.per_instance {
+        require_named_feature(client, V0_1_5, "--per-instance").await?;
+    }
+    if args.rollout.watch_time.is_some() {
+        require_named_feature(client, V0_1_5, "--watch-time").await?;
+    }
     // The skipped instances come first, because they can be the reason why no host matches.
     let instances = Instances::fetch(client, service, printer).await?;
     let selected: SelectedTargets = selection.await?;
     let at_once = args
         .at_once
         .map_or(1, |share| share.of(selected.targets.len()));
-    instances.check(&selected.targets, at_once, args.rollout.allow_outage)?;
+    instances.check(&selected.targets, at_once, &args.rollout)?;
     instances.warn_about_tags(&selected.targets, printer);
     Ok(selected)
 }

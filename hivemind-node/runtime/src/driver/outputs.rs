@@ -21,7 +21,7 @@ use tokio::sync::{broadcast, mpsc, watch};
 
 use crate::feed::{FeedSender, FeedSubscriber};
 use crate::reconciler::ApplyStatus;
-use crate::rollout_messages::RolloutReply;
+use crate::rollout_messages::{Details, RolloutReply};
 
 /// An event that this node has applied.
 #[derive(Clone, Debug, PartialEq)]
@@ -249,4 +249,6 @@ pub(crate) enum ToExecutor {
     OrderWithFile(Order, PathBuf),
     /// Asks for the end of the output of the run with this nonce.
     ReadOutputEnd(u128),
+    /// Like `Rollout`, for a request with a scope.
+    Turn(RolloutReply, Box<Details>),
 }

@@ -15,14 +15,14 @@ use hivemind_core::wire::run_order::Step;
 use hivemind_sections::Section as _;
 use hivemind_sections::catalog::{HostServices, ServiceEntry};
 use hivemind_supervisor::{Backoff, TaskTracker};
-use hivemind_types::internal::drained_label;
+use hivemind_types::internal::{drained_label, idle_label};
 use tokio::sync::{mpsc, watch};
 use tokio::time::sleep;
 
 use super::executor_message::FromExecutor;
 use super::executor_task::{ExecutorTask, QUEUE};
 use super::published_labels::publish_labels;
-use super::rollout::{answer_reboots, answer_rollouts};
+use super::rollout::{answer_reboots, answer_rollouts, idle_services};
 use super::root_service;
 use super::transfers::{Released, Transfers};
 use crate::NodeHandle;
@@ -40,6 +40,8 @@ const PAUSE_PER_INSTANCE: Duration = Duration::from_micros(500);
 const RETRIES: Backoff = Backoff::new(Duration::from_millis(500), Duration::from_secs(60));
 /// The number of runs whose executor is remembered.
 const MAX_OWNERS: usize = 1_024;
+/// A description must keep space for its methods.
+const MAX_IDLE_LABELS: usize = 64;
 
 type Methods = BTreeMap<String, MethodDescription>;
 
@@ -136,7 +138,7 @@ impl Executors {
                 matches!(order.step, Step::Start { .. }),
             ),
             ToExecutor::ReadOutput(request) => (Some(request.nonce), false),
-            ToExecutor::Rollout(reply) => (Some(reply.nonce), false),
+            ToExecutor::Rollout(reply) | ToExecutor::Turn(reply, _) => (Some(reply.nonce), false),
             ToExecutor::ReadOutputEnd(nonce) => (Some(*nonce), false),
             ToExecutor::Describe => (None, false),
         };
@@ -161,6 +163,15 @@ impl Executors {
             &self.to_local
         }
         .try_send(request);
+    }
+
+    fn send_reply(&mut self, mut reply: RolloutReply) {
+        if reply.takes_details {
+            let details = Box::new(reply.take_details());
+            self.send(ToExecutor::Turn(reply, details));
+        } else {
+            self.send(ToExecutor::Rollout(reply));
+        }
     }
 
     async fn pass_on(&mut self, node: &NodeHandle, released: Released) {
@@ -190,7 +201,7 @@ impl Executors {
                     }
                 }
                 Some(released) = self.transfers.next() => self.pass_on(node, released).await,
-                Some(reply) = self.from_rollouts.recv() => self.send(ToExecutor::Rollout(reply)),
+                Some(reply) = self.from_rollouts.recv() => self.send_reply(reply),
                 Ok(()) = self.commands.changed() => self.send(ToExecutor::Describe),
                 () = &mut next_look => {
                     self.send(ToExecutor::Describe);
@@ -207,6 +218,11 @@ impl Executors {
                     // The executor repeats what is dropped.
                     FromExecutor::Rollout(request) => drop(self.to_rollouts.try_send(request)),
                     FromExecutor::Reboot(request) => drop(self.to_reboots.try_send(request)),
+                    FromExecutor::Turn { mut request, scope, reboots } => {
+                        request.scope = Some(scope);
+                        let responder = if reboots { &self.to_reboots } else { &self.to_rollouts };
+                        drop(responder.try_send(request));
+                    }
                     FromExecutor::Methods(found) => {
                         if found.is_err() {
                             next_look.set(sleep(FAILED_DESCRIBE_INTERVAL));
@@ -273,6 +289,13 @@ async fn describe_host(
                 .iter()
                 .map(|service| drained_label(service)),
         );
+        // Rollouts begin with hosts that serve no clients. Others need no write for their health.
+        if !description.methods.is_empty() {
+            let idle = idle_services(&services).into_iter().take(MAX_IDLE_LABELS);
+            description
+                .labels
+                .extend(idle.map(|service| idle_label(&service)));
+        }
         description.services.extend(services.rollout_drains);
         while !description.is_within_limits() && description.methods.pop_last().is_some() {}
         // A recovery may have lost the description.

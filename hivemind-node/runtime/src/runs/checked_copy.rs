@@ -39,6 +39,7 @@ pub(super) enum CopyError {
 }
 
 /// A file that the daemon has fetched.
+#[derive(Clone)]
 pub(super) struct FetchedFile {
     pub(super) signed: RunFile,
     /// `None` if the daemon does not have it.

@@ -22,6 +22,7 @@ use super::input::take_input;
 use super::output_store::{OutputStore, Printed};
 use super::rollout::{DaemonLink, Halt, NoReboot, RebootTurn, Systemd, Turn};
 use crate::commands::{Call, Handler, Method};
+use crate::rollout_messages::Instance;
 
 /// The exit status of a command that was stopped at one of its limits, as with the program
 /// `timeout`.
@@ -40,7 +41,40 @@ enum Work {
     Handler {
         handler: Handler,
         file: Option<PathBuf>,
+        instance: Option<Instance>,
     },
+}
+
+/// Prepares the command of a run. A rollout may do that for each instance.
+struct Launcher<'a> {
+    order: &'a Order,
+    host: &'a NodeName,
+    method: Option<Method>,
+    file: Option<FetchedFile>,
+    output: &'a mpsc::Sender<Vec<u8>>,
+    stop: &'a Notify,
+}
+
+impl Launcher<'_> {
+    /// The command starts when the result is awaited. A mistyped command or a changed file must not
+    /// drain anything, so they are noticed here. The error is for people.
+    async fn prepare(
+        &self,
+        instance: Option<Instance>,
+    ) -> Result<impl Future<Output = Result<Ending, Halt>>, String> {
+        let mut work = Work::prepare(self.order, self.host, self.method.clone()).await?;
+        let file_copy = work.add_file(self.file.clone()).await?;
+        if let Some(instance) = instance {
+            work.add_instance(instance);
+        }
+        Ok(async move {
+            let ending = work.run(self.order, self.output, self.stop).await?;
+            Ok(Ending {
+                file_copy,
+                ..ending
+            })
+        })
+    }
 }
 
 /// The end of a command that has started.
@@ -50,6 +84,8 @@ struct Ending {
     leftovers: Vec<String>,
     /// What a rollout adds to the reason.
     remarks: Vec<String>,
+    /// A process that the command has started may still read it during the health checks.
+    file_copy: Option<CheckedCopy>,
 }
 
 impl Ending {
@@ -58,7 +94,15 @@ impl Ending {
             end: ProcessEnd::Exited(0),
             leftovers: Vec::new(),
             remarks: Vec::new(),
+            file_copy: None,
         }
+    }
+
+    /// Records that the command has run again, for another instance.
+    fn follow_with(&mut self, next: Ending) {
+        self.end = next.end;
+        self.file_copy = next.file_copy;
+        self.leftovers.extend(next.leftovers);
     }
 
     /// Records that a step of the rollout after the command has halted.
@@ -113,19 +157,20 @@ pub(super) async fn run_command(
         .as_ref()
         .zip(daemon)
         .map(|(rollout, daemon)| Turn::new(rollout, daemon, &output));
-    // A mistyped command or a changed file must not drain anything, so they are prepared first.
-    let mut file_copy = None;
-    let prepare = async {
-        let mut work = Work::prepare(order, host, method).await?;
-        file_copy = work.add_file(file).await?;
-        Ok::<_, String>(work.run(order, &output, stop))
+    let launcher = Launcher {
+        order,
+        host,
+        method,
+        file,
+        output: &output,
+        stop,
     };
     let run = async {
         let Some(turn) = turn else {
-            return prepare.await?.await;
+            return launcher.prepare(None).await?.await;
         };
         if !is_reboot(spec) {
-            return roll_out(turn, prepare.await?, stop).await;
+            return roll_out(turn, &launcher).await;
         }
         let machine = Systemd::find(&directory)?;
         let turn = RebootTurn::new(turn, &machine, nonce);
@@ -135,12 +180,11 @@ pub(super) async fn run_command(
         let command = if is_bare_reboot(spec) {
             None
         } else {
-            Some(prepare.await?)
+            Some(launcher.prepare(None).await?)
         };
         begin_reboot(turn, command, host, stop).await
     };
     let ending = Box::pin(run).await;
-    drop(file_copy);
     drop(output);
     match (ending, writer.await) {
         (Err(Halt::Failed(reason)), _) => TargetResult::new(End::Refused, reason),
@@ -150,22 +194,32 @@ pub(super) async fn run_command(
     }
 }
 
-/// Runs a command while its service is drained. An error means that it has not started.
-async fn roll_out(
-    mut turn: Turn<'_>,
-    command: impl Future<Output = Result<Ending, Halt>>,
-    stop: &Notify,
-) -> Result<Ending, Halt> {
-    turn.take_out(stop.notified()).await?;
-    let mut ending = turn.run(command).await?;
-    if ending.end == ProcessEnd::Exited(0) {
-        match turn.put_back(stop.notified()).await {
-            Ok(()) => return Ok(ending),
-            Err(halt) => ending.halt(halt),
+/// Runs a command while its service is drained, or once for each instance. An error means that it
+/// has not started.
+async fn roll_out(mut turn: Turn<'_>, launcher: &Launcher<'_>) -> Result<Ending, Halt> {
+    let mut ending = change_next(&mut turn, launcher).await?;
+    while ending.end == ProcessEnd::Exited(0) {
+        if let Err(halt) = turn.put_back(launcher.stop.notified()).await {
+            ending.halt(halt);
+        } else if !turn.has_pending_instances() {
+            return Ok(ending);
+        } else {
+            match change_next(&mut turn, launcher).await {
+                Ok(next) => ending.follow_with(next),
+                Err(halt) => ending.halt(halt),
+            }
         }
     }
     ending.remarks.push(turn.abandon().await);
     Ok(ending)
+}
+
+/// Takes the next instances out of rotation, and runs the command. An error means that it has not
+/// started.
+async fn change_next(turn: &mut Turn<'_>, launcher: &Launcher<'_>) -> Result<Ending, Halt> {
+    let command = launcher.prepare(turn.next_instance().await?).await?;
+    turn.take_out(launcher.stop.notified()).await?;
+    turn.run(command).await
 }
 
 /// Runs a command while the host is drained, and reboots. Returns only after a failure. An error
@@ -228,6 +282,7 @@ impl Work {
                 return Ok(Work::Handler {
                     handler,
                     file: None,
+                    instance: None,
                 });
             }
             Some(Method::ShellCommand) => None,
@@ -246,7 +301,7 @@ impl Work {
         })
     }
 
-    /// Gives the command its file, which lasts as long as the result. The error is for people.
+    /// Gives the command its file, which lasts as long as the returned copy. The error is for people.
     async fn add_file(
         &mut self,
         fetched: Option<FetchedFile>,
@@ -274,6 +329,19 @@ impl Work {
         Ok(Some(copy))
     }
 
+    fn add_instance(&mut self, changed: Instance) {
+        match self {
+            Work::Process { process, .. } => {
+                let environment = &mut process.environment;
+                environment.insert("HIVEMIND_INSTANCE".into(), changed.id.into());
+                if changed.port != 0 {
+                    environment.insert("HIVEMIND_PORT".into(), changed.port.to_string().into());
+                }
+            }
+            Work::Handler { instance, .. } => *instance = Some(changed),
+        }
+    }
+
     /// An error means that the command has not started.
     async fn run(
         self,
@@ -286,15 +354,19 @@ impl Work {
                 .stream_with_input(input, output, stop.notified())
                 .await
                 .map_err(|error| Halt::Failed(error.to_string()))?,
-            Work::Handler { handler, file } => (
-                call_handler(handler, file, order, output, stop.notified()).await,
+            Work::Handler {
+                handler,
+                file,
+                instance,
+            } => (
+                call_handler(handler, file, instance, order, output, stop.notified()).await,
                 Vec::new(),
             ),
         };
         Ok(Ending {
             end,
             leftovers,
-            remarks: Vec::new(),
+            ..Ending::success()
         })
     }
 }
@@ -302,6 +374,7 @@ impl Work {
 async fn call_handler(
     handler: Handler,
     file: Option<PathBuf>,
+    instance: Option<Instance>,
     order: &Order,
     output: &mpsc::Sender<Vec<u8>>,
     stop: impl Future<Output = ()>,
@@ -314,6 +387,7 @@ async fn call_handler(
         domain: spec.domain.clone(),
         arguments: spec.arguments.clone(),
         file,
+        instance: instance.map(|Instance { id, port }| (id, port)),
         output: sender,
     };
     let mut task = JoinSet::new();
@@ -450,6 +524,7 @@ fn result_of(
         end,
         leftovers,
         remarks,
+        ..
     }: Ending,
     printed: Printed,
     spec: &RunSpec,

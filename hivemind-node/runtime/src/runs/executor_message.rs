@@ -8,7 +8,7 @@ use hivemind_core::wire::run::RunReport;
 use hivemind_core::wire::run_order::OutputChunk;
 use serde::{Deserialize, Serialize};
 
-use crate::rollout_messages::RolloutRequest;
+use crate::rollout_messages::{RolloutRequest, Scope};
 
 #[derive(Debug, Serialize, Deserialize)]
 pub(super) enum FromExecutor {
@@ -16,9 +16,16 @@ pub(super) enum FromExecutor {
     Output(OutputRequest, Option<OutputChunk>),
     /// The methods, or why no command can run.
     Methods(Result<BTreeMap<String, MethodDescription>, String>),
+    /// Only from an executor of version 0.1.4 or older, like `Reboot`.
     Rollout(RolloutRequest),
     /// The end of the output of the run with this nonce. `None` if the host has none.
     OutputEnd(u128, Option<OutputChunk>),
     /// Like `Rollout`, for the whole host.
     Reboot(RolloutRequest),
+    /// A request of a rollout or a reboot.
+    Turn {
+        request: RolloutRequest,
+        scope: Scope,
+        reboots: bool,
+    },
 }

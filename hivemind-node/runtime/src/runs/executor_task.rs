@@ -226,12 +226,16 @@ impl ExecutorTask {
                     Job::Read(FromExecutor::OutputEnd(nonce, chunk))
                 });
             }
-            ToExecutor::Rollout(reply) => {
+            ToExecutor::Turn(reply, details) => {
                 if let Some(command) = self.running.get(&reply.nonce) {
                     // The command repeats its request if the queue is full.
-                    let _ = command.rollout_replies.try_send(reply);
+                    let _ = command
+                        .rollout_replies
+                        .try_send(reply.with_details(*details));
                 }
             }
+            // Only an older executor asks for this.
+            ToExecutor::Rollout(_) => {}
             ToExecutor::Describe => {
                 let methods = self.prepare().map(|()| self.commands.describe());
                 self.reply(FromExecutor::Methods(methods));
@@ -402,6 +406,18 @@ mod tests {
             .with_added_variant("Action::CheckServices", "only in a reboot")
             .with_added_variant("Action::CheckVotes", "only in a reboot")
             .with_added_variant("Action::CheckCaughtUp", "only in a reboot")
+            .with_added_variant(
+                "FromExecutor::Turn",
+                "the service is never newer than its daemon",
+            )
+            .with_added_variant("ToExecutor::Turn", "only as the reply to that")
+            .with_added_variant("Action::Guard", "only in `FromExecutor::Turn`")
+            .with_added_variant("Action::Undrain", "only in `FromExecutor::Turn`")
+            .with_added_variant("Action::Verify", "only in `FromExecutor::Turn`")
+            .with_added_variant("Action::Watch", "only in `FromExecutor::Turn`")
+            .with_added_variant("Action::DrainFaulty", "only in `FromExecutor::Turn`")
+            .with_added_variant("Action::Pause", "only in `FromExecutor::Turn`")
+            .with_added_variant("Action::Continue", "only in `FromExecutor::Turn`")
             .assert_unchanged();
     }
 }

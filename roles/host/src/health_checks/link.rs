@@ -1,4 +1,4 @@
-//! What a check shares with the [listener watch](crate::listener_watch).
+//! What a check shares with the [listener watch](crate::listener_watch), and with rollouts.
 
 use std::sync::{Mutex, PoisonError};
 
@@ -11,6 +11,7 @@ pub(crate) struct CheckLink {
     /// When the last successful probe began, or the last such report arrived.
     passed_at: Mutex<Option<Instant>>,
     new_process: Notify,
+    interval_end: Notify,
 }
 
 impl CheckLink {
@@ -31,6 +32,16 @@ impl CheckLink {
     /// Makes the check probe at once, and then often until it passes.
     pub(crate) fn announce_new_process(&self) {
         self.new_process.notify_one();
+    }
+
+    /// Makes the next regular probe due now, unless one is running.
+    pub(super) fn end_interval(&self) {
+        self.interval_end.notify_waiters();
+    }
+
+    /// Waits for [`end_interval`](Self::end_interval). Cancel safe.
+    pub(super) async fn interval_ended(&self) {
+        self.interval_end.notified().await;
     }
 
     /// Waits for [`announce_new_process`](Self::announce_new_process). Cancel safe.

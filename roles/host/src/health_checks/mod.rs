@@ -530,11 +530,25 @@ impl HealthChecks {
         self.with_results(definitions, &self.latest.borrow())
     }
 
-    /// Replaces the results of drained instances that pass only because of a redirect to HTTPS. See
-    /// [`proxied_probe`].
-    pub(crate) fn verify_redirects(&mut self, services: &mut HostServices) {
+    /// Runs the probes of a service now. Their results count as usual.
+    pub(crate) fn probe_now(&self, services: &HostServices, service: &str) {
+        for entry in services.entries.iter().filter(|one| one.label() == service) {
+            let mut key = CheckKey::only(entry.key());
+            for id in entry.checks.keys() {
+                key.id.clone_from(id);
+                if let Some(link) = self.links.get(&key) {
+                    link.end_interval();
+                }
+            }
+        }
+    }
+
+    /// Replaces the results that pass only because of a redirect to HTTPS, for drained instances and
+    /// for those of `service`. See [`proxied_probe`].
+    pub(crate) fn verify_redirects(&mut self, services: &mut HostServices, service: Option<&str>) {
         for entry in &mut services.entries {
-            if entry.drain.is_none() && !self.is_host_drained {
+            let is_drained = entry.drain.is_some() || self.is_host_drained;
+            if !is_drained && service.is_none_or(|service| entry.label() != service) {
                 continue;
             }
             let server_name = proxied_probe::server_name(&self.routes, &entry.name);

@@ -202,6 +202,7 @@ impl ProbeTask {
             is_extra = tokio::select! {
                 biased;
                 () = sleep_until(next_check) => false,
+                () = context.link.interval_ended() => false,
                 () = context.link.new_process() => {
                     extras.begin();
                     true

@@ -148,6 +148,18 @@ impl ListenerWatch {
         if self.next_look().is_some_and(|due| due <= now) {
             self.look();
         }
+        self.add_hints(services);
+    }
+
+    /// Forgets the losses of instances that have a new process, so that a repair is not held back.
+    pub(crate) fn forget(&mut self, entries: &[ServiceEntry]) {
+        for entry in entries {
+            self.candidates.remove(&entry.key());
+        }
+    }
+
+    /// Sets the hints as of the last look.
+    pub(crate) fn add_hints(&self, services: &mut HostServices) {
         for entry in &mut services.entries {
             entry.lost_listener = !entry.checks.is_empty()
                 && self

@@ -122,7 +122,8 @@ impl Draft<'_> {
             Change::Put(entry) => self.put(*entry),
             Change::Remove(target) => self.remove(&target),
             Change::Drain(target, reason) => self.drain(&target, reason.as_deref()),
-            Change::Rollout(service, stage) => self.roll_out(service, stage),
+            Change::Rollout(service, stage) => self.roll_out(service, stage, BTreeSet::new()),
+            Change::PartialRollout(service, stage, spared) => self.roll_out(service, stage, spared),
             Change::Report(target, health) => self.report(&target, health),
             Change::PutCheck(key, check) => self.put_check(key, *check),
             Change::RemoveCheck(id) => self.remove_check(&id),
@@ -438,13 +439,17 @@ impl Draft<'_> {
         &mut self,
         service: String,
         stage: RolloutStage,
+        spared: BTreeSet<String>,
     ) -> Result<(), ServiceRequestError> {
         self.authorize(Source::Files, &ServiceEntry::new(&service, 0))?;
         self.effects.keeps_results = true;
-        self.effects
-            .registrations
-            .rollout_drains
-            .set(service, stage);
+        let Registrations {
+            with_id,
+            rollout_drains,
+            ..
+        } = &mut self.effects.registrations;
+        let all = self.in_files.entries.iter().chain(&with_id.entries);
+        rollout_drains.set(service, stage, spared, all);
         Ok(())
     }
 

@@ -343,7 +343,12 @@ impl OwnServices {
                 .registrations
                 .with_drains(self.checks.current(&self.all()));
             if request.verifies_redirects {
-                self.checks.verify_redirects(&mut response.services);
+                let verified = request.verified_service.as_deref();
+                self.checks
+                    .verify_redirects(&mut response.services, verified);
+            }
+            if let Some(service) = &request.hurried_service {
+                self.checks.probe_now(&response.services, service);
             }
             return Ok(response);
         }

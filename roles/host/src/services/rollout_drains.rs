@@ -2,7 +2,8 @@
 //! only its own.
 //!
 //! Such a drain is about a whole service. So it also covers an instance that the new release
-//! registers again, or under another id.
+//! registers again, or under another id. A turn that changes one instance spares the others by their
+//! ids.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -16,7 +17,7 @@ use serde::{Deserialize, Serialize};
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 struct RolloutDrain {
     run: RunId,
-    /// The ids of the instances that an operator has resumed.
+    /// The ids of the instances that the rollout has spared, or that were resumed.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     resumed: BTreeSet<String>,
     /// Whether the rollout is going to end the drain. It may not have survived a restart.
@@ -37,28 +38,39 @@ impl RolloutDrains {
         self.0.is_empty()
     }
 
-    pub(super) fn set(&mut self, service: String, stage: RolloutStage) {
+    /// The instances with the `spared` ids stay as they are. `all` are the instances of the host.
+    pub(super) fn set<'a>(
+        &mut self,
+        service: String,
+        stage: RolloutStage,
+        mut spared: BTreeSet<String>,
+        all: impl Iterator<Item = &'a ServiceEntry>,
+    ) {
+        let former = self.0.get(&service);
         match stage {
             RolloutStage::Running(run) | RolloutStage::Failed(run) | RolloutStage::Held(run) => {
+                if let Some(former) = former {
+                    spared.retain(|id| former.resumed.contains(id));
+                }
                 let drain = RolloutDrain {
                     run,
-                    resumed: BTreeSet::new(),
+                    resumed: spared,
                     is_running: matches!(stage, RolloutStage::Running(_)),
                     is_held: matches!(stage, RolloutStage::Held(_)),
                 };
                 self.0.insert(service, drain);
             }
             RolloutStage::Released(run) => {
-                if self
-                    .0
-                    .get(&service)
-                    .is_some_and(|drain| drain.is_held && drain.run == run)
-                {
+                if former.is_some_and(|drain| drain.is_held && drain.run == run) {
                     self.0.remove(&service);
                 }
             }
             _ => {
-                self.0.remove(&service);
+                self.resume_ids(&service, all, |id| !spared.contains(id));
+                // No turn is going to end the rest, unless it drains again.
+                if let Some(rest) = self.0.get_mut(&service) {
+                    rest.is_running = false;
+                }
             }
         }
     }
@@ -69,16 +81,29 @@ impl RolloutDrains {
         entry: &ServiceEntry,
         all: impl Iterator<Item = &'a ServiceEntry>,
     ) {
-        let service = entry.label();
-        let Some(drain) = self.0.get_mut(&service) else {
+        let own = entry.key().to_string();
+        self.resume_ids(&entry.label(), all, |id| *id == own);
+    }
+
+    /// Resumes some instances of a service. The drain ends with the last one.
+    fn resume_ids<'a>(
+        &mut self,
+        service: &str,
+        all: impl Iterator<Item = &'a ServiceEntry>,
+        is_resumed: impl Fn(&String) -> bool,
+    ) {
+        let Some(drain) = self.0.get_mut(service) else {
             return;
         };
-        drain.resumed.insert(entry.key().to_string());
-        if all
-            .filter(|other| other.label() == service)
-            .all(|other| drain.resumed.contains(&other.key().to_string()))
-        {
-            self.0.remove(&service);
+        let ids: BTreeSet<String> = all
+            .filter(|entry| entry.label() == service)
+            .map(|entry| entry.key().to_string())
+            .collect();
+        drain
+            .resumed
+            .extend(ids.iter().filter(|id| is_resumed(id)).cloned());
+        if ids.is_subset(&drain.resumed) {
+            self.0.remove(service);
         }
     }
 
@@ -112,8 +137,8 @@ impl RolloutDrains {
         self.0.iter().filter(|(_, drain)| !drain.is_running && !drain.is_held).map(
             |(service, RolloutDrain { run, .. })| {
                 let message =
-                    format!("a rollout has left the service `{service}` drained; see `hivemind runs show {run}`. Roll out a release that works, or run \
-                 `hivemind service resume {service}` on this host");
+                    format!("a rollout has left the service `{service}` drained; see `hivemind runs show {run}`. Roll out a release that works. \
+                 After a repair by hand, run `hivemind service resume {service} --wait` on this host");
                 Symptom::new(ProblemKind::Role, "rollout", message)
                     .about(ProblemSubject::Service(service.to_string()))
             },

@@ -9,8 +9,9 @@ use std::sync::Arc;
 use hivemind_core::ids::NodeName;
 use hivemind_core::regions::{Run, RunTable};
 use hivemind_core::wire::access::CredentialId;
-use hivemind_core::wire::run::{End, RunSpec, SignedRun, TargetResult, TargetState};
+use hivemind_core::wire::run::{End, Rollout, RunSpec, SignedRun, TargetResult, TargetState};
 use hivemind_core::wire::run_order::{Order, Step};
+use hivemind_records::internal::Rollouts;
 
 use super::{CheckContext, Invariant, Violation};
 
@@ -235,7 +236,14 @@ fn find_conflicting_turns(table: &RunTable) -> Option<String> {
         }
         for (earlier, other) in &rollouts[..position] {
             let is_same_service = own.service == other.service;
-            let are_active = earlier.summary().active > 0 && later.summary().active > 0;
+            // A deploy passes the turn of a host that has gone.
+            let is_active = |run: &Run, beside: &Rollout| {
+                run.open_targets().any(|(host, state)| {
+                    *state != TargetState::Waiting
+                        && (beside.reboots || !Rollouts::is_marked_absent(run, host))
+                })
+            };
+            let are_active = is_active(earlier, own) && is_active(later, other);
             if are_active && (is_same_service || own.reboots || other.reboots) {
                 return Some(format!("run {id} overlaps run {}", earlier.summary().id));
             }

@@ -24,6 +24,7 @@ use crate::request::access::{Access, AccessError};
 use crate::request::error::Fault;
 use crate::request::limits::{MAX_AUTHOR_BYTES, author_of_reader};
 use crate::request::retry::RequestStep;
+use crate::request::runs::TurnChange;
 use crate::request::transaction::Transaction;
 use crate::request::{NeededRight, Operation, Refusal, Rules, wire};
 use crate::state::blobs;
@@ -280,6 +281,7 @@ impl<'a> Admission<'a> {
                 })
             }
             Operation::Runs { .. }
+            | Operation::ChangeTurn { .. }
             | Operation::UploadRunFile { .. }
             | Operation::DiscardRunFile { .. }
             | Operation::ReportReceived { .. }
@@ -342,6 +344,17 @@ impl<'a> Admission<'a> {
             // Runs have limits of their own, and may be needed to free a disk.
             Operation::Runs { command } => {
                 if command.check_access(access).map_err(denied)? {
+                    Ok(())
+                } else {
+                    Err(GroupOutcome::Invalid)
+                }
+            }
+            Operation::ChangeTurn { host, change, .. } => {
+                let is_allowed = access.is_member(|member| match change {
+                    TurnChange::MarkAbsent => member.voter_eligible,
+                    _ => member.name == *host,
+                });
+                if is_allowed {
                     Ok(())
                 } else {
                     Err(GroupOutcome::Invalid)

@@ -1,6 +1,7 @@
 //! All runs of a region, and the descriptions of their hosts.
 
 mod rollouts;
+pub(crate) mod turn_changes;
 
 use std::ops::Bound;
 use std::sync::Arc;
@@ -152,9 +153,8 @@ impl RunTable {
     fn active_rollout(&self, run: &Run) -> Option<&Run> {
         let own = run.summary();
         own.spec().rollout.as_ref()?;
-        self.open_runs().find(|other| {
-            other.summary().id != own.id && other.summary().active > 0 && other.excludes(own.spec())
-        })
+        self.open_runs()
+            .find(|other| other.summary().id != own.id && other.has_turn_that_excludes(own.spec()))
     }
 
     /// Applies a command. A new run gets the id `next`. Returns the id of the run that was sent.

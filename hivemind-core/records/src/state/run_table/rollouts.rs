@@ -5,11 +5,12 @@
 //! their targets, so nothing here is stored.
 
 use hivemind_types::ids::NodeName;
-use hivemind_types::wire::run::{End, RunId, TargetState};
+use hivemind_types::internal::{Standing, standing_of};
+use hivemind_types::wire::run::{End, RunId, RunSpec, TargetState};
 
 use super::RunTable;
-use crate::model::{Run, Target};
-use crate::request::runs::{ReplacedTurn, TurnOutlook};
+use crate::model::{Run, Target, TurnMark};
+use crate::request::runs::{ReplacedTurn, RolloutProgress, TurnOutlook};
 
 /// The maximum number of replaced turns in a reply.
 const MAX_LISTED_TURNS: usize = 2_000;
@@ -27,6 +28,61 @@ impl<'a> Rollouts<'a> {
     /// Whether another rollout has an active turn that excludes the turns of `run`.
     pub fn is_excluded(self, run: &Run) -> bool {
         self.0.active_rollout(run).is_some()
+    }
+
+    /// Whether `run` has an active turn with which the turns of `other` must not overlap.
+    pub fn has_turn_that_excludes(run: &Run, other: &RunSpec) -> bool {
+        run.has_turn_that_excludes(other)
+    }
+
+    /// Whether `run` is a reboot whose host does not return. Deploys pass it.
+    pub fn is_stalled_reboot(run: &Run) -> bool {
+        run.is_stalled_reboot()
+    }
+
+    /// Whether the leader has marked the turn of `host` as absent.
+    pub fn is_marked_absent(run: &Run, host: &NodeName) -> bool {
+        run.mark_of(host) == Some(TurnMark::Absent)
+    }
+
+    /// The standing of `host` in the rollout `run`, by its description.
+    pub fn standing(self, run: &Run, host: &NodeName) -> Standing {
+        match (self.0.description(host), &run.summary().spec().rollout) {
+            (Some(description), Some(rollout)) => standing_of(description, rollout),
+            _ => Standing::Serving,
+        }
+    }
+
+    /// What `host` must know about the other turns of the rollout `id`. Hosts that are down do not
+    /// count.
+    pub(crate) fn progress(
+        self,
+        id: RunId,
+        host: &NodeName,
+        is_up: impl Fn(&NodeName) -> bool,
+    ) -> RolloutProgress {
+        let Some(run) = self.0.run(id) else {
+            return RolloutProgress::default();
+        };
+        let summary = run.summary();
+        let waiting = || {
+            run.open_targets()
+                .filter(|(other, state)| **state == TargetState::Waiting && is_up(other))
+                .map(|(other, _)| other)
+        };
+        let has_waiting_host = waiting().next().is_some();
+        let awaits_reboot = !run.reboots() && self.0.open_runs().any(Run::is_stalled_reboot);
+        let own_result = run.targets().get(host).and_then(|own| own.state.result());
+        RolloutProgress {
+            is_open: !summary.has_ended(),
+            is_stopped: summary.cancellation.is_some(),
+            is_under_way: summary.active > 0 || has_waiting_host,
+            has_waiting_host,
+            is_repair_pending: awaits_reboot
+                || run.has_other_working_turn(host)
+                || waiting().any(|other| self.standing(run, other) < Standing::Serving),
+            own_end: own_result.map(|result| result.end),
+        }
     }
 
     /// The earlier rollouts of the same service, the newest first.

@@ -6,7 +6,7 @@ use hivemind_core::wire::run::{Rollout, RunId};
 use tokio::sync::mpsc;
 use tokio::time::timeout;
 
-use crate::rollout_messages::{Action, RolloutReply, RolloutRequest, ServiceState};
+use crate::rollout_messages::{Action, RolloutReply, RolloutRequest, Scope, ServiceState};
 use crate::runs::executor_message::FromExecutor;
 
 /// A request without a reply is sent again after this time.
@@ -17,7 +17,8 @@ const ATTEMPTS: u32 = 12;
 /// The executor's end, for one turn.
 pub(in crate::runs) struct DaemonLink {
     last: RolloutRequest,
-    message: fn(RolloutRequest) -> FromExecutor,
+    scope: Scope,
+    reboots: bool,
     requests: mpsc::Sender<FromExecutor>,
     replies: mpsc::Receiver<RolloutReply>,
 }
@@ -37,15 +38,22 @@ impl DaemonLink {
                 run,
                 service: rollout.service.clone(),
                 action: Action::Read,
+                scope: None,
             },
-            message: if rollout.reboots {
-                FromExecutor::Reboot
-            } else {
-                FromExecutor::Rollout
-            },
+            scope: Scope::default(),
+            reboots: rollout.reboots,
             requests,
             replies,
         }
+    }
+
+    /// What the next requests are about.
+    pub(super) fn scope(&self) -> &Scope {
+        &self.scope
+    }
+
+    pub(super) fn set_scope(&mut self, scope: Scope) {
+        self.scope = scope;
     }
 
     /// The daemon carries out the actions in order, also if this future is dropped. The error is
@@ -55,7 +63,11 @@ impl DaemonLink {
         self.last.action = action;
         for _ in 0..ATTEMPTS {
             // A full queue is like a lost request.
-            let _ = self.requests.try_send((self.message)(self.last.clone()));
+            let _ = self.requests.try_send(FromExecutor::Turn {
+                request: self.last.clone(),
+                scope: self.scope.clone(),
+                reboots: self.reboots,
+            });
             while let Ok(Some(reply)) = timeout(REPEAT_AFTER, self.replies.recv()).await {
                 if reply.number == self.last.number {
                     return reply.state;

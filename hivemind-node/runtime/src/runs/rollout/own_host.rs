@@ -7,20 +7,24 @@ use std::time::Duration;
 use hivemind_core::groups::{CopyState, GroupHealth};
 use hivemind_core::ids::NodeId;
 use hivemind_core::wire::member_info::MemberInfo;
-use hivemind_sections::catalog::{Change, HostServices, ServiceEntry, Target};
+use hivemind_sections::catalog::{Change, ChangeRequest, HostServices, ServiceEntry, Target};
 use hivemind_sections::internal::ProxyHandle;
 use hivemind_sections::{Section as _, ServiceRegistry, ServiceSelector};
+use hivemind_types::internal::{Standing, Substitutes};
 use tokio::net::TcpStream;
 use tokio::sync::mpsc;
 use tokio::time::{Instant, sleep, timeout};
 
 use super::connections::count_connections;
 use super::host_drain::{HostDrain, own_member};
-use super::own_service::{change_services, instance_state, read_services};
+use super::instances::{change_services, instance_state, read_services};
+use super::other_turns::progress;
+use super::own_service::change_pause;
 use super::readers::{HostQuery, Readers};
 use crate::NodeHandle;
 use crate::rollout_messages::{
-    Action, CheckResult, InstanceState, PROXY_INSTANCE, RolloutReply, RolloutRequest, ServiceState,
+    Action, CheckResult, Details, InstanceState, PROXY_INSTANCE, RolloutReply, RolloutRequest,
+    ServiceState,
 };
 
 /// A voter or a proxy that has not responded within this time does not count.
@@ -59,15 +63,28 @@ async fn answer(
     drain: &HostDrain<'_>,
     request: &RolloutRequest,
 ) -> Result<ServiceState, String> {
+    let mut details = Details::default();
     match request.action {
-        Action::Read | Action::Survey | Action::CheckServices => {}
+        Action::Pause | Action::Continue => return change_pause(node, request).await,
+        Action::Read | Action::Verify | Action::Survey | Action::Guard => {}
+        Action::Watch | Action::DrainFaulty => return Err("a reboot has no release".to_owned()),
         Action::Drain => {
             refuse_if_ephemeral(node).await?;
             drain.set(Some(request.run)).await?;
         }
-        Action::Abandon => drain.set(Some(request.run)).await?,
-        Action::Resume => drain.set(None).await?,
+        Action::Abandon => {
+            details = find_substitutes(node, readers, drain).await?;
+            let is_needed = details.last_instance_of.is_some();
+            drain.set((!is_needed).then_some(request.run)).await?;
+        }
+        Action::Resume | Action::Undrain => drain.set(None).await?,
         Action::Recheck => recheck(node).await?,
+        Action::CheckServices => {
+            details = find_substitutes(node, readers, drain).await?;
+            if details.substitutes != Substitutes::Healthy {
+                return Err(details.refusal("start or promote another one"));
+            }
+        }
         Action::CheckVotes => check_votes(node).await?,
         Action::CheckCaughtUp => check_caught_up(node).await?,
     }
@@ -76,14 +93,27 @@ async fn answer(
     let mut state = state_of(node, &own, &services).await;
     let is_own_drain = drain.run_of(&own).is_some();
     state.has_rollout_drain = is_own_drain;
-    if request.action == Action::Survey {
+    state.details = details;
+    if matches!(request.action, Action::Survey | Action::Guard) {
         let ((), connections) = tokio::join!(
             readers.ask_about_host(host_query(&own, &services, is_own_drain), &mut state),
             count_connections(&services.entries)
         );
         state.connections = connections;
-    } else if request.action == Action::CheckServices {
-        check_services(readers, host_query(&own, &services, is_own_drain)).await?;
+    }
+    if request.action == Action::Guard {
+        refuse_if_ephemeral(node).await?;
+        state.details = find_substitutes(node, readers, drain).await?;
+        state.details.progress = progress(node, request.run).await;
+    } else if request.action == Action::Survey {
+        // It follows the resume.
+        let failing = state
+            .instances
+            .iter()
+            .find(|one| one.check == CheckResult::Failing);
+        state.details.fault = failing.map(|InstanceState { id, output, .. }| {
+            format!("{id} failed when it got clients: {output}")
+        });
     }
     Ok(state)
 }
@@ -91,7 +121,7 @@ async fn answer(
 /// A node without the role `host` has none.
 async fn all_services(node: &NodeHandle) -> Result<HostServices, String> {
     match node.role_handle::<ServiceRegistry>() {
-        Some(_) => read_services(node).await,
+        Some(_) => read_services(node, ChangeRequest::default()).await,
         None => Ok(HostServices::default()),
     }
 }
@@ -164,29 +194,37 @@ async fn refuse_if_ephemeral(node: &NodeHandle) -> Result<(), String> {
     Ok(())
 }
 
-async fn check_services(readers: &Readers, mut query: HostQuery) -> Result<(), String> {
+/// What clients get without this host.
+async fn find_substitutes(
+    node: &NodeHandle,
+    readers: &Readers,
+    drain: &HostDrain<'_>,
+) -> Result<Details, String> {
+    let own = own_member(node).await?;
+    let services = all_services(node).await?;
+    let mut query = host_query(&own, &services, drain.run_of(&own).is_some());
     let has_instances = !query.working.is_empty();
     query.finds_last_instances = true;
     let mut state = ServiceState::default();
     readers.ask_about_host(query, &mut state).await;
-    if has_instances && state.readers.is_empty() {
-        return Err(
-            "no DNS server, proxy or observer can tell whether other instances are healthy; \
-                    start a node with the role observer, or pass --allow-outage"
-                .to_owned(),
-        );
-    }
-    match state
-        .readers
+    let readers = state.readers;
+    let last_instance_of = readers
         .iter()
-        .find_map(|reader| reader.last_instance_of.as_ref())
-    {
-        Some(name) => Err(format!(
-            "this host has the last healthy instance of {name}; start or promote another one, \
-             or pass --allow-outage"
-        )),
-        None => Ok(()),
-    }
+        .find_map(|reader| reader.last_instance_of.clone());
+    let substitutes = match &last_instance_of {
+        None if has_instances && readers.is_empty() => Substitutes::Uncertain,
+        None => Substitutes::Healthy,
+        // The drain still helps the clients of the other services.
+        Some(_) if readers.iter().any(|reader| reader.serves_other) => Substitutes::Uncertain,
+        Some(_) => Substitutes::None,
+    };
+    Ok(Details {
+        // Only the readers know the instances in the registry.
+        standing: Standing::Serving,
+        substitutes,
+        last_instance_of,
+        ..Details::default()
+    })
 }
 
 async fn check_votes(node: &NodeHandle) -> Result<(), String> {

@@ -15,9 +15,11 @@ use hivemind_net::http::{Connection, Request};
 use hivemind_net::internal::{fetch, http_over};
 use hivemind_sections::Section as _;
 use hivemind_sections::catalog::HostServices;
+use hivemind_types::internal::Substitutes;
 use tokio::task::JoinSet;
 use tokio::time::timeout;
 
+use super::instances::Selection;
 use super::link::REPEAT_AFTER;
 use crate::NodeHandle;
 use crate::rollout_messages::{InstanceState, ReaderState, ServiceState};
@@ -46,24 +48,67 @@ impl Readers {
         }
     }
 
-    /// Adds the answers of the readers to `state`.
-    pub(super) async fn ask_all(&self, service: &str, state: &mut ServiceState) {
-        let query = ServiceQuery {
-            service: service.to_owned(),
-            host: self.node.status().machine.name.to_string(),
-            instances: state.instances.clone(),
-        };
-        self.collect(Query::Service(query), state).await;
+    /// Adds the answers of the readers to `state`, and what they mean for a drain.
+    pub(super) async fn ask_all(&self, selection: Selection<'_>, state: &mut ServiceState) {
+        self.ask_about_service(selection, state, true).await;
     }
 
-    /// The same for all services of this host, also those in the registry.
+    /// The same, but only the substitutes count. A host may ask that for days.
+    pub(super) async fn ask_for_substitutes(
+        &self,
+        selection: Selection<'_>,
+        state: &mut ServiceState,
+    ) {
+        self.ask_about_service(selection, state, false).await;
+    }
+
+    async fn ask_about_service(
+        &self,
+        selection: Selection<'_>,
+        state: &mut ServiceState,
+        is_full_survey: bool,
+    ) {
+        // A worker has no clients that could miss it.
+        if state.details.is_worker {
+            state.details.substitutes = Substitutes::Healthy;
+            return;
+        }
+        let query = ServiceQuery {
+            service: selection.service.to_owned(),
+            host: self.node.status().machine.name.to_string(),
+            instances: state.instances.clone(),
+            others: selection.others.clone(),
+            is_full_survey,
+        };
+        self.collect(Query::Service(query), state).await;
+        let needy = || state.readers.iter().filter(|reader| reader.needs_host);
+        if needy().next().is_none() {
+            if !state.readers.is_empty() {
+                state.details.substitutes = Substitutes::Healthy;
+            }
+            return;
+        }
+        state.details.substitutes = if needy().all(|reader| reader.serves_other) {
+            Substitutes::Failing
+        } else {
+            Substitutes::None
+        };
+        state.details.last_instance_of = Some(selection.service.to_owned());
+    }
+
+    /// Adds the answers of the readers about all services of this host, also those in the registry.
     pub(super) async fn ask_about_host(&self, query: HostQuery, state: &mut ServiceState) {
         self.collect(Query::Host(query), state).await;
     }
 
     async fn collect(&self, query: Query, state: &mut ServiceState) {
         let Some(view) = self.node.view() else { return };
-        let readers = choose_readers(&view);
+        let mut readers = choose_readers(&view);
+        // The link of a ship may be metered.
+        let is_aboard = view.cluster_state.is_aboard(view.node);
+        if is_aboard && matches!(&query, Query::Service(query) if !query.is_full_survey) {
+            readers.retain(|reader| reader.site() == view.site());
+        }
         self.idle()
             .retain(|node, _| readers.iter().any(|reader| reader.node == *node));
         let query = Arc::new(query);
@@ -154,6 +199,10 @@ struct ServiceQuery {
     service: String,
     host: String,
     instances: Vec<InstanceState>,
+    /// The ids of its instances that the drain spares.
+    others: BTreeSet<String>,
+    /// Whether to also find out which proxies are outdated.
+    is_full_survey: bool,
 }
 
 /// Reachable readers come first, and among them those of the own site. Then proxies do, because
@@ -192,6 +241,8 @@ async fn read_state(
         service,
         host,
         instances,
+        others,
+        is_full_survey,
     } = query;
     let mut state = ReaderState {
         name: reader.name.to_string(),
@@ -217,7 +268,8 @@ async fn read_state(
             let Some(instance) = instances.iter().find(is_listed) else {
                 continue;
             };
-            reaches_host = true;
+            // Clients that do not get this instance cannot miss it.
+            reaches_host |= has_address(listed, reader);
             state.serves_host |= listed.detail.instance.served || listed.only_in_dns;
             state.awaits_host |= !instance.is_drained && !is_healthy(listed);
         }
@@ -225,13 +277,16 @@ async fn read_state(
     state.needs_host = reaches_host;
     let mut pages = Pages::below(format!("{service}/"));
     while state.needs_host && pages.has_more() {
-        state.needs_host = !pages
-            .read(connection, reader)
-            .await?
-            .iter()
-            .any(|listed| is_substitute(listed, host));
+        for listed in pages.read(connection, reader).await? {
+            let identity = listed.detail.identity.as_ref();
+            let is_spared = identity.is_some_and(|identity| others.contains(&identity.id));
+            if listed.detail.instance.host != *host || is_spared {
+                state.needs_host &= !is_substitute(&listed, reader);
+                state.serves_other |= listed.detail.instance.served;
+            }
+        }
     }
-    if reaches_host {
+    if reaches_host && *is_full_survey {
         let listeners = read_listeners(connection).await?;
         state.silent_dns_servers = listeners.silent_dns_servers;
         state.outdated_proxy = listeners
@@ -266,7 +321,7 @@ async fn read_host(
             .contains(&(instance.name.clone(), instance.port));
         state.serves_host |= instance.served || listed.only_in_dns;
         state.awaits_host |= works && !query.is_drained && !is_healthy(listed);
-        if works || is_healthy(listed) {
+        if (works || is_healthy(listed)) && has_address(listed, reader) {
             tags.entry(&instance.name)
                 .or_default()
                 .extend(instance.tags.iter().cloned());
@@ -274,9 +329,18 @@ async fn read_host(
     }
     if query.finds_last_instances {
         for (service, tags) in tags {
-            state.last_instance_of =
-                find_last_instance(connection, reader, &query.host, service, tags).await?;
-            if state.last_instance_of.is_some() {
+            match find_last_instance(connection, reader, &query.host, service, tags).await? {
+                Some(Shortage::Service) => {
+                    drop(state.last_instance_of.get_or_insert(service.to_owned()))
+                }
+                Some(Shortage::Tag(tag)) => {
+                    state.serves_other = true;
+                    let name = format!("{service} with the tag {tag}");
+                    state.last_instance_of.get_or_insert(name);
+                }
+                None => state.serves_other = true,
+            }
+            if state.last_instance_of.is_some() && state.serves_other {
                 break;
             }
         }
@@ -296,32 +360,43 @@ async fn read_host(
     Ok(state)
 }
 
-/// Names the service or one of these tags, if it has no healthy instance on another host.
+/// What has no healthy instance on another host.
+enum Shortage {
+    Service,
+    Tag(String),
+}
+
 async fn find_last_instance(
     connection: &mut Connection,
     reader: &MemberInfo,
     host: &str,
     service: &str,
     mut tags: BTreeSet<String>,
-) -> io::Result<Option<String>> {
-    let mut missing = Some(service.to_owned());
+) -> io::Result<Option<Shortage>> {
+    let mut missing = Some(Shortage::Service);
     let mut pages = Pages::below(format!("{service}/"));
     while missing.is_some() && pages.has_more() {
         for listed in pages.read(connection, reader).await? {
-            if is_substitute(&listed, host) {
+            if listed.detail.instance.host != host && is_substitute(&listed, reader) {
                 let found = &listed.detail.instance.tags;
                 tags.retain(|tag| !found.iter().any(|other| other.eq_ignore_ascii_case(tag)));
-                missing = tags
-                    .first()
-                    .map(|tag| format!("{service} with the tag {tag}"));
+                missing = tags.first().cloned().map(Shortage::Tag);
             }
         }
     }
     Ok(missing)
 }
 
-fn is_substitute(listed: &ListedInstance, host: &str) -> bool {
-    listed.detail.instance.host != host && is_reachable(listed) && is_healthy(listed)
+/// Whether the clients of a reader would get an instance, and it works.
+fn is_substitute(listed: &ListedInstance, reader: &MemberInfo) -> bool {
+    has_address(listed, reader) && is_reachable(listed) && is_healthy(listed)
+}
+
+/// Only DNS can send clients to a host name. An instance without a port needs no address.
+fn has_address(listed: &ListedInstance, reader: &MemberInfo) -> bool {
+    let instance = &listed.detail.instance;
+    let is_in_dns = listed.host_name.is_some() && !reader.performs("nginx");
+    !instance.addresses.is_empty() || is_in_dns || instance.port == 0
 }
 
 async fn read_listeners(connection: &mut Connection) -> io::Result<Listeners> {

@@ -17,8 +17,9 @@ use hivemind_core::ids::NodeName;
 use tokio::time::{Instant, sleep};
 
 use super::boot::{Boot, BootRecord};
-use super::turn::{Halt, SURVEY_INTERVAL, Turn, instance_fault, until_stopped};
-use crate::rollout_messages::{Action, CheckResult, PROXY_INSTANCE, ServiceState};
+use super::take_out::TakeOut;
+use super::turn::{Halt, SURVEY_INTERVAL, Turn, until_stopped};
+use crate::rollout_messages::{Action, CheckResult, InstanceState, PROXY_INSTANCE, ServiceState};
 
 /// How long a host waits until it can stop. Another daemon may just be restarting.
 const GUARD_TIMEOUT: Duration = Duration::from_secs(10);
@@ -75,16 +76,17 @@ impl<'a, B: Boot> RebootTurn<'a, B> {
         result
     }
 
-    async fn drain(&mut self) -> Result<(), String> {
-        let before = self.turn.ask(Action::Read).await?;
+    async fn drain(&mut self) -> Result<(), Halt> {
+        let before = self.turn.daemon.ask(Action::Read).await?;
         self.record.services = services_of(&before);
-        self.wait_until_dispensable().await?;
-        let needs_substitute = !self.turn.rollout.allows_outage;
-        self.turn.drain_and_wait(&before, needs_substitute).await?;
+        if !self.turn.rollout.allows_outage {
+            self.wait_for(Action::CheckVotes, GUARD_TIMEOUT).await?;
+        }
+        TakeOut::new(&mut self.turn).run().await?;
         // A service may have been missing for a moment, as Patroni is after a switchover.
-        let after = self.turn.ask(Action::Read).await?;
+        let after = self.turn.daemon.ask(Action::Read).await?;
         self.record.services.extend(services_of(&after));
-        self.wait_until_dispensable().await
+        Ok(self.wait_until_dispensable().await?)
     }
 
     /// Call this if the command has succeeded. Returns only if the machine does not reboot.
@@ -98,18 +100,27 @@ impl<'a, B: Boot> RebootTurn<'a, B> {
                 self.turn.resume().await?;
                 return Ok(format!("not rebooted: {reason}"));
             }
+            // A host that has stayed in rotation needs the drain too: it marks the stop as planned.
+            if !self.turn.daemon.ask(Action::Read).await?.has_rollout_drain {
+                self.turn.daemon.ask(Action::Drain).await?;
+            }
             self.turn.print("rebooting").await;
             self.machine.reboot().await?;
-            Err(wait_for_shutdown().await)
+            Err(wait_for_shutdown().await.into())
         };
         until_stopped(steps, stop)
             .await
             .map_or_else(NoReboot::Drained, NoReboot::Resumed)
     }
 
-    /// Leaves the host drained. Returns the next step, for people.
+    /// Leaves the host drained, unless clients need it. Returns the next step, for people.
     pub(in crate::runs) async fn abandon(&mut self, host: &NodeName) -> String {
-        self.turn.clean_up(Action::Abandon).await;
+        let state = self.turn.clean_up(Action::Abandon).await;
+        if state.is_some_and(|state| state.details.last_instance_of.is_some()) {
+            return format!(
+                "{host} is in rotation, because clients need it. Repair it, and retry the reboot"
+            );
+        }
         format!(
             "{host} stays drained. Repair it, and retry the reboot, or run `hivemind resume {host}`"
         )
@@ -123,7 +134,7 @@ impl<'a, B: Boot> RebootTurn<'a, B> {
         let steps = async {
             if self.machine.id() == self.record.boot {
                 // Only this process has restarted, perhaps during the shutdown.
-                return Err(wait_for_shutdown().await);
+                return Err(wait_for_shutdown().await.into());
             }
             self.turn.print("the host has booted").await;
             let limit = Duration::from_millis(self.turn.rollout.healthy_timeout_ms);
@@ -131,7 +142,7 @@ impl<'a, B: Boot> RebootTurn<'a, B> {
             self.wait_until_healthy().await
         };
         until_stopped(steps, stop).await?;
-        self.turn.resume().await.map_err(Halt::Failed)
+        self.turn.resume().await.map(drop)
     }
 
     async fn wait_until_dispensable(&mut self) -> Result<(), String> {
@@ -142,7 +153,7 @@ impl<'a, B: Boot> RebootTurn<'a, B> {
         self.wait_for(Action::CheckServices, GUARD_TIMEOUT).await
     }
 
-    async fn wait_until_healthy(&mut self) -> Result<(), String> {
+    async fn wait_until_healthy(&mut self) -> Result<(), Halt> {
         let expected = &self.record.services;
         self.turn
             .wait_until_healthy(&|state| fault_of(state, expected))
@@ -153,7 +164,7 @@ impl<'a, B: Boot> RebootTurn<'a, B> {
     async fn wait_for(&mut self, check: Action, limit: Duration) -> Result<(), String> {
         let deadline = Instant::now() + limit;
         loop {
-            match self.turn.ask(check).await {
+            match self.turn.daemon.ask(check).await {
                 Err(_) if Instant::now() < deadline => sleep(SURVEY_INTERVAL).await,
                 result => return result.map(drop),
             }
@@ -192,6 +203,6 @@ fn fault_of(state: &ServiceState, expected: &BTreeSet<String>) -> Option<String>
             .instances
             .iter()
             .filter(|instance| instance.check != CheckResult::Unchecked)
-            .find_map(instance_fault),
+            .find_map(InstanceState::fault),
     }
 }

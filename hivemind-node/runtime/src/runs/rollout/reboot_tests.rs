@@ -5,6 +5,7 @@ use std::sync::Mutex;
 use std::sync::atomic::{AtomicU64, Ordering};
 
 use hivemind_core::wire::run::{Rollout, RunId};
+use hivemind_types::internal::Substitutes;
 use tokio::sync::{Notify, mpsc};
 
 use super::boot::{Boot, BootRecord};
@@ -69,14 +70,22 @@ fn reply(
     machine: &FakeMachine,
 ) -> Result<ServiceState, String> {
     let has_run = machine.load().unwrap().is_some();
-    if fault == Fault::Fails(action)
-        || (is_drained && fault == Fault::FailsWhenDrained(action))
-        || (has_run && fault == Fault::FailsAfterCommand(action))
-    {
+    let fails = |check| {
+        fault == Fault::Fails(check)
+            || (is_drained && fault == Fault::FailsWhenDrained(check))
+            || (has_run && fault == Fault::FailsAfterCommand(check))
+    };
+    if fails(action) {
         return Err("no".to_owned());
     }
     let has_booted = machine.id() > 0;
-    let mut state = ServiceState::default();
+    let mut state = ServiceState {
+        has_rollout_drain: is_drained && action == Action::Read,
+        ..ServiceState::default()
+    };
+    if !fails(Action::CheckServices) {
+        state.details.substitutes = Substitutes::Healthy;
+    }
     for (id, mut check) in [
         ("web:80", CheckResult::Passing),
         (PROXY_INSTANCE, CheckResult::Unchecked),
@@ -109,10 +118,10 @@ async fn take_turn(fault: Fault, rollout: &Rollout) -> Outcome {
     let (replies, from_daemon) = mpsc::channel(8);
     let mut is_drained = false;
     let daemon = async {
-        while let Some(FromExecutor::Reboot(request)) = requests.recv().await {
+        while let Some(FromExecutor::Turn { request, .. }) = requests.recv().await {
             match request.action {
                 Action::Drain => is_drained = true,
-                Action::Resume => is_drained = false,
+                Action::Resume | Action::Undrain => is_drained = false,
                 _ => {}
             }
             let state = reply(fault, request.action, is_drained, &machine);

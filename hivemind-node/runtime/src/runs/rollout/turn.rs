@@ -1,26 +1,28 @@
 //! The steps of a rollout before and after the command.
 //!
 //! ```text
-//! another host is healthy -> drain -> readers know it -> caches and connections end     a halt here undoes the drain
-//! the command -> a fresh check passes, twice -> resume -> readers know it               a halt here leaves it
+//! plan -> drain, or stay in rotation                                   a halt undoes the drain
+//! the command -> a fresh check passes, twice -> resume -> watch        a halt leaves it, unless clients need the instances
 //! ```
+//!
+//! With `--per-instance`, a turn takes these steps once for each instance.
 
+use std::collections::BTreeSet;
 use std::time::Duration;
 
 use hivemind_core::duration_text;
 use hivemind_core::wire::run::Rollout;
 use tokio::sync::mpsc;
-use tokio::time::{Instant, sleep, sleep_until};
+use tokio::time::{Instant, sleep};
 
 use super::link::DaemonLink;
+use super::take_out::TakeOut;
 use crate::rollout_messages::{
-    Action, CheckResult, InstanceState, PROXY_INSTANCE, ServiceState, UNKNOWN_CONNECTIONS,
+    Action, CheckResult, Instance, InstanceState, PROXY_INSTANCE, Scope, ServiceState, advice,
 };
 
-/// How long a host waits for another healthy instance. A daemon may just be restarting.
-const SUBSTITUTE_TIMEOUT: Duration = Duration::from_secs(5);
 /// How long a drain or its end may take to reach the readers.
-const READERS_TIMEOUT: Duration = Duration::from_secs(30);
+pub(super) const READERS_TIMEOUT: Duration = Duration::from_secs(30);
 const READ_INTERVAL: Duration = Duration::from_millis(200);
 pub(super) const SURVEY_INTERVAL: Duration = Duration::from_secs(1);
 /// The number of instances that a line of the output names.
@@ -46,11 +48,15 @@ type FindFault<'a> = &'a (dyn Fn(&ServiceState) -> Option<String> + Sync);
 /// The turn of this host.
 pub(in crate::runs) struct Turn<'a> {
     pub(super) rollout: &'a Rollout,
-    daemon: DaemonLink,
+    pub(super) daemon: DaemonLink,
     /// The output of the command, which also has the progress.
     output: &'a mpsc::Sender<Vec<u8>>,
     /// Restores the state before the drain.
-    undo: Option<Action>,
+    pub(super) undo: Option<Action>,
+    /// Whether the command has changed instances that have not been resumed since.
+    is_unverified: bool,
+    /// The ids of the instances that the turn has resumed.
+    resumed: BTreeSet<String>,
 }
 
 impl<'a> Turn<'a> {
@@ -64,7 +70,37 @@ impl<'a> Turn<'a> {
             daemon,
             output,
             undo: None,
+            is_unverified: false,
+            resumed: BTreeSet::new(),
         }
+    }
+
+    /// Chooses what the command changes next. `None`: all instances of the service.
+    pub(in crate::runs) async fn next_instance(&mut self) -> Result<Option<Instance>, Halt> {
+        self.daemon.set_scope(Scope {
+            others: self.resumed.clone(),
+            pending: BTreeSet::new(),
+        });
+        let state = self.daemon.ask(Action::Read).await?;
+        check_instances(self.rollout, &state)?;
+        let Some(next) = state.details.first_instance else {
+            return Ok(None);
+        };
+        if !self.rollout.is_per_instance {
+            return Ok(None);
+        }
+        let mut pending: BTreeSet<String> = state.instances.into_iter().map(|one| one.id).collect();
+        pending.remove(&next.id);
+        self.daemon.set_scope(Scope {
+            others: &self.resumed | &pending,
+            pending,
+        });
+        Ok(Some(next))
+    }
+
+    /// Whether the command must run again, for another instance.
+    pub(in crate::runs) fn has_pending_instances(&self) -> bool {
+        !self.daemon.scope().pending.is_empty()
     }
 
     /// Returns when the command may start. After an error, the service is as it was.
@@ -72,7 +108,7 @@ impl<'a> Turn<'a> {
         &mut self,
         stop: impl Future<Output = ()>,
     ) -> Result<(), Halt> {
-        let result = until_stopped(self.drain(), stop).await;
+        let result = until_stopped(TakeOut::new(self).run(), stop).await;
         if result.is_err() {
             self.undo().await;
         }
@@ -86,9 +122,11 @@ impl<'a> Turn<'a> {
     ) -> Result<T, Halt> {
         self.print("running the command").await;
         let result = command.await;
+        self.is_unverified = result.is_ok();
         if result.is_err() {
             self.undo().await;
         }
+        self.undo = None;
         result
     }
 
@@ -100,234 +138,50 @@ impl<'a> Turn<'a> {
         }
     }
 
-    /// Call this if the command has succeeded. Returns when the next host may drain. After an
-    /// error, call [`Turn::abandon`].
+    /// Call this if the command has succeeded. Returns when the next instance or host may drain.
+    /// After an error, call [`Turn::abandon`].
     pub(in crate::runs) async fn put_back(
         &mut self,
         stop: impl Future<Output = ()>,
     ) -> Result<(), Halt> {
-        until_stopped(self.wait_until_healthy(&fault_of), stop).await?;
+        let mut stop = std::pin::pin!(stop);
+        until_stopped(self.wait_until_healthy(&fault_of), &mut stop).await?;
         // The release works, so a cancellation has nothing to prevent any more.
-        self.resume().await.map_err(Halt::Failed)
+        let resumed = self.resume().await?;
+        if !self.needs_watch(&resumed) {
+            return Ok(());
+        }
+        match until_stopped(self.watch(), stop).await {
+            Err(Halt::Cancelled) if !self.has_pending_instances() => Ok(()),
+            result => result,
+        }
     }
 
-    /// Leaves the service drained. Returns the next step, for people.
+    /// Takes instances that may be broken out of rotation, unless clients need them. Returns the
+    /// next step, for people.
     pub(in crate::runs) async fn abandon(&mut self) -> String {
-        self.clean_up(Action::Abandon).await;
-        format!(
-            "{} stays drained here. Repair the release, and retry the rollout: it starts with \
-             this host",
-            self.rollout.service
-        )
-    }
-
-    pub(super) async fn ask(&mut self, action: Action) -> Result<ServiceState, String> {
-        self.daemon.ask(action).await
-    }
-
-    pub(super) async fn clean_up(&mut self, action: Action) {
-        if let Err(error) = self.daemon.ask(action).await {
-            self.print(&format!("cannot change the drain: {error}"))
-                .await;
-        }
-    }
-
-    async fn drain(&mut self) -> Result<(), String> {
-        let service = &self.rollout.service;
-        let before = self.daemon.ask(Action::Read).await?;
-        // A broken release may have removed its instances.
-        if before.instances.is_empty() && !before.has_rollout_drain {
-            return Err(format!(
-                "this host has no service `{service}`; `hivemind services` lists the instances"
-            ));
-        }
-        if let Some(unchecked) = before
-            .instances
-            .iter()
-            .find(|instance| instance.check == CheckResult::Unchecked)
-        {
-            return Err(format!(
-                "{} has no health check, so a rollout cannot tell whether it works; give it one",
-                unchecked.id
-            ));
-        }
-        let is_healthy = before
-            .instances
-            .iter()
-            .any(|instance| !instance.is_drained && instance.check != CheckResult::Failing);
-        let needs_substitute = is_healthy && !self.rollout.allows_outage;
-        if needs_substitute {
-            self.wait_for_substitute().await?;
-        }
-        self.drain_and_wait(&before, needs_substitute).await
-    }
-
-    /// Drains the instances, and returns when their clients are gone.
-    pub(super) async fn drain_and_wait(
-        &mut self,
-        before: &ServiceState,
-        needs_substitute: bool,
-    ) -> Result<(), String> {
-        self.undo = Some(if before.has_rollout_drain {
+        let action = if self.is_unverified {
             Action::Abandon
         } else {
-            Action::Resume
-        });
-        let drained = self.daemon.ask(Action::Drain).await?;
-        self.print(&format!(
-            "drained {}; waiting for its clients",
-            self.names(&drained.instances)
-        ))
-        .await;
-        self.wait_for_readers(needs_substitute).await?;
-        let last = self.wait_for_clients(needs_substitute).await?;
-        // A proxy knows of the drain a moment before it tries to load it, so the first survey can
-        // miss that this fails.
-        if self.obstacle(&last).is_some() {
-            self.wait_for_readers(needs_substitute).await?;
-            self.wait_for_clients(needs_substitute).await?;
-        }
-        Ok(())
+            Action::DrainFaulty
+        };
+        let state = self.clean_up(action).await;
+        let is_drained = state.is_none_or(|state| state.has_rollout_drain);
+        advice(&self.rollout.service, is_drained)
     }
 
-    async fn wait_for_substitute(&mut self) -> Result<(), String> {
-        let has_substitute = |state: &ServiceState| !state.readers.is_empty() && !is_needed(state);
-        let state = self
-            .poll(
-                Action::Survey,
-                Instant::now() + SUBSTITUTE_TIMEOUT,
-                has_substitute,
-            )
-            .await?;
-        if state.readers.is_empty() {
-            let advice = "start a node with the role observer, or pass --allow-outage";
-            return Err(format!(
-                "no DNS server, proxy or observer can tell whether another instance is healthy; {advice}"
-            ));
-        }
-        self.require_substitute(&state)
-    }
-
-    fn require_substitute(&self, state: &ServiceState) -> Result<(), String> {
-        if is_needed(state) {
-            let advice = "repair another host first, for example by a rollout with --on, or pass --allow-outage";
-            return Err(format!(
-                "this host has the last healthy instance of {}; {advice}",
-                self.rollout.service
-            ));
-        }
-        Ok(())
-    }
-
-    /// Fails if the reasons for which the command may start have ended since the drain.
-    async fn survey_drain(&mut self, needs_substitute: bool) -> Result<ServiceState, String> {
-        let state = self.daemon.ask(Action::Survey).await?;
-        if let Some(resumed) = state.instances.iter().find(|instance| !instance.is_drained) {
-            self.undo = Some(Action::Resume);
-            return Err(format!(
-                "{} was resumed before the command could start; retry the rollout",
-                resumed.id
-            ));
-        }
-        if needs_substitute && self.rollout.reboots {
-            self.daemon.ask(Action::CheckServices).await?;
-        } else if needs_substitute {
-            self.require_substitute(&state)?;
-        }
-        Ok(state)
-    }
-
-    async fn wait_for_readers(&mut self, needs_substitute: bool) -> Result<(), String> {
-        let deadline = Instant::now() + READERS_TIMEOUT;
-        loop {
-            let state = self.survey_drain(needs_substitute).await?;
-            let Some(obstacle) = self.obstacle(&state) else {
-                if !state.silent_readers.is_empty() {
-                    self.print(&format!(
-                        "warning: no confirmation of the drain from {}",
-                        state.silent_readers.join(", ")
-                    ))
+    pub(super) async fn clean_up(&mut self, action: Action) -> Option<ServiceState> {
+        match self.daemon.ask(action).await {
+            Ok(state) => Some(state),
+            Err(error) => {
+                self.print(&format!("cannot change the drain: {error}"))
                     .await;
-                }
-                return Ok(());
-            };
-            if Instant::now() >= deadline {
-                return Err(obstacle);
+                None
             }
-            sleep(SURVEY_INTERVAL).await;
         }
     }
 
-    /// Why clients may still be sent to this host, for people.
-    fn obstacle(&self, state: &ServiceState) -> Option<String> {
-        if let Some(reader) = state.readers.iter().find(|reader| reader.serves_host) {
-            return Some(format!(
-                "the drain has not reached {}; see `hivemind problems`",
-                reader.name
-            ));
-        }
-        if self.rollout.allows_outage {
-            return None;
-        }
-        let proxy = state
-            .readers
-            .iter()
-            .find_map(|reader| reader.outdated_proxy.as_ref())?;
-        Some(format!(
-            "nginx on {proxy} has not loaded the drain, and may still send requests here; check that its daemon runs and that \
-             `nginx -t` passes there, or pass --allow-outage"
-        ))
-    }
-
-    /// Returns the last survey.
-    async fn wait_for_clients(&mut self, needs_substitute: bool) -> Result<ServiceState, String> {
-        let caches_end = Instant::now() + Duration::from_millis(self.rollout.drain_time_ms);
-        let drain_timeout = Duration::from_millis(self.rollout.drain_timeout_ms);
-        let deadline = caches_end + drain_timeout;
-        let mut has_explained = false;
-        loop {
-            // A survey takes time, and must not count the connections too early.
-            let start = Instant::now();
-            let state = self.survey_drain(needs_substitute).await?;
-            let open = state.connections;
-            if start >= caches_end && open == 0 {
-                return Ok(state);
-            }
-            if start >= caches_end && open == UNKNOWN_CONNECTIONS && !has_explained {
-                has_explained = true;
-                self.print(&format!(
-                    "cannot see all connections of {} (in a container, or on another machine?); \
-                     waiting {} as if some were open (--drain-timeout)",
-                    if self.rollout.reboots {
-                        "some instances".to_owned()
-                    } else {
-                        self.names(&state.instances)
-                    },
-                    duration_text::format(drain_timeout)
-                ))
-                .await;
-            }
-            if start >= deadline {
-                if open != UNKNOWN_CONNECTIONS {
-                    self.print(&format!(
-                        "warning: connections still open: {open}; --drain-timeout gives them more time"
-                    )).await;
-                }
-                return Ok(state);
-            }
-            let next = if start < caches_end {
-                caches_end
-            } else {
-                deadline
-            };
-            sleep_until(next.min(Instant::now() + SURVEY_INTERVAL)).await;
-        }
-    }
-
-    pub(super) async fn wait_until_healthy(
-        &mut self,
-        fault_of: FindFault<'_>,
-    ) -> Result<(), String> {
+    pub(super) async fn wait_until_healthy(&mut self, fault_of: FindFault<'_>) -> Result<(), Halt> {
         self.print("waiting for a passing check").await;
         self.daemon.ask(Action::Recheck).await?;
         let limit = Duration::from_millis(self.rollout.healthy_timeout_ms);
@@ -335,79 +189,80 @@ impl<'a> Turn<'a> {
         let deadline = Instant::now() + limit;
         loop {
             let mut state = self
-                .poll(Action::Read, deadline, |state| fault_of(state).is_none())
+                .poll(Action::Verify, deadline, |state| fault_of(state).is_none())
                 .await?;
-            // A release can crash after its first answer, and a command can return before the old
+            // A release can crash after its first response, and a command can return before the old
             // process has ended.
             if fault_of(&state).is_none() && !min_healthy.is_zero() {
                 sleep(min_healthy).await;
                 self.daemon.ask(Action::Recheck).await?;
-                let has_results = |state: &ServiceState| {
-                    state
-                        .instances
-                        .iter()
-                        .all(|instance| instance.check != CheckResult::Pending)
-                };
                 state = self
-                    .poll(Action::Read, Instant::now() + limit, has_results)
+                    .poll(Action::Verify, Instant::now() + limit, has_results)
                     .await?;
             }
             let Some(fault) = fault_of(&state) else {
                 return Ok(());
             };
             if Instant::now() >= deadline {
-                return Err(format!(
-                    "not healthy after {}: {fault}",
-                    duration_text::format(limit)
-                ));
+                let limit = duration_text::format(limit);
+                return Err(
+                    format!("not healthy after {limit} (--healthy-timeout): {fault}").into(),
+                );
             }
         }
     }
 
-    pub(super) async fn resume(&mut self) -> Result<(), String> {
+    /// Returns the daemon's reply to the resume.
+    pub(super) async fn resume(&mut self) -> Result<ServiceState, Halt> {
         let resumed = self.daemon.ask(Action::Resume).await?;
+        self.is_unverified = false;
+        let ids = resumed.instances.iter().map(|one| one.id.clone());
+        self.resumed.extend(ids);
         if resumed.has_rollout_drain {
             self.print("staying drained, because the next rollout follows on this host")
                 .await;
-            return Ok(());
+            return Ok(resumed);
         }
         let state = self
-            .poll(Action::Survey, Instant::now() + READERS_TIMEOUT, is_back)
+            .poll(Action::Survey, Instant::now() + READERS_TIMEOUT, is_settled)
             .await?;
-        if let Some(failing) = state
-            .instances
-            .iter()
-            .find(|instance| instance.check == CheckResult::Failing)
-        {
-            return Err(format!(
-                "{} failed when it got clients: {}",
-                failing.id, failing.output
-            ));
-        }
+        check_release(&state)?;
         // The next host does not drain if that reader needs it.
         if let Some(reader) = state.readers.iter().find(|reader| reader.awaits_host) {
-            self.print(&format!(
-                "warning: {} does not serve this host yet",
-                reader.name
-            ))
-            .await;
-        }
-        let (drained, resumed): (Vec<_>, Vec<_>) = state
-            .instances
-            .into_iter()
-            .partition(|instance| instance.is_drained);
-        if !resumed.is_empty() {
-            self.print(&format!("resumed {}", self.names(&resumed)))
+            let name = &reader.name;
+            self.print(&format!("warning: {name} does not serve this host yet"))
                 .await;
         }
-        if !drained.is_empty() {
-            self.print(&format!(
-                "still drained by an operator: {}",
-                self.names(&drained)
-            ))
-            .await;
+        for (is_drained, text) in [(false, "resumed"), (true, "still drained by an operator:")] {
+            let mut instances = state.instances.clone();
+            instances.retain(|instance| instance.is_drained == is_drained);
+            if !instances.is_empty() {
+                self.print(&format!("{text} {}", self.names(&instances)))
+                    .await;
+            }
         }
-        Ok(())
+        Ok(resumed)
+    }
+
+    /// The daemon watches a release for as long as its rollout goes on, so the wait for the clients
+    /// of the next instance usually suffices. No such wait follows the last one, or a worker.
+    fn needs_watch(&self, resumed: &ServiceState) -> bool {
+        let progress = resumed.details.progress.unwrap_or_default();
+        let is_last = !self.has_pending_instances() && !progress.has_waiting_host;
+        let is_wanted = self.rollout.watch_ms > 0 && !progress.is_stopped;
+        is_wanted && !resumed.has_rollout_drain && (is_last || resumed.details.is_worker)
+    }
+
+    async fn watch(&mut self) -> Result<(), Halt> {
+        let time = Duration::from_millis(self.rollout.watch_ms);
+        let text = duration_text::format(time);
+        self.print(&format!("watching the release for {text}"))
+            .await;
+        let has_failed = |state: &ServiceState| state.details.fault.is_some();
+        let state = self
+            .poll(Action::Watch, Instant::now() + time, has_failed)
+            .await?;
+        check_release(&state)
     }
 
     /// The first state that `is_reached` accepts, or else the one at the deadline.
@@ -431,7 +286,7 @@ impl<'a> Turn<'a> {
         }
     }
 
-    fn names(&self, instances: &[InstanceState]) -> String {
+    pub(super) fn names(&self, instances: &[InstanceState]) -> String {
         let ids = instances.iter().map(|instance| instance.id.as_str());
         let ids: Vec<&str> = ids.filter(|id| *id != PROXY_INSTANCE).collect();
         match ids.len() {
@@ -456,22 +311,51 @@ impl<'a> Turn<'a> {
 }
 
 pub(super) async fn until_stopped<T>(
-    step: impl Future<Output = Result<T, String>>,
+    step: impl Future<Output = Result<T, Halt>>,
     stop: impl Future<Output = ()>,
 ) -> Result<T, Halt> {
     tokio::select! {
         biased;
         () = stop => Err(Halt::Cancelled),
-        result = step => result.map_err(Halt::Failed),
+        result = step => result,
     }
 }
 
-fn is_back(state: &ServiceState) -> bool {
-    !state.readers.iter().any(|reader| reader.awaits_host)
+/// Fails unless a turn can tell whether its release works.
+fn check_instances(rollout: &Rollout, state: &ServiceState) -> Result<(), String> {
+    // A broken release may have removed its instances.
+    let is_repair = state.has_rollout_drain && !rollout.is_per_instance;
+    if state.instances.is_empty() && !is_repair {
+        return Err(format!(
+            "this host has no service `{}`; `hivemind services` lists the instances",
+            rollout.service
+        ));
+    }
+    let is_unchecked = |instance: &&InstanceState| instance.check == CheckResult::Unchecked;
+    match state.instances.iter().find(is_unchecked) {
+        Some(InstanceState { id, .. }) => Err(format!(
+            "{id} has no health check, so a rollout cannot tell whether it works; give it one"
+        )),
+        None => Ok(()),
+    }
 }
 
-fn is_needed(state: &ServiceState) -> bool {
-    state.readers.iter().any(|reader| reader.needs_host)
+/// Fails if an instance that the turn has resumed has failed since.
+pub(super) fn check_release(state: &ServiceState) -> Result<(), Halt> {
+    match &state.details.fault {
+        Some(fault) => Err(Halt::Failed(fault.clone())),
+        None => Ok(()),
+    }
+}
+
+/// Whether all readers serve the resumed instances, or never will.
+fn is_settled(state: &ServiceState) -> bool {
+    state.details.fault.is_some() || !state.readers.iter().any(|reader| reader.awaits_host)
+}
+
+fn has_results(state: &ServiceState) -> bool {
+    let mut checks = state.instances.iter().map(|instance| instance.check);
+    checks.all(|check| check != CheckResult::Pending)
 }
 
 /// Why the new release is not known to work, for people.
@@ -479,19 +363,5 @@ fn fault_of(state: &ServiceState) -> Option<String> {
     if state.instances.is_empty() {
         return Some("the service has no instance on this host".to_owned());
     }
-    state.instances.iter().find_map(instance_fault)
-}
-
-pub(super) fn instance_fault(
-    InstanceState {
-        id, check, output, ..
-    }: &InstanceState,
-) -> Option<String> {
-    match check {
-        CheckResult::Passing => None,
-        CheckResult::Unchecked => Some(format!("{id} has no check any more")),
-        CheckResult::Pending => Some(format!("the check of {id} has no new result")),
-        CheckResult::Warning => Some(format!("the check of {id} has a warning: {output}")),
-        CheckResult::Failing => Some(format!("the check of {id} fails: {output}")),
-    }
+    state.instances.iter().find_map(InstanceState::fault)
 }

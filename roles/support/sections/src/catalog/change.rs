@@ -1,5 +1,7 @@
 //! Requests that change the services of a node's own host.
 
+use std::collections::BTreeSet;
+
 use hivemind_types::ids::Seq;
 use hivemind_types::wire::access::CredentialId;
 use hivemind_types::wire::grants::Grants;
@@ -56,6 +58,9 @@ pub enum Change {
     /// Drains or resumes the service with this label for a rollout. The drains of operators, and
     /// instances of the registry, stay as they are.
     Rollout(String, RolloutStage),
+    /// The same, but the instances with these ids stay as they are.
+    #[doc(hidden)]
+    PartialRollout(String, RolloutStage, BTreeSet<String>),
 }
 
 /// How far a rollout has got on a host.
@@ -127,6 +132,13 @@ pub struct ChangeRequest {
     /// HTTPS, the response then has the result of the request that a proxy would send.
     #[doc(hidden)]
     pub verifies_redirects: bool,
+    /// Only with `verifies_redirects`: the label of a service whose instances are verified even if
+    /// they are in rotation.
+    #[doc(hidden)]
+    pub verified_service: Option<String>,
+    /// Only for a read: the label of a service whose checks run now, as if their interval had ended.
+    #[doc(hidden)]
+    pub hurried_service: Option<String>,
 }
 
 impl ChangeRequest {

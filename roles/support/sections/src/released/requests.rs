@@ -271,7 +271,7 @@ fn by_id(
         Change::RemoveCheck(id) => vec![InstanceChange::RemoveCheck(id)],
         Change::ClearChecks(id) => vec![InstanceChange::ClearChecks(id)],
         Change::ReportCheck(id, health) => vec![InstanceChange::Report(id, health)],
-        Change::Rollout(..) => {
+        Change::Rollout(..) | Change::PartialRollout(..) => {
             return Err(ServiceRequestError::Invalid(
                 "the role of this host does not support rollouts".to_owned(),
             ));
