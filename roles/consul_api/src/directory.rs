@@ -134,7 +134,8 @@ impl Host {
         for instance in catalog
             .into_iter()
             .flat_map(CatalogHost::instances)
-            .filter(|instance| !instance.is_withheld())
+            // Consul's clients would take a worker for an upstream at the address of its host.
+            .filter(|instance| !instance.is_withheld() && !instance.entry.is_worker)
         {
             host.add(instance, member.is_some_and(|member| member.is_drained));
         }

@@ -6,6 +6,9 @@
 //! | the fields and limits of 0.1.1 | the JSON of 0.1.1 |
 //! | only its limits | the same, and each instance with newer options once more in the field `model`, which 0.1.1 ignores |
 //! | neither | [`COMPRESSED`], and the JSON of the model with DEFLATE (RFC 1951). 0.1.1 reports it as invalid |
+//!
+//! Each form has the workers only in the field `workers`. Version 0.1.4 ignores that field, whereas
+//! it would put any other instance without a port into DNS.
 
 use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
@@ -66,6 +69,41 @@ struct PlainSection {
     /// and then `instances`.
     #[serde(skip_serializing_if = "is_default")]
     model: Vec<(usize, ServiceEntry)>,
+    #[serde(skip_serializing_if = "is_default")]
+    workers: Vec<ServiceEntry>,
+}
+
+/// The JSON in a compressed section.
+#[derive(Serialize)]
+struct ModelSection<'a> {
+    #[serde(flatten)]
+    services: &'a HostServices,
+    #[serde(skip_serializing_if = "is_default")]
+    workers: Vec<ServiceEntry>,
+}
+
+impl ModelSection<'_> {
+    fn encode(host: &HostServices) -> Vec<u8> {
+        let (services, workers) = host.split_workers();
+        to_json(&ModelSection {
+            services: &services,
+            workers,
+        })
+    }
+
+    fn decode(json: &[u8]) -> Result<HostServices, SectionError> {
+        #[derive(Deserialize)]
+        struct Workers {
+            #[serde(default)]
+            workers: Vec<ServiceEntry>,
+        }
+
+        // Two passes are cheaper than `flatten`, which would buffer a copy of all instances.
+        let mut host: HostServices = from_json(json)?;
+        let Workers { workers } = from_json(json)?;
+        host.add_workers(workers);
+        Ok(host)
+    }
 }
 
 impl PlainSection {
@@ -89,6 +127,7 @@ impl PlainSection {
             is_ephemeral: host.is_ephemeral,
             is_shutting_down: host.is_shutting_down,
             model: Vec::new(),
+            workers: Vec::new(),
         }
     }
 
@@ -141,6 +180,7 @@ impl PlainSection {
                 .ok_or_else(|| SectionError::Decode(format!("it has no instance {position}")))? =
                 entry;
         }
+        host.add_workers(self.workers);
         Ok(host)
     }
 }
@@ -159,7 +199,7 @@ fn compress(json: &[u8]) -> Vec<u8> {
 
 /// Measures services, whatever their checks find.
 pub fn size_of_services(services: &HostServices) -> ServicesSize {
-    let json = to_json(&services.with_outputs(""));
+    let json = ModelSection::encode(&services.with_outputs(""));
     // Most hosts never need the compressor, or its memory. And too long a text is refused anyway.
     let needs_compression = (ServicesSize::LIMIT.compressed / 2..=MAX_TEXT).contains(&json.len());
     let compressed = if needs_compression {
@@ -233,7 +273,41 @@ impl HostServices {
         Cow::Owned(copy)
     }
 
+    /// The services without the workers, and the workers.
+    fn split_workers(&self) -> (Cow<'_, Self>, Vec<ServiceEntry>) {
+        if !self.entries.iter().any(|entry| entry.is_worker) {
+            return (Cow::Borrowed(self), Vec::new());
+        }
+        let mut others = self.clone();
+        let workers = others
+            .entries
+            .extract_if(.., |entry| entry.is_worker)
+            .collect();
+        (Cow::Owned(others), workers)
+    }
+
+    fn add_workers(&mut self, workers: Vec<ServiceEntry>) {
+        // Whatever another program has published here, readers must find nothing to connect to.
+        let as_worker = |entry| ServiceEntry {
+            is_worker: true,
+            port: 0,
+            address: String::new(),
+            ..entry
+        };
+        self.entries.extend(workers.into_iter().map(as_worker));
+    }
+
     fn encode_plain(&self) -> Option<Vec<u8>> {
+        let (others, workers) = self.split_workers();
+        let section = PlainSection {
+            workers,
+            ..others.to_plain()?
+        };
+        Some(to_json(&section)).filter(|bytes| bytes.len() <= SECTION_LIMIT)
+    }
+
+    /// `None` if 0.1.1 would reject these services, which must not include workers.
+    fn to_plain(&self) -> Option<PlainSection> {
         // The conversion would fail too, but only at its end.
         let services = self
             .entries
@@ -257,15 +331,15 @@ impl HostServices {
         let model = incomplete
             .map(|(position, entry)| (position, entry.clone()))
             .collect();
-        Some(to_json(&PlainSection {
+        Some(PlainSection {
             model,
             ..PlainSection::new(self)
-        }))
-        .filter(|bytes| bytes.len() <= SECTION_LIMIT)
+        })
     }
 
     fn encode_compressed(&self) -> Option<Vec<u8>> {
-        let json = Some(to_json(self)).filter(|json| json.len() <= ServicesSize::LIMIT.text)?;
+        let json = Some(ModelSection::encode(self))
+            .filter(|json| json.len() <= ServicesSize::LIMIT.text)?;
         Some(compress(&json)).filter(|bytes| bytes.len() <= SECTION_LIMIT)
     }
 }
@@ -279,7 +353,7 @@ impl Section for HostServices {
 
     fn encode(&self) -> Vec<u8> {
         // The statuses of checks must reach the readers, also if their explanations do not fit.
-        let without_outputs = || compress(&to_json(&self.with_outputs("")));
+        let without_outputs = || compress(&ModelSection::encode(&self.with_outputs("")));
         self.encode_plain()
             .or_else(|| self.encode_compressed())
             .unwrap_or_else(without_outputs)
@@ -289,7 +363,9 @@ impl Section for HostServices {
         let mut host: HostServices = match bytes.strip_prefix(COMPRESSED) {
             Some(compressed) => {
                 let json = decompress_to_vec_with_limit(compressed, MAX_TEXT);
-                from_json(&json.map_err(|error| SectionError::Decode(error.to_string()))?)?
+                ModelSection::decode(
+                    &json.map_err(|error| SectionError::Decode(error.to_string()))?,
+                )?
             }
             None => PlainSection::parse(bytes)?.into_model()?,
         };
@@ -468,6 +544,34 @@ mod tests {
             HostServices::new(vec![ServiceEntry::new("web", 80)]).encode(),
             br#"{"services":[{"name":"web","port":80}]}"#
         );
+    }
+
+    #[test]
+    fn each_encoding_has_workers_only_in_a_field_that_older_readers_ignore() {
+        let worker = |id: Option<&str>| ServiceEntry {
+            id: id.map(str::to_owned),
+            is_worker: true,
+            checks: container(0).checks,
+            ..ServiceEntry::new("mailer", 0)
+        };
+        for (count, is_compressed) in [(0, false), (3, false), (1000, true)] {
+            let mut entries: Vec<ServiceEntry> = (1..=count).map(container).collect();
+            entries.push(ServiceEntry::new("web", 80));
+            let without = HostServices::new(entries.clone());
+            entries.splice(..0, [worker(None), worker(Some("0"))]);
+            let host = HostServices::new(entries);
+            let bytes = host.encode();
+            assert_eq!(bytes.starts_with(COMPRESSED), is_compressed);
+            assert!(HostServices::decode(&bytes).unwrap() == host);
+
+            let json_of = |bytes: &[u8]| match bytes.strip_prefix(COMPRESSED) {
+                Some(rest) => decompress_to_vec_with_limit(rest, MAX_TEXT).unwrap(),
+                None => bytes.to_vec(),
+            };
+            let mut fields: serde_json::Map<_, _> = from_json(&json_of(&bytes)).unwrap();
+            assert!(fields.remove("workers").is_some());
+            assert!(fields == from_json(&json_of(&without.encode())).unwrap());
+        }
     }
 
     #[test]

@@ -221,7 +221,11 @@ fn host_instances(view: &View, node: NodeId) -> (HostInstances, Vec<String>) {
         // A drain outlasts the shutdown for which it was meant.
         let member = view.cluster_state.host(node);
         let is_host_drained = member.is_some_and(|member| member.is_drained);
-        let entries = host.services.entries.iter();
+        let entries = host
+            .services
+            .entries
+            .iter()
+            .filter(|entry| !entry.is_worker);
         let drained = entries.filter(|entry| is_host_drained || entry.drain.is_some());
         withheld.extend(drained.map(ServiceEntry::label));
     }

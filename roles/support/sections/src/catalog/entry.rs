@@ -88,7 +88,8 @@ pub struct Registration {
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[non_exhaustive]
 pub enum ServiceKey {
-    /// The [label](names::label) and the port of an instance without an id: `web:8080`.
+    /// The [label](names::label) and the port of an instance without an id: `web:8080`. A
+    /// worker has the port 0, which its text omits.
     Port(String, u16),
     /// The id that its source has chosen.
     Id(String),
@@ -97,6 +98,7 @@ pub enum ServiceKey {
 impl fmt::Display for ServiceKey {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
+            ServiceKey::Port(label, 0) => f.write_str(label),
             ServiceKey::Port(label, port) => write!(f, "{label}:{port}"),
             ServiceKey::Id(id) => f.write_str(id),
         }

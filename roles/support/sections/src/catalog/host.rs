@@ -49,9 +49,10 @@ pub struct CatalogHost {
 pub struct CatalogInstance<'a> {
     /// What its source says.
     pub entry: &'a ServiceEntry,
-    /// Its id, or `NAME:PORT` if its source gave it none. It is unique on its host.
+    /// Its id, or `NAME:PORT` if its source gave it none, or `NAME` for such a worker. It is unique
+    /// on its host.
     pub id: String,
-    /// The IP addresses at which clients reach it.
+    /// The IP addresses at which clients reach it. A worker has none.
     pub addresses: Vec<IpAddr>,
     /// Its private addresses on another ship. Only people see them.
     pub withheld_addresses: Vec<IpAddr>,
@@ -281,7 +282,11 @@ impl CatalogHost {
             while entry.id.is_none() && chosen_ids.contains(&id) {
                 id.push('+');
             }
-            let mut addresses = entry.addresses(&self.name, &self.addresses);
+            let mut addresses = if entry.is_worker {
+                Vec::new()
+            } else {
+                entry.addresses(&self.name, &self.addresses)
+            };
             let host_name = entry.host_name().filter(|_| addresses.is_empty());
             let withheld_addresses = addresses
                 .extract_if(.., |address| self.placement.withholds(*address))
@@ -298,6 +303,7 @@ impl CatalogHost {
                 health_rank: None,
             };
             if let Some(host) = self.readiness
+                && !entry.is_worker
                 && !instance.is_withheld()
                 && !self.placement.is_out_of_reach
             {

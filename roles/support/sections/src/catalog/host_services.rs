@@ -19,7 +19,7 @@ use crate::{HealthStatus, SectionError};
 #[non_exhaustive]
 pub struct HostServices {
     /// The instances. Those without an id or an address are first, and the others are sorted by
-    /// their ids.
+    /// their ids. Workers are last.
     pub entries: Vec<ServiceEntry>,
     /// The checks that count for all instances with an id, by their ids.
     #[serde(skip_serializing_if = "is_default")]
@@ -52,7 +52,9 @@ impl HostServices {
     /// A host with these instances.
     pub fn new(mut entries: Vec<ServiceEntry>) -> Self {
         // The sort is stable, so the first ones keep the order of their files.
-        entries.sort_by_cached_key(|entry| (!entry.is_service()).then(|| entry.key().to_string()));
+        entries.sort_by_cached_key(|entry| {
+            (!entry.is_service()).then(|| (entry.is_worker, entry.key().to_string()))
+        });
         HostServices {
             entries,
             ..HostServices::default()
@@ -124,7 +126,7 @@ impl HostServices {
             .checks
             .values()
             .any(|check| matches!(check.kind.as_str(), "http" | "grpc" | "tcp"));
-        connects && !self.unchecked_ports.contains(&entry.port)
+        connects && !entry.is_worker && !self.unchecked_ports.contains(&entry.port)
     }
 
     /// Adds the instances of the registry. Those with the same name and port are one, with all

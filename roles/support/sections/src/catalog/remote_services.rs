@@ -129,6 +129,7 @@ impl RemoteHost<'_> {
     fn used_services(&self, mut services: HostServices) -> HostServices {
         services.entries.retain(|entry| {
             includes(self.wanted, &entry.name)
+                && !entry.is_worker
                 && !self.withholds_all(&entry.addresses(&self.member.name, &self.addresses))
         });
         services

@@ -39,7 +39,7 @@ impl From<&ServiceEntry> for ServiceSelector {
     fn from(entry: &ServiceEntry) -> Self {
         ServiceSelector {
             name: entry.label(),
-            port: Some(entry.port),
+            port: (!entry.is_worker).then_some(entry.port),
         }
     }
 }

@@ -82,9 +82,10 @@ impl ServiceEntry {
         }
     }
 
-    /// Whether its released shape is a [`Service`]. Otherwise it is an [`Instance`].
+    /// Whether its released shape is a [`Service`]. A worker has none, and any other entry is an
+    /// [`Instance`].
     pub(crate) fn is_service(&self) -> bool {
-        self.id.is_none() && self.address.is_empty()
+        self.id.is_none() && self.address.is_empty() && !self.is_worker
     }
 
     pub(crate) fn to_service(&self) -> Option<Service> {
@@ -180,7 +181,8 @@ impl From<&HostServices> for InstanceList {
             instances: BTreeMap::new(),
             checks: host.host_checks.clone(),
         };
-        for entry in host.entries.iter().filter(|entry| !entry.is_service()) {
+        let is_instance = |entry: &&ServiceEntry| !entry.is_service() && !entry.is_worker;
+        for entry in host.entries.iter().filter(is_instance) {
             list.instances.insert(entry.key().to_string(), entry.into());
             list.checks.extend(entry.checks.clone());
         }
