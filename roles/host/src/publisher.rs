@@ -178,8 +178,9 @@ impl<'a> Publisher<'a> {
                 () = self.services.checks.changed() => self.services.has_changed = true,
                 () = self.listeners.changed() => self.services.has_changed = true,
                 Ok(()) = facts.changed() => {
-                    let ClusterFacts { is_drained, has_reserves } = *facts.borrow_and_update();
+                    let ClusterFacts { is_drained, has_reserves, may_store_workers } = *facts.borrow_and_update();
                     self.services.has_reserves = has_reserves;
+                    self.services.may_store_workers = may_store_workers;
                     self.services.set_host_drained(is_drained).await;
                 }
                 () = at(maintenance) => self.services.maintain(self.watch).await,

@@ -36,6 +36,8 @@ pub struct ClusterFacts {
     pub is_drained: bool,
     /// Whether all readers accept the reserves beyond the limits of its services.
     pub has_reserves: bool,
+    /// Whether clients may register workers, because the host cannot be downgraded to 0.1.4.
+    pub may_store_workers: bool,
 }
 
 /// Like [`HostRole`], for a host that runs health checks. These start again when its drain ends.
@@ -55,9 +57,13 @@ impl Role for CheckedHostRole {
         let has_reserves = view
             .cluster_state
             .has_feature(hivemind_types::wire::feature::V0_1_3);
+        let may_store_workers = view
+            .cluster_state
+            .has_feature(hivemind_types::wire::feature::V0_1_5);
         view.member(view.node).map(|own| ClusterFacts {
             is_drained: own.is_drained,
             has_reserves,
+            may_store_workers,
         })
     }
 }

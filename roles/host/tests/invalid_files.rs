@@ -290,6 +290,25 @@ fn an_unknown_key_gets_the_closest_known_key_as_suggestion() {
 }
 
 #[test]
+fn a_service_without_a_port_must_be_a_valid_worker() {
+    let service = |keys: &str| format!("[[service]]\nname = 'mailer'\n{keys}\n");
+    for keys in ["checks = []", "check_ttl = 5\naddress = '192.0.2.1'"] {
+        assert_errors!(
+            service(keys),
+            (1, "service[0].port", FileProblem::MissingKey { .. })
+        );
+    }
+    assert_errors!(
+        service("check = '/health'"),
+        (3, "service[0].check", FileProblem::UnknownValue { .. })
+    );
+    assert_errors!(
+        service("check_ttl = 5").repeat(2),
+        (4, "service[1]", FileProblem::UnknownValue { .. })
+    );
+}
+
+#[test]
 fn a_missing_required_key_is_an_error() {
     assert_errors!(
         "[[service]]\nname = \"web\"",

@@ -13,3 +13,4 @@ mod probes;
 mod published_services;
 mod reserves;
 mod valid_files;
+mod workers;

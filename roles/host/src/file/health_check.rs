@@ -219,6 +219,14 @@ fn read_probe(
 
 fn read_url(field: &Field<'_>, service: &ServiceEntry, errors: &mut ErrorList) -> Option<UrlProbe> {
     let url = field.string(EXAMPLE, errors)?;
+    if url.starts_with('/') && service.is_worker {
+        let problem = FileProblem::UnknownValue {
+            found: ShownUrl::new(url).to_string().chars().take(100).collect(),
+            known: "a full URL, a command or `check_ttl`, or add the `port` that a path needs",
+        };
+        field.error(problem, errors);
+        return None;
+    }
     let probe = if url.starts_with('/') {
         probe_of_path(url, service)
     } else {

@@ -15,7 +15,7 @@ use super::health_check::DEFAULT_INTERVAL;
 use super::service_definitions::ServiceDefinitions;
 
 /// The content of a valid host file, or of several that describe one host. It has only the services
-/// without an id or an address, and only their released options.
+/// with a port and without an id or an address, and only their released options.
 /// [`HostDefinition`](super::HostDefinition) has all.
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[cfg_attr(feature = "io", derive(serde::Serialize, serde::Deserialize))]
@@ -181,7 +181,8 @@ impl HostFile {
 
 impl HealthCheck {
     fn of(key: &CheckKey, check: &CheckSpec) -> Option<Self> {
-        let Some(ServiceKey::Port(service, port)) = key.service.clone() else {
+        // The port 0 is that of a worker.
+        let Some(ServiceKey::Port(service, port @ 1..)) = key.service.clone() else {
             return None;
         };
         let target = match &check.probe {

@@ -30,6 +30,21 @@ impl ServiceDefinitions {
         }
     }
 
+    /// Removes the workers with their checks, and returns them.
+    #[cfg(feature = "io")]
+    pub(crate) fn take_workers(&mut self) -> Self {
+        let entries: Vec<_> = self
+            .entries
+            .extract_if(.., |entry| entry.is_worker)
+            .collect();
+        let keys: BTreeSet<_> = entries.iter().map(|entry| Some(entry.key())).collect();
+        let checks = self
+            .checks
+            .extract_if(.., |(key, _)| keys.contains(&key.service))
+            .collect();
+        ServiceDefinitions { entries, checks }
+    }
+
     /// The services with the results of their checks. A check without a result fails.
     pub(crate) fn with_results(
         &self,
@@ -77,6 +92,7 @@ impl ServiceDefinitions {
         };
         self.entries
             .iter()
+            .filter(|entry| !entry.is_worker)
             .filter(is_unchecked)
             .map(|entry| entry.port)
             .collect()

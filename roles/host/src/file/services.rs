@@ -9,6 +9,7 @@ use hivemind_sections::limits::{
     MAX_DNS_TAGS, MAX_INSTANCES, MAX_TAGS_PER_SERVICE, MAX_WEIGHT, invalid_address_reason,
 };
 use hivemind_sections::{DEFAULT_WEIGHT, WhenAllFail};
+use toml::de::DeValue;
 
 use super::check_tables;
 use super::derived_names::check_length;
@@ -24,7 +25,7 @@ use super::table_reader::{Field, TableReader};
 const KEYS: [&str; 8] = [
     // string, required: At most 62 letters and digits, with `-`, `_` or `.` between them.
     "name",
-    // integer, required: 1 to 65535.
+    // integer: 1 to 65535. Without it, the service is a worker, and needs a health check.
     "port",
     // string: Identifies the instance on its host. Default: the service's DNS label and port, such
     // as `web:8080`.
@@ -46,6 +47,10 @@ const META_EXAMPLE: &str = "`meta = { version = \"2\" }`";
 const EXAMPLE: &str = "`[[service]]` with `name = \"web\"` and `port = 8080` below it";
 const NAME_EXAMPLE: &str = "`name = \"web\"`";
 const PORT_EXAMPLE: &str = "`port = 8080`";
+const PORT_OR_CHECK_EXAMPLE: &str =
+    "`port = 8080`, or for a worker without clients a health check such as `check_ttl = \"30 s\"`";
+const PORT_FOR_ADDRESS_EXAMPLE: &str =
+    "`port = 8080`, or remove `address`, which a worker cannot have";
 const WEIGHT_EXAMPLE: &str = "`weight = 5`";
 const WHEN_ALL_FAIL_EXAMPLE: &str = "`when_all_fail = \"empty\"`";
 const TAGS_EXAMPLE: &str = "`tags = [\"v2\"]`";
@@ -113,8 +118,15 @@ pub(crate) fn read(
     read
 }
 
-/// The problem of a service whose id another one has too. `None` if it has no id.
+/// The problem of a service whose id another one has too. `None` if its name and port identify
+/// it.
 pub(super) fn repeated_id(service: &ServiceEntry) -> Option<FileProblem> {
+    if service.is_worker && service.id.is_none() {
+        return Some(unknown_value(
+            &service.name,
+            "another name, or give each worker with this name an `id`",
+        ));
+    }
     Some(unknown_value(
         service.id.as_ref()?,
         "an id that no other service of this host has",
@@ -144,6 +156,7 @@ fn read_service(table: &TableReader<'_>, errors: &mut ErrorList) -> Option<Servi
     read_address(table, &mut service, errors);
     service.name = name?;
     service.port = port?;
+    service.is_worker = service.port == 0;
     Some(service)
 }
 
@@ -199,8 +212,25 @@ fn read_name(table: &TableReader<'_>, errors: &mut ErrorList) -> Option<String> 
         .ok()
 }
 
+fn has_check(table: &TableReader<'_>) -> bool {
+    let is_empty = |field: &Field<'_>| matches!(field.value, DeValue::Array(all) if all.is_empty());
+    table.optional("check").is_some()
+        || table.optional("check_ttl").is_some()
+        || table
+            .optional("checks")
+            .is_some_and(|list| !is_empty(&list))
+}
+
+/// 0 for a worker.
 fn read_port(table: &TableReader<'_>, errors: &mut ErrorList) -> Option<u16> {
-    let field = table.required("port", PORT_EXAMPLE, errors)?;
+    let field = if table.optional("address").is_some() {
+        // An address is for clients, so its author has probably forgotten the port.
+        table.required("port", PORT_FOR_ADDRESS_EXAMPLE, errors)?
+    } else if has_check(table) && table.optional("port").is_none() {
+        return Some(0);
+    } else {
+        table.required("port", PORT_OR_CHECK_EXAMPLE, errors)?
+    };
     let port = field.integer(
         1..=u16::MAX.into(),
         PORT_EXAMPLE,

@@ -641,10 +641,14 @@ impl HealthChecks {
                 .as_ref()
                 .map(|id| format!(" with the id {id:?}"))
                 .unwrap_or_default();
+            let port = if entry.is_worker {
+                String::new()
+            } else {
+                format!(" on port {}", entry.port)
+            };
             let message = format!(
-                "the health check of the service `{}` on port {}{id} fails: {output}",
+                "the health check of the service `{}`{port}{id} fails: {output}",
                 entry.label(),
-                entry.port
             );
             // The voters report the loss of the last instance with the same id.
             Some(

@@ -18,14 +18,12 @@ pub(crate) async fn run(
 ) -> Result<(HealthStatus, String), String> {
     let mut process = Process::new(command);
     process.deadline = timeout;
-    if let Some(ServiceSelector {
-        name,
-        port: Some(port),
-    }) = service
-    {
+    if let Some(ServiceSelector { name, .. }) = service {
         process
             .environment
             .insert("HIVEMIND_SERVICE".into(), name.into());
+    }
+    if let Some(port) = service.and_then(|service| service.port) {
         process
             .environment
             .insert("HIVEMIND_PORT".into(), port.to_string().into());

@@ -124,6 +124,9 @@ impl OwnServices {
             return None;
         }
         let effects = self.draft_alone(request)?;
+        if effects.has_worker && !self.may_store_workers {
+            return None;
+        }
         let added = effects.defined.and(&effects.put);
         let replaces_check = effects
             .put

@@ -68,6 +68,8 @@ pub(super) struct Effects {
     pub(super) grows: bool,
     /// Whether a new service without an id has something that 0.1.1 cannot read.
     pub(super) has_new_options: bool,
+    /// Whether it registers a worker.
+    pub(super) has_worker: bool,
     pub(super) concerned: Vec<ServiceSelector>,
     pub(super) warnings: Vec<String>,
 }
@@ -267,10 +269,14 @@ impl Draft<'_> {
             Some(&self.policy.host),
             &self.policy.rules,
         );
-        let services = parsed
-            .map_err(|errors| invalid_keys(&errors))?
-            .host
-            .services;
+        // Each of these keys is valid by itself, so the missing port is a conflict, as with an id.
+        let lacks_port = !table.contains_key("port")
+            && (has_path_as_check(&table) || table.contains_key("address"));
+        let services = match parsed {
+            Ok(parsed) => parsed.host.services,
+            Err(errors) if lacks_port => return Err(Conflict(invalid_keys(&errors).to_string())),
+            Err(errors) => return Err(invalid_keys(&errors)),
+        };
         let entry = services
             .entries
             .first()
@@ -286,6 +292,7 @@ impl Draft<'_> {
         }
         self.effects.has_new_options |= !services.without_results().has_only_released_options();
         self.effects.has_new_options |= services.checks.iter().any(|(_, check)| check.is_grpc());
+        self.effects.has_worker |= entry.is_worker;
         self.effects.edits.insert(entry.key(), Some(table));
         self.effects.not_in_files.push(entry.key());
         self.effects.grows = true;
@@ -317,6 +324,12 @@ impl Draft<'_> {
         let checks = parse_checks(entry.clone(), &text)
             .map_err(|errors| invalid_keys(&errors))?
             .checks;
+        if entry.is_worker && checks.is_empty() {
+            return Err(Conflict(
+                "a worker needs a health check; add one, or register a service with a port"
+                    .to_owned(),
+            ));
+        }
         // If `put` refuses the client, the whole draft is dropped.
         self.effects.registrations.clear_checks(&entry.key());
         self.put(entry)?;
@@ -328,6 +341,11 @@ impl Draft<'_> {
     fn put(&mut self, mut entry: ServiceEntry) -> Result<(), ServiceRequestError> {
         if entry.id.as_ref().is_none_or(String::is_empty) || entry.name.is_empty() {
             return Err(Invalid("a service needs an id and a name".to_owned()));
+        }
+        if entry.is_worker && (entry.port != 0 || !entry.address.is_empty()) {
+            return Err(Conflict(
+                "a worker has no port and no address; remove them, or register a service with a port".to_owned(),
+            ));
         }
         self.authorize(Source::WithId, &entry)?;
         if let Some(former) = self.effects.registrations.entry(&entry.key()) {
@@ -367,6 +385,7 @@ impl Draft<'_> {
         entry.registration = None;
         self.effects.grows = true;
         self.effects.concerned.push((&entry).into());
+        self.effects.has_worker |= entry.is_worker;
         self.effects.put.entries.push(entry.clone());
         self.effects.registrations.put(entry);
         Ok(())
@@ -392,7 +411,11 @@ impl Draft<'_> {
                 .iter()
                 .flatten()
                 .find(|(_, entry)| entry.id.is_none())
-                .map(|(_, entry)| entry.into()),
+                // Without the port 0, a worker would stand for all instances of its service.
+                .map(|(_, entry)| ServiceSelector {
+                    name: entry.label(),
+                    port: Some(entry.port),
+                }),
         };
         if let Some(name) = name
             && !matches!(selected, Err(Forbidden(_)))
@@ -408,7 +431,8 @@ impl Draft<'_> {
                     continue;
                 };
                 if name.selects(label, *port) {
-                    let entry = ServiceEntry::new(label, *port);
+                    let mut entry = ServiceEntry::new(label, *port);
+                    entry.is_worker = *port == 0;
                     self.authorize(Source::Files, &entry)?;
                     self.effects.edits.insert(key, None);
                     removed.push(entry);

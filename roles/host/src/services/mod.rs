@@ -26,7 +26,7 @@ use hivemind_sections::internal::{ServicesSize, check_services, size_of_services
 use hivemind_supervisor::ProblemSources;
 use hivemind_types::internal::Symptom;
 use hivemind_types::problem::ProblemKind;
-use hivemind_types::wire::feature::{SERVICES_2, V0_1_3};
+use hivemind_types::wire::feature::{SERVICES_2, V0_1_3, V0_1_5};
 use tokio::time::{Instant, timeout};
 
 pub(crate) use self::burst::Burst;
@@ -63,6 +63,8 @@ pub(crate) struct OwnServices {
     pub(crate) is_shutting_down: bool,
     /// Whether all readers accept the reserves beyond the limits.
     pub(crate) has_reserves: bool,
+    /// See [`ClusterFacts::may_store_workers`](crate::role::ClusterFacts::may_store_workers).
+    pub(crate) may_store_workers: bool,
     /// See [`ChangeRequest::keeps_reports`].
     host_resume_keeps_reports: bool,
     pub(crate) registered_file: RegisteredFile,
@@ -107,6 +109,7 @@ impl OwnServices {
             is_ephemeral: false,
             is_shutting_down: false,
             has_reserves: false,
+            may_store_workers: false,
             host_resume_keeps_reports: false,
             registered_file: data_dir.map(RegisteredFile::new).unwrap_or_default(),
             in_files: None,
@@ -452,6 +455,13 @@ impl OwnServices {
                 "a path as a check needs the feature {V0_1_3}; write a URL, or see `hivemind features list`"
             )));
         }
+        // After a downgrade, 0.1.4 would refuse all services that are registered without an id, and
+        // would put a worker with an id into DNS.
+        if effects.has_worker && !self.may_store_workers {
+            return Err(Conflict(format!(
+                "registering a worker needs the feature {V0_1_5}; define it in a host file, or see `hivemind features list`"
+            )));
+        }
         if !effects.edits.is_empty() {
             let edited = tables.insert(self.registered_file.tables()?);
             edited.edit(&effects.edits);
@@ -745,7 +755,7 @@ fn replacements(before: &[ServiceEntry], now: &[ServiceEntry]) -> BTreeSet<Servi
         .filter(|new| {
             removed
                 .iter()
-                .any(|old| old.name == new.name || old.port == new.port)
+                .any(|old| old.name == new.name || (old.port == new.port && !new.is_worker))
         })
         .map(ServiceEntry::key)
         .collect()

@@ -42,7 +42,11 @@ pub(super) struct ServiceTables {
 pub(super) type Edits = BTreeMap<ServiceKey, Option<Table>>;
 
 pub(super) fn key_of(table: &Table) -> Option<ServiceKey> {
-    let port = u16::try_from(table.get("port")?.as_integer()?).ok()?;
+    let port = match table.get("port") {
+        Some(port) => u16::try_from(port.as_integer()?).ok()?,
+        // It is a worker.
+        None => 0,
+    };
     Some(ServiceKey::Port(
         names::label(table.get("name")?.as_str()?),
         port,

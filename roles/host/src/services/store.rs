@@ -238,12 +238,12 @@ impl StoredReport {
     }
 }
 
-/// `NAME:PORT`, or `id=ID`.
+/// `NAME:PORT`, also with the port 0 of a worker, or `id=ID`.
 fn service_text(key: &ServiceKey) -> String {
-    if let ServiceKey::Id(id) = key {
-        format!("id={id}")
-    } else {
-        key.to_string()
+    match key {
+        ServiceKey::Id(id) => format!("id={id}"),
+        ServiceKey::Port(label, port) => format!("{label}:{port}"),
+        _ => key.to_string(),
     }
 }
 
@@ -281,6 +281,9 @@ struct LastValidFile {
     /// Missing in a file of 0.1.1.
     #[serde(default)]
     model: Option<ServiceDefinitions>,
+    /// They are not in `model`, from which 0.1.4 would publish them for DNS after a downgrade.
+    #[serde(default, skip_serializing_if = "ServiceDefinitions::is_empty")]
+    workers: ServiceDefinitions,
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     near_routes: BTreeSet<usize>,
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
@@ -299,6 +302,7 @@ pub(crate) fn read_last_valid(folder: &Path) -> Option<HostDefinition> {
     let LastValidFile {
         file,
         model,
+        workers,
         near_routes,
         route_options,
         route_extensions,
@@ -309,7 +313,7 @@ pub(crate) fn read_last_valid(folder: &Path) -> Option<HostDefinition> {
         extensions: route_extensions,
     };
     Some(match model {
-        Some(services) => HostDefinition::new(file, services, route_details),
+        Some(services) => HostDefinition::new(file, services.and(&workers), route_details),
         None => file.into(),
     })
 }
@@ -474,9 +478,12 @@ impl Store {
     /// Saves the content of the host files, so that health checks and `drain` also work after a
     /// restart if a file has an error then.
     pub(super) async fn save_last_valid(&mut self, host: &HostDefinition) {
+        let mut services = host.services.clone();
+        let workers = services.take_workers();
         let file = LastValidFile {
             file: host.file.clone(),
-            model: Some(host.services.clone()),
+            model: Some(services),
+            workers,
             near_routes: host.route_details.near.clone(),
             route_options: host.route_details.options.clone(),
             route_extensions: host.route_details.extensions.clone(),
