@@ -174,6 +174,7 @@ interface Instance {
   withheld_addresses?: string[];
   only_in_dns?: boolean;
   kept?: boolean;
+  worker?: boolean;
   lost_listener?: boolean;
   site?: string;
   state: string;

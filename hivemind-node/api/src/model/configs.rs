@@ -251,6 +251,9 @@ pub struct ListedInstance {
     /// Whether clients get it because its port accepts connections, although its daemon restarts or is silent. Missing if they do not.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub kept: bool,
+    /// Whether it is a worker: it has health checks, but no address, the port 0, and no clients. Missing if it is not.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub worker: bool,
     /// The id of the rollout or reboot that has drained it. Missing if it is not drained, or by an operator.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub drained_by_run: Option<String>,
@@ -284,6 +287,7 @@ impl From<InstanceDetail> for ListedInstance {
             flapping: false,
             lost_listener: false,
             kept: false,
+            worker: false,
             drained_by_run: None,
             down_since_ms: None,
             site: None,
@@ -328,6 +332,9 @@ impl ListedInstance {
     /// Why proxies do not get the instance, or get it although it may not work.
     pub fn reason(&self) -> Option<String> {
         let instance = &self.detail.instance;
+        if self.worker {
+            return Some(self.worker_reason());
+        }
         let is_withheld = instance.addresses.is_empty() && !self.withheld_addresses.is_empty();
         match &self.host_name {
             Some(name) if self.only_in_dns => Some(format!(
@@ -344,6 +351,18 @@ impl ListedInstance {
             None if instance.served => self.doubt().map(str::to_owned),
             None if instance.addresses.is_empty() => instance.left_out(),
             None => Some(self.state_reason()),
+        }
+    }
+
+    fn worker_reason(&self) -> String {
+        const NO_CLIENTS: &str = "it is a worker, which has no port and no clients";
+        let instance = &self.detail.instance;
+        match instance.status {
+            ServiceStatus::Unchecked | ServiceStatus::Passing | ServiceStatus::Warning => {
+                NO_CLIENTS.to_owned()
+            }
+            ServiceStatus::Failing if self.awaits_check => NO_CLIENTS.to_owned(),
+            _ => format!("{NO_CLIENTS}; {}", instance.state_reason()),
         }
     }
 
@@ -386,7 +405,7 @@ impl ListedInstance {
 /// The id, the metadata and the checks of an instance.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
 pub struct InstanceIdentity {
-    /// It is unique on its host. `NAME:PORT` if its source gave it none.
+    /// It is unique on its host. `NAME:PORT` if its source gave it none, or `NAME` for such a worker.
     pub id: String,
     /// All its tags. `tags` has only the DNS labels among them.
     pub all_tags: Vec<String>,

@@ -18,9 +18,10 @@ pub struct ServiceBody {
     /// The name: letters and digits, with `-`, `_` or `.` between them.
     #[schemars(regex(pattern = "^[A-Za-z0-9]([A-Za-z0-9._-]{0,60}[A-Za-z0-9])?$"))]
     pub name: String,
-    /// The TCP port.
+    /// The TCP port. Without it, the service is a worker, and needs a health check that is not a path.
+    // In Rust, a worker has the port 0.
     #[schemars(range(min = 1, max = 65_535))]
-    #[serde(deserialize_with = "integer")]
+    #[serde(default, deserialize_with = "integer", skip_serializing_if = "is_zero")]
     pub port: u16,
     /// Texts of one line. If DNS can have a tag, the instance is also found as `TAG.NAME.service.hive`.
     #[schemars(length(max = 32), inner(regex(pattern = r"^[^\u0000-\u001f\u007f-\u009f]+$")), extend("uniqueItems" = true))]
@@ -135,6 +136,10 @@ pub struct ServiceRegistration {
     pub meta: BTreeMap<String, String>,
 }
 
+fn is_zero(port: &u16) -> bool {
+    *port == 0
+}
+
 /// The parser of host files knows more ways to write a time than this API promises.
 fn listed_checks<'de, D: serde::Deserializer<'de>>(
     deserializer: D,
@@ -197,6 +202,9 @@ pub struct InstanceRegistration {
     /// The name, the address and the checks.
     #[serde(flatten)]
     pub instance: InstanceBody,
+    /// Whether it is a worker, which needs a health check, has no port and no address, and is not in DNS.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub worker: bool,
     /// A further check: a program with its arguments. Only root, the daemon's user, and clients that `roles.host.allow_exec` permits may add it.
     #[schemars(extend("anyOf" = [program(), { "type": "null" }]))]
     #[serde(default, skip_serializing_if = "Option::is_none")]

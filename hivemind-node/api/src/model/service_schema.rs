@@ -147,7 +147,14 @@ pub(super) fn kinds_of_lists() -> Value {
 pub(super) fn kinds_of_checks() -> Value {
     let only = |check| without(with("check", check), &["check_ttl", "checks"]);
     let mut kinds = vec![
-        without(json!({}), &[&["check", "checks"], TIMING, HTTP].concat()),
+        without(
+            json!({ "required": ["port"] }),
+            &[&["check", "checks"], TIMING, HTTP].concat(),
+        ),
+        without(
+            with("check_ttl", json!({ "type": "integer" })),
+            &[&["check", "checks"], TIMING, HTTP].concat(),
+        ),
         without(only(program()), HTTP),
         without(
             only(

@@ -7,6 +7,7 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use hivemind_api::model::{ListedInstance, Listeners, MemberState, ServiceStatus, Status};
+use hivemind_sections::catalog::ServiceKey;
 use hivemind_sections::catalog::names::{ServiceNames, is_same_tag};
 use tokio::time::timeout;
 
@@ -121,7 +122,8 @@ pub(super) async fn warn_of_emptied_names(
 /// for its tags.
 fn emptied_names(drained: &[&ListedInstance], others: &[&ListedInstance]) -> BTreeSet<String> {
     let mut names = BTreeSet::new();
-    for own in drained {
+    // A worker has no clients that could fail.
+    for own in drained.iter().filter(|own| !own.worker) {
         let service = format!("the service `{}`", own.written_name());
         let substitutes: Vec<_> = others
             .iter()
@@ -180,7 +182,8 @@ pub(super) async fn remaining_drains(
     let lines: Vec<String> = drained.map(|one| {
         let service = &one.name;
         let reason = if one.output.is_empty() { String::new() } else { format!(" ({})", one.output) };
-        format!("{service}:{} stays drained{reason}; to end that, run `hivemind service resume {service}` on {host}", one.port)
+        let instance = ServiceKey::Port(service.clone(), one.port);
+        format!("{instance} stays drained{reason}; to end that, run `hivemind service resume {service}` on {host}")
     }).collect();
     let knows_host = list.complete
         || list

@@ -6,7 +6,7 @@ use hivemind_api::model::{
 };
 use hivemind_api::text_table::table;
 use hivemind_core::ids::NodeName;
-use hivemind_sections::catalog::names;
+use hivemind_sections::catalog::{ServiceKey, names};
 use serde::Serialize;
 
 use crate::connection::client::ApiClient;
@@ -186,7 +186,11 @@ fn services_table(list: &ServiceList, printer: &Printer) -> String {
     headers.extend(has_registered.then_some("REGISTERED"));
     let row = |listed: &ListedInstance| {
         let service = &listed.detail.instance;
-        let port = service.port.to_string();
+        let port = if listed.worker {
+            String::new()
+        } else {
+            service.port.to_string()
+        };
         let separator = if service.output.is_empty() { "" } else { ": " };
         let status = format!("{}{separator}{}", service.status.name(), service.output);
         let registered = has_registered.then(|| origin(listed).unwrap_or_default());
@@ -243,6 +247,7 @@ fn served_cell(listed: &ListedInstance) -> &'static str {
     let service = &listed.detail.instance;
     match service.served {
         true => "yes",
+        false if listed.worker => "no, worker",
         false if listed.only_in_dns => "in DNS",
         false if service.addresses.is_empty() && !listed.withheld_addresses.is_empty() => {
             "not here"
@@ -261,7 +266,8 @@ fn origin(listed: &ListedInstance) -> Option<String> {
         return Some(format!("{entry} by {author}"));
     }
     let id = &listed.detail.identity.as_ref()?.id;
-    (*id != format!("{}:{}", instance.name, instance.port)).then(|| format!("id {id}"))
+    let default_id = ServiceKey::Port(instance.name.clone(), instance.port);
+    (*id != default_id.to_string()).then(|| format!("id {id}"))
 }
 
 pub(super) fn note_if_incomplete(printer: &Printer, is_complete: bool, items: &str) {

@@ -46,7 +46,8 @@ pub enum ServiceSubcommand {
         after_help = "\
 Example:
   hivemind service create web --port 8080 --check /health
-  hivemind service create db --port 5432 -- /usr/local/bin/check-db --verbose"
+  hivemind service create db --port 5432 -- /usr/local/bin/check-db --verbose
+  hivemind service create mailer --check-ttl 30s"
     )]
     Add(Box<ServiceArgs>),
     /// Remove a registered service of this host
@@ -151,9 +152,9 @@ impl fmt::Display for ServiceChoice {
 pub struct ServiceArgs {
     /// Name of the service
     pub name: String,
-    /// TCP port
+    /// TCP port. Without it, the service is a worker: it needs a health check, and has no clients
     #[arg(long, value_parser = clap::value_parser!(u16).range(1..))]
-    pub port: u16,
+    pub port: Option<u16>,
     /// Id of this instance. Default: its name and port identify it
     #[arg(long)]
     pub id: Option<String>,
@@ -259,6 +260,9 @@ pub(crate) async fn run(
 }
 
 async fn add(client: &ApiClient, args: &ServiceArgs, printer: &Printer) -> Result<(), CliError> {
+    if args.port.is_none() {
+        check_worker(args)?;
+    }
     let path = match &args.id {
         Some(id) => ServiceChoice {
             service: None,
@@ -274,6 +278,21 @@ async fn add(client: &ApiClient, args: &ServiceArgs, printer: &Printer) -> Resul
             names(result)
         )
     })
+}
+
+/// The node would refuse these mistakes too, but in the words of a host file.
+fn check_worker(args: &ServiceArgs) -> Result<(), CliError> {
+    let mistake = if args.address.is_some() {
+        "--address needs a port; add --port, or remove --address for a worker"
+    } else if args.check.iter().any(|check| check.starts_with('/')) {
+        "a path as a check needs a port; add --port, or write a full URL for a worker"
+    } else if args.check.is_empty() && args.check_ttl.is_none() && args.program.is_empty() {
+        "a service needs a port or a health check; add --port, or for a worker without clients \
+         --check, --check-ttl or `-- PROGRAM`"
+    } else {
+        return Ok(());
+    };
+    Err(CliError::Usage(mistake.to_owned()))
 }
 
 /// The options as the keys of a host file.
@@ -313,6 +332,10 @@ fn keys(args: &ServiceArgs) -> Value {
     } else {
         keys["check"] = json!(args.check.first());
         keys["check_ttl"] = json!(args.check_ttl);
+    }
+    // Without this key, an instance with an id and no port is in DNS.
+    if args.id.is_some() && args.port.is_none() {
+        keys["worker"] = json!(true);
     }
     // An older node refuses a key that it does not know, even without a value.
     keys.as_object_mut()

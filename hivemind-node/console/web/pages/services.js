@@ -51,9 +51,10 @@ export function services(signal) {
 /** @param {import("../parts/service-list.js").Service} service @param {HttpRoute[]} routes */
 function summary(service, routes) {
   const { zones, reason } = dnsZones();
+  const dnsName = zones.length ? dnsNames(service.name, zones) : h("span.note", {}, advice(reason));
   const entries = {
     State: [badge(service.state), `${healthyShare(service)} healthy`],
-    "DNS name": zones.length ? dnsNames(service.name, zones) : h("span.note", {}, advice(reason)),
+    "DNS name": service.instances.every((one) => one.worker) ? "None: a worker has no clients" : dnsName,
     ...(routes.length > 0 && {
       Routes: routes.slice(0, LINKED_ROUTES).map((route) => h("p", {}, routeLink(route), " ", servedBadge(route))),
     }),

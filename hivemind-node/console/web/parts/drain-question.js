@@ -21,6 +21,8 @@ function canReplace(other, own) {
 /** A whole service stands for its tags. @param {Instance[]} instances @param {(instance: Instance) => boolean} isDrained */
 function emptiedNames(instances, isDrained) {
   const names = instances.filter(isDrained).flatMap((own) => {
+    // A worker has no clients that could fail.
+    if (own.worker) return [];
     const substitutes = instances.filter((other) => canReplace(other, own) && !isDrained(other));
     if (!substitutes.length) return [`the service ${own.name}`];
     const remaining = new Set(substitutes.flatMap(tagsOf));

@@ -28,7 +28,9 @@ export function healthOf({ status, lost_listener }) {
 function buttons(instance) {
   const { name, host, port, id, status, member_id, down_since_ms } = instance;
   const path = (/** @type {string} */ verb) => v1(["host", id ? "instances" : "services", id ?? `${name}:${port}`, verb]);
-  const effect = "DNS and proxies stop sending clients to this instance.";
+  const effect = instance.worker
+    ? "A failing check of this worker is then no longer a problem. Its process keeps running."
+    : "DNS and proxies stop sending clients to this instance.";
   const question = () => drainQuestion(`Drain ${name} on ${host}?`, effect, (other) => keyOf(other) === keyOf(instance));
   const single =
     status === "draining"
@@ -50,12 +52,12 @@ export function instanceTable(instances, by, ifEmpty) {
         cell: (one) => [badge(healthOf(one)), one.output && !one.reason?.includes(one.output) && h("p.note", {}, one.output)],
         order: (one) => rankOf(healthOf(one)),
       },
-      Address: ({ name, port, address, host_name, withheld_addresses, tags, all_tags, meta, id }) => [
-        h("span.mono", {}, host_name ? `${host_name}:${port}` : (address ?? `port ${port}`)),
+      Address: ({ name, port, address, host_name, withheld_addresses, tags, all_tags, meta, id, worker }) => [
+        worker ? "None (worker)" : h("span.mono", {}, host_name ? `${host_name}:${port}` : (address ?? `port ${port}`)),
         withheld_addresses && h("span.note", {}, ` at ${withheld_addresses.join(", ")} in its site`),
         " ",
         chips([...(all_tags ?? tags), ...Object.entries(meta ?? {}).map(([key, value]) => `${key}=${value}`)]),
-        id && id !== `${name}:${port}` && h("p.note", {}, id),
+        id && id !== (worker ? name : `${name}:${port}`) && h("p.note", {}, id),
       ],
       "In DNS and nginx": ({ served, only_in_dns, reason }) => [
         served ? "Yes" : only_in_dns ? "In DNS" : "No",

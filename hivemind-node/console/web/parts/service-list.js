@@ -14,7 +14,7 @@ export function serviceOf(name, instances) {
   // A drain is what an operator wants, so it is not a failure.
   let state = healthy ? "healthy" : "drained";
   // An instance without an address passes its check, but clients do not get it.
-  const shared = instances.filter((one) => !one.withheld_addresses);
+  const shared = instances.filter((one) => !one.withheld_addresses && !one.worker);
   const isImpaired = shared.some((one) => one.reason && !one.served && !one.only_in_dns && ["passing", "unchecked"].includes(one.status));
   if (failed || isImpaired) state = healthy ? "degraded" : "down";
   return { name, instances, healthy, state };
@@ -51,7 +51,7 @@ export function serviceTable(services, zones, ifEmpty) {
           [...Map.groupBy(instances, healthOf)].map(([state, some]) => badge(state, `${number(some.length)} ${state}`)),
         order: ({ instances }) => instances.length,
       },
-      "DNS name": zones.length > 0 && (({ name }) => dnsNames(name, zones)),
+      "DNS name": zones.length > 0 && (({ name, instances }) => !instances.every((one) => one.worker) && dnsNames(name, zones)),
       Tags: services.some((one) => tagsOf(one).length) && ((one) => chips([...new Set(tagsOf(one))].slice(0, 8))),
     },
     ifEmpty,

@@ -119,6 +119,7 @@ fn candidate(
         is_kept: false,
     };
     let is_down = (has_address && found.readiness == Some(Readiness::Down))
+        || (entry.is_worker && host.readiness == Some(Readiness::Down))
         || host.placement.is_out_of_reach
         || is_absent(view, node);
     let (status, output) = status(view, node, &found, is_down);
@@ -176,6 +177,7 @@ fn candidate(
     });
     listed.written_name = (entry.name != listed.detail.instance.name).then(|| entry.name.clone());
     listed.host_name = found.host_name.map(str::to_owned);
+    listed.worker = entry.is_worker;
     listed.site.clone_from(&host.placement.site);
     if !matches!(
         status,

@@ -83,7 +83,11 @@ pub(crate) async fn explain(
 
     let mut path_report = PathReport::default();
     let mut zone = zones_in_settings(server).and_then(|zones| zones.into_iter().next());
-    if !is_offline {
+    // No client has a way to a worker, and the missing DNS name is not a fault.
+    let has_only_workers = !instances.is_empty()
+        && published.len() == instances.len()
+        && instances.iter().all(|listed| listed.worker);
+    if !is_offline && !has_only_workers {
         let _progress = printer.progress("following the way of a client".to_owned());
         let servers = Servers::fetch(client, own_host(server)).await?;
         zone = servers.zone().map(str::to_owned).or(zone);
@@ -107,7 +111,10 @@ pub(crate) async fn explain(
         || is_in_zone(&name, "consul")
         || published.iter().any(|one| one.route.is_some());
     let is_answered = path_report.outcome_of(Stage::Dns) == Some(Outcome::Ok);
-    let exists = is_answered || !former.is_empty() || (has_other_form && !published.is_empty());
+    let exists = is_answered
+        || has_only_workers
+        || !former.is_empty()
+        || (has_other_form && !published.is_empty());
     let known = known_names(
         from_configs.names,
         &services.services,

@@ -76,7 +76,11 @@ pub(super) fn of_instance(listed: &ListedInstance) -> Published {
     let left_out = listed
         .reason()
         .filter(|_| !instance.served && !listed.only_in_dns);
-    let mut data = format!("{} port {}", listed.shown_addresses(), instance.port);
+    let mut data = if listed.worker {
+        "a worker".to_owned()
+    } else {
+        format!("{} port {}", listed.shown_addresses(), instance.port)
+    };
     if let Some(Registration { entry, author }) = &instance.registered {
         data += &format!(", registered as {entry} by {author}");
     }

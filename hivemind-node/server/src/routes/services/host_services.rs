@@ -190,7 +190,11 @@ fn keys_of(body: &impl Serialize) -> Result<Map<String, Value>, ApiError> {
 }
 
 async fn add_service(request: &RequestContext) -> Result<Response, ApiError> {
-    let keys = keys_of(&request.body::<ServiceRegistration>()?)?;
+    let mut keys = keys_of(&request.body::<ServiceRegistration>()?)?;
+    // The type cannot tell the missing port of a worker from the port 0, which stays an error.
+    if request.body::<Map<String, Value>>()?.contains_key("port") {
+        keys.entry("port").or_insert(0.into());
+    }
     send(request, Addressing::Name, Change::Define(keys)).await
 }
 
@@ -198,6 +202,9 @@ async fn add_instance(request: &RequestContext) -> Result<Response, ApiError> {
     request.require_feature(SESSIONS, "a service with an id")?;
     let mut keys = keys_of(&request.body::<InstanceRegistration>()?)?;
     keys.insert("id".to_owned(), request.path_parameter(0).into());
+    if let Some(worker) = keys.remove("worker") {
+        keys.insert("is_worker".to_owned(), worker);
+    }
     // The released list of the body can have only texts, so a program is beside it.
     if let Some(program) = keys.remove("check")
         && let Some(Value::Array(checks)) = keys.get_mut("checks")

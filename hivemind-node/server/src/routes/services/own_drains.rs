@@ -11,8 +11,15 @@ use crate::request::context::RequestContext;
 #[derive(PartialEq)]
 struct Drain {
     id: String,
-    /// It has no port if a rollout has left a service without instances.
+    /// It has no port for a worker, or if a rollout has left a service without instances.
     service: ServiceSelector,
+    is_worker: bool,
+}
+
+impl Drain {
+    fn has_instance(&self) -> bool {
+        self.service.port.is_some() || self.is_worker
+    }
 }
 
 /// The drains of operators and rollouts, excluding a drain of the whole host.
@@ -40,6 +47,7 @@ impl OwnDrains {
             .map(|entry| Drain {
                 id: entry.key().to_string(),
                 service: entry.into(),
+                is_worker: entry.is_worker,
             });
         let without_instances = services
             .rollout_drains
@@ -53,6 +61,7 @@ impl OwnDrains {
                 Some(Drain {
                     id: id.clone(),
                     service: id.parse().ok()?,
+                    is_worker: false,
                 })
             });
         OwnDrains(published.chain(others).collect())
@@ -61,14 +70,14 @@ impl OwnDrains {
     /// Whether `instance` has a drain that is gone `later`.
     pub(super) fn has_ended(&self, instance: &ServiceSelector, later: &Self) -> bool {
         self.of_service(instance)
-            .filter(|drain| drain.service.port.is_none() || drain.service.port == instance.port)
+            .filter(|drain| !drain.has_instance() || drain.service.port == instance.port)
             .any(|drain| !later.0.contains(drain))
     }
 
     /// The ids of the drained instances of a service, at any port.
     pub(super) fn ids_of(&self, service: &ServiceSelector) -> Vec<String> {
         self.of_service(service)
-            .filter(|drain| drain.service.port.is_some())
+            .filter(|drain| drain.has_instance())
             .map(|drain| drain.id.clone())
             .collect()
     }

@@ -322,12 +322,17 @@ fn services(html: &mut String, app: &AppState) -> fmt::Result {
             .chain(&listed.withheld_addresses)
             .map(ToString::to_string)
             .collect();
+        let port = if listed.worker {
+            "none".to_owned()
+        } else {
+            service.port.to_string()
+        };
         writeln!(
             html,
             "<tr><td>{}<td>{}<td class=\"{class}\">{state}{detail}<td>{}<td>{}<td>{}</tr>",
             Escaped(&service.name),
             Escaped(&service.host),
-            service.port,
+            port,
             Escaped(service.tags.join(", ")),
             addresses.join(", ")
         )?;

@@ -348,11 +348,11 @@ fn of_instance(
         .filter(|new| !new.output.is_empty())
         .map(|new| format!(": {}", new.output))
         .unwrap_or_default();
-    let described = entry(
-        time,
-        kind,
-        format!("{name} on {host}:{port} {change}{output}"),
-    );
+    let place = match port {
+        0 => host.clone(),
+        port => format!("{host}:{port}"),
+    };
+    let described = entry(time, kind, format!("{name} on {place} {change}{output}"));
     Some(TimelineEntry {
         failure,
         host: Some(host.clone()),
