@@ -18,6 +18,7 @@ use hivemind_sections::catalog::{
 use hivemind_sections::internal::{HealthRank, PortProbes, SilentHost};
 
 use super::members::{labels_of, state};
+use super::run_drains::{Drainer, draining_run};
 
 /// An instance that is not compared with the others of its service yet.
 pub(super) struct Candidate {
@@ -187,6 +188,12 @@ fn candidate(
         listed.flapping = host.services.is_flapping(entry);
         listed.lost_listener = entry.lost_listener;
     }
+    let member = view.cluster_state.host(node);
+    let run = draining_run(
+        member.and_then(|member| Drainer::of_host(member)),
+        Drainer::of_entry(&host.services, entry),
+    );
+    listed.drained_by_run = run.map(|run| run.to_string());
     listed.labels = labels_of(host);
     listed.distance = Some(host.placement.distance.rank()).filter(|rank| *rank > 0);
     listed.withheld_addresses = found.withheld_addresses;

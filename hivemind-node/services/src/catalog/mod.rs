@@ -6,6 +6,7 @@
 mod health;
 mod instances;
 mod members;
+mod run_drains;
 mod tallies;
 
 use std::collections::{BTreeMap, BTreeSet};
