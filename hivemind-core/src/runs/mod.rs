@@ -20,6 +20,7 @@
 //! | `rollout_turns` | voters | orders the rollouts, and their hosts |
 //! | `absences` | voters | lets deploys pass a turn whose host is absent, and ends those of a reboot |
 //! | `departures` | voters | ends the runs of ephemeral hosts that are gone |
+//! | `missed_rollouts` | voters | reports the hosts that have returned after their turn has expired |
 //! | `relay` | all members | passes steps to neighbors and to the driver, and reports back to the voter |
 //! | `requests` | all members | asks voters for the admitted hosts, and through them for output |
 //! | `executor` | outside the machine | decides on a host what starts. The package runs it in a service of its own |
@@ -30,6 +31,7 @@ mod departures;
 mod dispatcher;
 mod executor;
 mod journal;
+pub(crate) mod missed_rollouts;
 mod relay;
 mod requests;
 mod rollout_turns;

@@ -30,6 +30,7 @@ use crate::machine::{Machine, Phase};
 use crate::message::MembershipMessage;
 use crate::node_message::NodeMessage;
 use crate::problem::{Problem, ProblemKind};
+use crate::regions::GLOBAL;
 use crate::storage::Identity;
 use crate::wire::command::VoterOverride;
 
@@ -61,6 +62,7 @@ impl Machine {
         let without_answer: BTreeSet<NodeId> =
             self.problems.without_answer(self.now.time).collect();
         let mut findings = self.findings(&without_answer);
+        findings.extend(self.missed_rollouts());
         if let Some(notice) = self.recovery_notice().cloned() {
             let symptom = Symptom::new(notice.finding.kind, "recovered", notice.finding.message)
                 .about(ProblemSubject::Cluster);
@@ -98,6 +100,23 @@ impl Machine {
             );
         }
         self.report_problems();
+    }
+
+    /// On a voter: the hosts that are back, and have missed a rollout.
+    fn missed_rollouts(&mut self) -> Vec<Symptom> {
+        let state = self.event_log.as_ref().map(EventLog::cluster_state);
+        let Some((state, runs)) = state.zip(self.groups.overview().runs(GLOBAL)) else {
+            return Vec::new();
+        };
+        // A replica that is behind may lack the rollout that has solved the problem.
+        if !state.is_voter(self.node()) || self.condition_monitor.condition().stale {
+            return Vec::new();
+        }
+        let is_up = |host: &NodeName| {
+            let member = state.member_by_name(host);
+            member.is_some_and(|member| !state.has_failed(member.node))
+        };
+        self.problems.missed_rollouts.symptoms(runs, is_up)
     }
 
     /// What to know about the last recovery of the cluster.

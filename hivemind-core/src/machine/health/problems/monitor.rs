@@ -16,6 +16,7 @@ use crate::ids::{NodeId, NodeName, RequestId};
 use crate::links::Links;
 use crate::node_message::symptoms::{LastingSymptom, as_problems};
 use crate::problem::{Finding, MAX_PROBLEMS, Problem, ProblemKind};
+use crate::runs::missed_rollouts::MissedRollouts;
 use crate::time::{Now, Time, Timestamp};
 
 /// A node repeats its problems to the voters this often, while it has any.
@@ -170,6 +171,7 @@ pub(crate) struct ProblemMonitor {
     /// What the driver found.
     pub(crate) driver_symptoms: Vec<Symptom>,
     pub(super) drain: OwnDrain,
+    pub(super) missed_rollouts: MissedRollouts,
     /// The last answer to a request of the driver.
     pub(super) last_list: ProblemList,
     /// Whether its last check has found damage in a Raft log or snapshot.
