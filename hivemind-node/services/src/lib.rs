@@ -6,6 +6,7 @@
 pub mod cache_file;
 pub mod catalog;
 mod drained_services;
+mod failing_services;
 pub mod history;
 pub mod lost_services;
 pub mod own_datacenter;

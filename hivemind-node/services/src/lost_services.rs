@@ -1,33 +1,45 @@
 //! Reports the services that have no healthy instance, that stay drained, or that run on silent
 //! hosts.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use hivemind_api::model::{ServiceInstance, ServiceStatus};
 use hivemind_core::ids::{NodeId, NodeName};
-use hivemind_core::internal::{ProblemSeverity, ProblemSubject, Symptom, host_list};
+use hivemind_core::internal::{ProblemList, ProblemSeverity, ProblemSubject, Symptom, host_list};
 use hivemind_core::problem::ProblemKind;
 use hivemind_core::view::View;
 use hivemind_runtime::NodeHandle;
 use hivemind_sections::Section as _;
 use hivemind_sections::catalog::HostServices;
 use hivemind_sections::internal::{HostProbes, PortProbes, PortState};
-use tokio::time::sleep;
+use tokio::time::{Instant, sleep, timeout};
 
-use crate::catalog::{Catalog, ServiceHealth, SharedCatalog};
+use crate::catalog::{Catalog, SharedCatalog};
 use crate::drained_services::DrainedServices;
+use crate::failing_services::{FailingServices, Suspect};
 use crate::history::problem_file;
 
 /// The minimum time between two looks at the catalog.
 const PAUSE: Duration = Duration::from_millis(500);
 /// The maximum time, while a service is drained.
 const DRAINED_INTERVAL: Duration = Duration::from_secs(15);
+/// How long a look waits for the problems of the cluster. Without a quorum, they may not come.
+const LIST_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// Keeps these problems of the node up to date, until it stops.
 pub async fn report(mut node: NodeHandle, catalog: &SharedCatalog) {
-    let mut drained = DrainedServices::restored(&problem_file::load(&node).await);
+    let restored = problem_file::load(&node).await;
+    let mut drained = DrainedServices::restored(&restored);
+    let mut failing = FailingServices::restored(&restored);
+    drop(restored);
     loop {
+        let mut cluster_problems = ProblemList::default();
+        if failing.has_undecided()
+            && let Ok(Some(list)) = timeout(LIST_TIMEOUT, node.problem_list()).await
+        {
+            cluster_problems = list;
+        }
         let is_complete = node.view().is_some_and(|view| !view.condition.incomplete);
         let should_report = is_complete && node.view().is_some_and(|view| is_reporter(&view));
         let current = if should_report {
@@ -35,6 +47,7 @@ pub async fn report(mut node: NodeHandle, catalog: &SharedCatalog) {
         } else {
             None
         };
+        let suspects = current.as_ref().map(suspects).unwrap_or_default();
         // While the node starts, a missing service has not been resumed.
         if is_complete {
             let health = current
@@ -42,18 +55,18 @@ pub async fn report(mut node: NodeHandle, catalog: &SharedCatalog) {
                 .map(Catalog::unhealthy_services)
                 .unwrap_or_default();
             node.report_symptoms("drained services", drained.update(health, node.wall_time()));
+            failing.update(&suspects, &cluster_problems, Instant::now());
         }
         node.report_symptoms(
             "stopped services",
             current.as_ref().map(stopped_services).unwrap_or_default(),
         );
-        node.report_symptoms(
-            "lost services",
-            current
-                .zip(node.view())
-                .map(|(catalog, view)| problems(&catalog, &view))
-                .unwrap_or_default(),
-        );
+        let mut losses = Vec::new();
+        if let Some(catalog) = &current {
+            let lost = suspects.iter().filter(|(name, _)| failing.is_lost(name));
+            losses.extend(lost.map(|(name, suspect)| loss(catalog, name, suspect)));
+        }
+        node.report_symptoms("lost services", losses);
         // Each node has its own results, so each one reports them.
         let current = if node.view().is_some_and(|view| has_open_silent_port(&view)) {
             catalog.current()
@@ -71,6 +84,7 @@ pub async fn report(mut node: NodeHandle, catalog: &SharedCatalog) {
         tokio::select! {
             view = node.changed() => if view.is_none() { return },
             () = sleep(DRAINED_INTERVAL), if !drained.is_empty() => {}
+            () = sleep(PAUSE), if failing.has_undecided() => {}
         }
     }
 }
@@ -99,24 +113,41 @@ fn is_reporter(view: &View) -> bool {
             .any(|subscriber| subscriber == view.node)
 }
 
-fn problems(catalog: &Catalog, view: &View) -> Vec<Symptom> {
-    let mut lost = catalog.unhealthy_services();
-    lost.retain(|_, health| health.is_lost());
-    let describe = |(name, health): (&String, &ServiceHealth)| {
-        let message = format!(
-            "the service `{name}` has no healthy instance; `hivemind services {name}` shows why"
-        );
-        // The hosts report failing checks with the same id.
-        let symptom = Symptom::new(ProblemKind::Role, "unhealthy", message)
-            .about(ProblemSubject::Service(name.clone()));
-        let symptom = symptom.with_severity(ProblemSeverity::Critical);
-        // Hosts explain the loss only if no instance fails by itself.
-        if health.failing > 0 {
-            return symptom;
-        }
-        symptom.explained_by(down_hosts(catalog, view, name))
-    };
-    lost.iter().map(describe).collect()
+fn suspects(catalog: &Catalog) -> BTreeMap<String, Suspect> {
+    let mut suspects = BTreeMap::new();
+    for (name, health) in catalog.unhealthy_services() {
+        let drained_by_runs = catalog
+            .of_service(&name)
+            .filter(|listed| listed.drained_by_run.is_some())
+            .map(|listed| listed.detail.instance.host.clone())
+            .collect();
+        let suspect = Suspect {
+            health,
+            drained_by_runs,
+        };
+        suspects.insert(name, suspect);
+    }
+    suspects
+}
+
+fn loss(catalog: &Catalog, name: &str, suspect: &Suspect) -> Symptom {
+    let message = format!(
+        "the service `{name}` has no healthy instance; `hivemind services {name}` shows why"
+    );
+    // The hosts report failing checks with the same id.
+    let symptom = Symptom::new(ProblemKind::Role, "unhealthy", message)
+        .about(ProblemSubject::Service(name.to_owned()))
+        .with_severity(ProblemSeverity::Critical);
+    // Hosts explain the loss only if no instance fails by itself.
+    if suspect.health.failing + suspect.health.without_listener > 0 {
+        return symptom;
+    }
+    if suspect.health.down > 0 {
+        return symptom.explained_by(down_hosts(catalog, &catalog.view, name));
+    }
+    // These hosts may be down too, or a reboot may have failed on them.
+    let hosts = suspect.drained_by_runs.iter().cloned();
+    symptom.explained_by(hosts.map(ProblemSubject::Host))
 }
 
 /// A notice for each service that has stopped with a drained host, or has lost a tag with it. It

@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 
+use super::lost_service::causes_of_losses;
 use super::symptom::{ProblemSeverity, ProblemSubject, Symptom};
 use crate::ids::NodeName;
 use crate::problem::{MemberProblem, Problem, ProblemKind};
@@ -129,10 +130,15 @@ impl ProblemList {
     pub fn causes(&self) -> Vec<Diagnosis> {
         let outages = OutageIndex::new(&self.outages);
         let mut by_cause: BTreeMap<String, Vec<Diagnosis>> = BTreeMap::new();
-        for (id, reports) in self.reports_by_id() {
-            let cause = outages
-                .cause_of(&id, &reports)
-                .map_or_else(|| id.clone(), |outage| outage.report.id());
+        let by_id = self.reports_by_id();
+        let outage_of =
+            |id: &str, reports: &[&SymptomReport]| Some(outages.cause_of(id, reports)?.report.id());
+        let mut losses = causes_of_losses(&by_id, outage_of);
+        for (id, reports) in by_id {
+            let cause = losses
+                .remove(&id)
+                .or_else(|| outage_of(&id, &reports))
+                .unwrap_or_else(|| id.clone());
             by_cause
                 .entry(cause)
                 .or_default()
@@ -143,7 +149,7 @@ impl ProblemList {
             let own = parts
                 .iter()
                 .position(|part| part.id == id)
-                .expect("each outage is among the reports");
+                .expect("each cause is among the reports");
             let mut cause = parts.remove(own);
             let is_recent_outage = outages
                 .by_id

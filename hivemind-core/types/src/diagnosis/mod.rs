@@ -6,6 +6,7 @@
 
 mod host_names;
 mod list;
+mod lost_service;
 mod symptom;
 
 pub use host_names::{MAX_NAMED_HOSTS, ROLE_REPORT_PREFIX, host_list};

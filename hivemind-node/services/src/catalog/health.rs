@@ -2,10 +2,10 @@
 
 use std::collections::BTreeMap;
 
-use hivemind_api::model::ServiceStatus;
+use hivemind_api::model::{ListedInstance, ServiceStatus};
 use imbl::{OrdMap, OrdSet};
 
-/// The instances of a service. Each one counts in exactly one field.
+/// The instances of a service. Each one counts in exactly one public field.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct ServiceHealth {
@@ -15,8 +15,10 @@ pub struct ServiceHealth {
     pub failing: u64,
     /// Their host is down or unreachable.
     pub down: u64,
-    /// An operator has drained them or their host.
+    /// An operator, a rollout or a reboot has drained them or their host.
     pub drained: u64,
+    /// Those of `healthy` that have lost their listener.
+    pub(crate) without_listener: u64,
 }
 
 impl ServiceHealth {
@@ -38,11 +40,16 @@ impl ServiceHealth {
     }
 }
 
+/// Whether only its checks make an instance look healthy.
+fn is_without_listener(listed: &ListedInstance) -> bool {
+    listed.lost_listener && listed.detail.instance.status != ServiceStatus::Failing
+}
+
 /// The health of all services, which follows the changes of single instances. Cheap to clone.
 #[derive(Clone, Debug, Default)]
 pub(super) struct HealthIndex {
     services: OrdMap<String, ServiceHealth>,
-    /// The services without a healthy instance.
+    /// The services without a healthy instance that still listens.
     unhealthy: OrdSet<String>,
 }
 
@@ -51,22 +58,24 @@ impl HealthIndex {
     pub(super) fn replace(
         &mut self,
         service: &str,
-        old: Option<ServiceStatus>,
-        new: Option<ServiceStatus>,
+        old: Option<&ListedInstance>,
+        new: Option<&ListedInstance>,
     ) {
         let mut health = self.services.remove(service).unwrap_or_default();
         self.unhealthy.remove(service);
-        if let Some(status) = old {
-            *health.count_of(status) -= 1;
+        if let Some(listed) = old {
+            *health.count_of(listed.detail.instance.status) -= 1;
+            health.without_listener -= u64::from(is_without_listener(listed));
         }
-        if let Some(status) = new {
-            *health.count_of(status) += 1;
+        if let Some(listed) = new {
+            *health.count_of(listed.detail.instance.status) += 1;
+            health.without_listener += u64::from(is_without_listener(listed));
         }
         if health == ServiceHealth::default() {
             return;
         }
         self.services.insert(service.to_owned(), health);
-        if health.healthy == 0 {
+        if health.healthy == health.without_listener {
             self.unhealthy.insert(service.to_owned());
         }
     }

@@ -155,7 +155,7 @@ impl Catalog {
         self.health.all()
     }
 
-    /// The health of the services without a healthy instance.
+    /// The health of the services without a healthy instance that still listens.
     pub(crate) fn unhealthy_services(&self) -> BTreeMap<String, ServiceHealth> {
         self.health.unhealthy()
     }
@@ -237,10 +237,9 @@ impl Catalog {
         self.remove_hosts(nodes, &before.view);
         let added = self.add_hosts(nodes);
         self.choose_instances(before, added);
-        let status = |listed: &Arc<ListedInstance>| listed.detail.instance.status;
         for (key, old, new) in differences(&before.with_down, &self.with_down) {
             self.health
-                .replace(service_of(key), old.map(status), new.map(status));
+                .replace(service_of(key), old.map(Arc::as_ref), new.map(Arc::as_ref));
         }
         self
     }

@@ -63,7 +63,12 @@ mod tests {
             (None, Some("rollout tomorrow"), true, None),
             (Some("reboot by run 1.7"), None, false, Some("1.7")),
             (Some("reboot by run 1.7"), Some(""), false, None),
-            (Some("reboot by run 1.7"), Some("rollout 1.4"), true, Some("1.7")),
+            (
+                Some("reboot by run 1.7"),
+                Some("rollout 1.4"),
+                true,
+                Some("1.7"),
+            ),
             (Some("new disk"), Some("rollout 1.4"), true, None),
         ] {
             let mut entry = ServiceEntry::new("web", 80);

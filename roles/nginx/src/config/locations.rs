@@ -230,12 +230,15 @@ impl<'a, 'b> LocationBuilder<'a, 'b> {
         if !target.is_none() {
             return target;
         }
+        // The voters know whether such a service is drained, or lost.
+        let is_withheld = self.upstreams.withheld.contains(service);
         let problem = self.missing_services.entry(service).or_insert_with(|| {
             let mut reason = format!(
                 "the service `{service}` has no usable instance: none exists, or all are down, drained or failing; see \
                  `hivemind services`"
             );
-            if claim.is_down {
+            // If running hosts withhold the service, the removal of another host does not help.
+            if claim.is_down && !is_withheld {
                 reason = format!("{reason}. {}", how_to_free(claim.host.host.as_str()));
             }
             let problem = problem_of(claim, &reason);
@@ -246,8 +249,6 @@ impl<'a, 'b> LocationBuilder<'a, 'b> {
         let reason = format!(
             "clients get the status 503, because `{service}` has no instance that they can use"
         );
-        // The voters know whether such a service is drained, or lost.
-        let is_withheld = self.upstreams.withheld.contains(service);
         let problem = (!is_withheld).then_some(problem.as_str());
         self.findings.set_unavailable(claim.key(), reason, problem);
         target
