@@ -5,7 +5,7 @@ use std::net::{IpAddr, SocketAddr};
 
 use serde::{Deserialize, Serialize};
 
-use super::host_services::ReportBody;
+use super::host_services::{ReportBody, ReportedStatus};
 use super::members::MemberState;
 
 /// The configs that this node stores, sorted by host.
@@ -366,9 +366,47 @@ impl ListedInstance {
         }
     }
 
+    /// The result of a check that fails behind a drain. `status` shows only the drain.
+    #[doc(hidden)]
+    pub fn failure_behind_drain(&self) -> Option<&ReportBody> {
+        let is_drained = matches!(
+            self.detail.instance.status,
+            ServiceStatus::Draining | ServiceStatus::Maintenance
+        );
+        // The last results of a host that is down say nothing about the present.
+        if !is_drained || self.down_since_ms.is_some() {
+            return None;
+        }
+        let mut checks = self.detail.identity.as_ref()?.checks.values();
+        checks.find(|check| check.status == ReportedStatus::Failing)
+    }
+
+    /// Gives no advice to resume an instance that would fail its clients.
+    fn failing_drain_reason(&self, failure: &ReportBody) -> String {
+        let instance = &self.detail.instance;
+        let drained = match instance.status {
+            ServiceStatus::Maintenance => "host",
+            _ => "service",
+        };
+        let mut reason = format!("the {drained} is drained");
+        if !instance.output.is_empty() {
+            reason += &format!(" ({})", instance.output);
+        }
+        reason += ", and its health check fails";
+        if !failure.output.is_empty() {
+            reason += &format!(": {}", failure.output);
+        }
+        match &self.drained_by_run {
+            Some(run) => format!("{reason}; see `hivemind runs show {run}`"),
+            None => format!("{reason}; repair it before you end the drain"),
+        }
+    }
+
     fn state_reason(&self) -> String {
         let instance = &self.detail.instance;
-        if self.awaits_check {
+        if let Some(failure) = self.failure_behind_drain() {
+            self.failing_drain_reason(failure)
+        } else if self.awaits_check {
             "it waits for the first result of its health check since it was resumed, or since its host returned".to_owned()
         } else if self.flapping && instance.status != ServiceStatus::Failing {
             "it flaps: it has failed repeatedly, and returns when it has been stable for 1 to 8 minutes".to_owned()

@@ -3,6 +3,7 @@
 use clap::Args;
 use hivemind_api::model::{
     Config, ConfigDetail, Configs, DownHost, ListedInstance, Registration, SectionContent,
+    ServiceStatus,
 };
 use hivemind_api::text_table::table;
 use hivemind_core::ids::NodeName;
@@ -191,8 +192,6 @@ fn services_table(list: &ServiceList, printer: &Printer) -> String {
         } else {
             service.port.to_string()
         };
-        let separator = if service.output.is_empty() { "" } else { ": " };
-        let status = format!("{}{separator}{}", service.status.name(), service.output);
         let registered = has_registered.then(|| origin(listed).unwrap_or_default());
         let tags: Vec<String> = listed
             .all_tags()
@@ -210,7 +209,7 @@ fn services_table(list: &ServiceList, printer: &Printer) -> String {
             listed.shown_addresses(),
             port,
             tags.join(","),
-            status,
+            status_cell(listed),
             served_cell(listed).to_owned(),
         ];
         let site = has_sites.then(|| listed.site.clone().unwrap_or_default());
@@ -240,6 +239,21 @@ fn services_table(list: &ServiceList, printer: &Printer) -> String {
     }
     rows.sort_by(|one, other| one[..2].cmp(&other[..2]));
     table(&headers, rows)
+}
+
+/// The drain and the health of an instance, for the column `STATUS`.
+fn status_cell(listed: &ListedInstance) -> String {
+    let with_detail = |status: ServiceStatus, detail: &str| {
+        let separator = if detail.is_empty() { "" } else { ": " };
+        format!("{}{separator}{detail}", status.name())
+    };
+    let service = &listed.detail.instance;
+    let mut cell = with_detail(service.status, &service.output);
+    if let Some(failure) = listed.failure_behind_drain() {
+        cell += "; ";
+        cell += &with_detail(ServiceStatus::Failing, &failure.output);
+    }
+    cell
 }
 
 /// Whether clients get an instance, for the column `SERVED`.

@@ -293,6 +293,7 @@ fn services(html: &mut String, app: &AppState) -> fmt::Result {
     for listed in services.values().take(MAX_ROWS) {
         let service = &listed.detail.instance;
         let (class, state) = match service.status {
+            _ if listed.failure_behind_drain().is_some() => ("bad", "health check fails; drained"),
             _ if listed.awaits_check => ("wait", "awaits its health check"),
             _ if listed.flapping => ("bad", "flaps"),
             _ if listed.lost_listener => ("bad", "has stopped listening"),
