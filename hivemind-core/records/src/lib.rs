@@ -90,6 +90,7 @@ pub mod internal {
         FileRefusal, ReplacedTurn, RolloutProgress, TurnChange, TurnOutlook,
     };
     pub use crate::request::transaction::Fence;
+    pub use crate::request::untouched_count::UntouchedCount;
     pub use crate::request::wait_queue::{Ticket, Turn, Wanted};
     pub use crate::request::{
         Fetched, LostRecords, Operation, OperationRetry, Page, Prohibition, Query, QueryRetry,

@@ -61,6 +61,7 @@ mod removed_files;
 mod retries;
 mod roles;
 mod rollout_judging;
+mod rollout_reports;
 mod rollouts;
 mod run_files;
 mod runs;

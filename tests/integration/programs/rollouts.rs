@@ -18,7 +18,7 @@ pub(crate) const ROLLOUT: &str =
     "--rollout web --drain-time 0s --drain-timeout 0s --min-healthy 100ms --watch-time 0";
 
 /// Adds an instance of `web`, and returns its name with the port.
-fn add_instance(cluster: &Cluster, host: &Host, name: &str) -> String {
+pub(crate) fn add_instance(cluster: &Cluster, host: &Host, name: &str) -> String {
     let file = cluster.voter.path(name).display().to_string();
     fs::write(&file, "good").unwrap();
     let port = free_port().to_string();

@@ -18,7 +18,7 @@ use crate::request::error::Fault;
 use crate::request::key_rights::{KeyRights, asks_for_marks};
 use crate::request::queries::{
     BodyChunk, IsFetchUseful, IsRunOpen, KeptOutput, LaterTurns, OtherTurns, QueueCredentials,
-    ReadRunFile, ReceivedBytes, ReplacedTurns, StartPage, WrittenQueueIds,
+    ReadRunFile, ReceivedBytes, ReplacedTurns, StartPage, UntouchedTargets, WrittenQueueIds,
 };
 use crate::request::reply_parts::PageStart;
 use crate::request::retry::RequestStep;
@@ -28,6 +28,7 @@ use crate::request::{NeededRight, Page, Query, Readiness, Refusal, Reply, wire};
 use crate::state::data::RegionData;
 use crate::state::run_table::Rollouts;
 use crate::state::streams::Streams;
+use crate::state::untouched_targets;
 use crate::storage::ReadError;
 use crate::stream::Stream;
 use crate::stream::consumer::Consumer;
@@ -456,6 +457,9 @@ impl<'a> Reader<'a> {
             }
             Query::ReplacedTurns { id } => {
                 Reply::to::<ReplacedTurns>(&Rollouts(&self.data.runs).replaced_turns(*id))
+            }
+            Query::UntouchedTargets { ids } => {
+                Reply::to::<UntouchedTargets>(&untouched_targets::count(&self.data.runs, ids))
             }
             Query::ReceivedBytes { id } => {
                 Reply::to::<ReceivedBytes>(&run_blobs::received(self.data, *id)?)

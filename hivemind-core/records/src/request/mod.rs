@@ -23,6 +23,7 @@ pub(crate) mod runs;
 pub(crate) mod session;
 pub(crate) mod subject_limits;
 pub(crate) mod transaction;
+pub(crate) mod untouched_count;
 pub(crate) mod wait_queue;
 pub mod wire;
 

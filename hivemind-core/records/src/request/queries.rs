@@ -6,7 +6,7 @@ use std::sync::Arc;
 use bytes::Bytes;
 use hivemind_types::ids::NodeName;
 use hivemind_types::time::Timestamp;
-use hivemind_types::wire::feature::{RECORDS_2, RECORDS_3, SITES, V0_1_4};
+use hivemind_types::wire::feature::{RECORDS_2, RECORDS_3, SITES, V0_1_4, V0_1_5};
 use hivemind_types::wire::grants::Right;
 use hivemind_types::wire::run::RunId;
 use hivemind_types::wire::run_order::OutputChunk;
@@ -25,6 +25,7 @@ use super::reply_parts::{Loss, Page, PageStart, Readiness};
 use super::retry::{RequestKey, RequestStep};
 use super::runs::{ReplacedTurn, RolloutProgress, RunChanges, TurnOutlook};
 use super::transaction::{Outcome, Transaction};
+use super::untouched_count::UntouchedCount;
 use super::wait_queue::{Ticket, Turn, Wanted};
 use crate::model::{
     ConsumerScan, ConsumerStatus, FailedRecord, RUNS_STREAM, ReadStart, ReaderSecret, Record,
@@ -206,6 +207,11 @@ requests! {
     /// The turns of earlier rollouts that a rollout has replaced.
     ReplacedTurns { id: RunId } -> Vec<ReplacedTurn> {
         wire: 35, features: ROLLOUT_ORDER, right: On(&RUNS, Right::Read), retry: WithQuorum
+    }
+
+    /// How many targets of these runs have ended before their command started.
+    UntouchedTargets { ids: Vec<RunId> } -> Vec<UntouchedCount> {
+        wire: 50, features: &[V0_1_5], right: On(&RUNS, Right::Read), retry: WithQuorum
     }
 
     /// The records that no voter can read, in the streams that the sender may read.

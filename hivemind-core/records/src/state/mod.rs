@@ -17,3 +17,4 @@ pub(crate) mod session_owners;
 pub(crate) mod sessions;
 pub(crate) mod snapshot;
 pub(crate) mod streams;
+pub(crate) mod untouched_targets;

@@ -341,3 +341,15 @@ fn the_encoding_of_queries_about_turns_is_as_released() {
         .with_bytes("replaced", wire::encode_query(&Query::ReplacedTurns { id }))
         .assert_unchanged();
 }
+
+#[test]
+fn the_encoding_of_the_query_for_untouched_targets_is_as_released() {
+    let ids = vec![RunId(5)];
+    Format::new("untouched-targets", 1_u8)
+        .with::<crate::internal::UntouchedCount>("UntouchedCount")
+        .with_bytes(
+            "query",
+            wire::encode_query(&Query::UntouchedTargets { ids }),
+        )
+        .assert_unchanged();
+}

@@ -227,6 +227,21 @@ pub struct DescribedRun {
     /// Whether the voters keep the last 64 KiB of each target's output.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub keeps_output: bool,
+    /// How many of `failed` were cancelled, or have expired, before their command started. Missing in a response with only some of the
+    /// targets, and in a list if it is unknown, as before the feature `v0-1-5`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub untouched: Option<u32>,
+}
+
+impl RunTarget {
+    /// Whether it counts in [`DescribedRun::untouched`].
+    #[doc(hidden)]
+    pub fn is_untouched(&self) -> bool {
+        matches!(
+            self.state,
+            RunTargetState::Cancelled | RunTargetState::Expired
+        ) && self.output.is_none()
+    }
 }
 
 impl From<Run> for DescribedRun {
@@ -238,6 +253,7 @@ impl From<Run> for DescribedRun {
             reboot: false,
             file: None,
             keeps_output: false,
+            untouched: None,
         }
     }
 }

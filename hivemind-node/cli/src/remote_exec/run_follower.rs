@@ -13,7 +13,9 @@ use super::output_lines::OutputLines;
 use super::run_file::PROGRESS_INTERVAL;
 use super::run_order::note_order;
 use super::run_output::{ReadPosition, read_output};
-use super::run_state::{RunState, has_ended, name_list, state_text};
+use super::run_state::{
+    RunState, count_list, has_ended, name_list, state_text, unsuccessful_counts,
+};
 use crate::connection::client::ApiClient;
 use crate::error::CliError;
 use crate::stop_signals::StopSignals;
@@ -371,10 +373,13 @@ impl Follower<'_> {
                     .note(&format!("{}: {text}", name_list(hosts.into_iter())))
             }
             self.note_unfinished_turns();
-            self.printer.note(&format!(
-                "run {id}: {succeeded} of {targets} {} succeeded",
-                if *targets == 1 { "host" } else { "hosts" }
-            ));
+            let hosts = if *targets == 1 { "host" } else { "hosts" };
+            let mut line = format!("run {id}: {succeeded} of {targets} {hosts} succeeded");
+            if *failed > 0 {
+                line += ", ";
+                line += &count_list(unsuccessful_counts(&self.state.described));
+            }
+            self.printer.note(&line);
         }
         match (targets - succeeded - failed, failed) {
             (0, 0) => Ok(()),

@@ -27,8 +27,11 @@ pub(super) async fn note_order(client: &ApiClient, state: &RunState, printer: &P
             format!("cancelled run {run} on {hosts}")
         });
     }
-    let targets = state.targets.values();
-    let blockers: BTreeSet<&str> = targets
+    // A host that is down has its turns later, and holds no other host back.
+    let blockers: BTreeSet<&str> = state
+        .targets
+        .values()
+        .filter(|target| !state.is_unreachable(&target.host))
         .filter_map(|target| target.waits_for.as_deref())
         .collect();
     if state.described.rollout.is_none() && !state.described.reboot {
@@ -42,7 +45,11 @@ pub(super) async fn note_order(client: &ApiClient, state: &RunState, printer: &P
     }
     for id in blockers.into_iter().take(MAX_BLOCKERS) {
         let reason = match RunState::load(client, id).await {
-            Ok(blocker) if blocker.is_stalled() && !blocker.described.reboot => format!(
+            Ok(blocker) if blocker.is_stalled() && blocker.described.reboot => format!(
+                "{}. Its host does not respond; if it is not just booting, `hivemind runs cancel --force {id}` ends that run",
+                reason(&state.described, &blocker.described)
+            ),
+            Ok(blocker) if blocker.is_stalled() => format!(
                 "{}. Its host does not respond; `hivemind runs cancel --force {id}` ends that turn",
                 reason(&state.described, &blocker.described)
             ),

@@ -86,6 +86,11 @@ impl RunState {
                 .into_iter()
                 .map(|target| (target.host.clone(), target)),
         );
+        // A response has only the changed targets, so it cannot have this count.
+        if !detail.more {
+            let untouched = self.targets.values().filter(|one| one.is_untouched());
+            self.described.untouched = Some(untouched.count() as u32);
+        }
         detail.more
     }
 
@@ -171,6 +176,27 @@ pub(crate) fn state_text(target: &RunTarget) -> String {
         || name.clone(),
         |status| format!("{name}, exit status {status}"),
     )
+}
+
+/// The numbers of the targets that have ended without success, with their names for people.
+pub(super) fn unsuccessful_counts(described: &DescribedRun) -> Vec<(u32, &'static str)> {
+    let all = described.run.failed;
+    match described.untouched {
+        Some(untouched) => vec![
+            (all.saturating_sub(untouched), "failed"),
+            (untouched, "untouched"),
+        ],
+        None => vec![(all, "without success")],
+    }
+}
+
+/// The counts that are not 0, with commas between them.
+pub(super) fn count_list(counts: Vec<(u32, &str)>) -> String {
+    let counts = counts.into_iter().filter(|(count, _)| *count > 0);
+    let texts: Vec<String> = counts
+        .map(|(count, name)| format!("{count} {name}"))
+        .collect();
+    texts.join(", ")
 }
 
 /// The first names, and the number of the others.

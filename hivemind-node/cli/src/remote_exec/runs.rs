@@ -4,7 +4,7 @@ use std::io::{self, IsTerminal as _};
 
 use clap::{Args, Subcommand};
 use hivemind_api::model::{
-    CancelBody, DescribedRun, DescribedRuns, HostMethod, PossibleTarget, Run, RunRef, RunTarget,
+    CancelBody, DescribedRun, DescribedRuns, HostMethod, PossibleTarget, RunRef, RunTarget,
     RunTargetState,
 };
 use hivemind_api::rfc3339;
@@ -18,7 +18,7 @@ use super::output_lines::OutputLines;
 use super::retry::{RetryArgs, retry};
 use super::run_follower::{MAX_WAITING_BYTES, POLL_INTERVAL, follow_run};
 use super::run_output::{ReadPosition, read_output};
-use super::run_state::{RunState, has_ended, state_text};
+use super::run_state::{RunState, count_list, has_ended, state_text, unsuccessful_counts};
 use crate::cluster::role_list::{REGIONS, regions_in, roles_in, table_with_regions};
 use crate::connection::client::ApiClient;
 use crate::connection::pagination::fetch_described;
@@ -114,20 +114,13 @@ pub(crate) async fn runs(
     }
 }
 
-fn counts(run: &Run) -> String {
+fn counts(described: &DescribedRun) -> String {
+    let run = &described.run;
     let waiting = run.targets - run.succeeded - run.failed - run.active;
-    let counts = [
-        (run.succeeded, "succeeded"),
-        (run.failed, "without success"),
-        (run.active, "running"),
-        (waiting, "waiting"),
-    ];
-    counts
-        .into_iter()
-        .filter(|(count, _)| *count > 0)
-        .map(|(count, name)| format!("{count} {name}"))
-        .collect::<Vec<_>>()
-        .join(", ")
+    let mut counts = vec![(run.succeeded, "succeeded")];
+    counts.extend(unsuccessful_counts(described));
+    counts.extend([(run.active, "running"), (waiting, "waiting")]);
+    count_list(counts)
 }
 
 async fn list(client: &ApiClient, args: &ListArgs, printer: &Printer) -> Result<(), CliError> {
@@ -146,12 +139,13 @@ async fn list(client: &ApiClient, args: &ListArgs, printer: &Printer) -> Result<
         all.runs.extend(page.runs);
         all.next = page.next;
     }
-    let row = |DescribedRun {
-                   run,
-                   rollout,
-                   reboot,
-                   ..
-               }: &DescribedRun| {
+    let row = |described: &DescribedRun| {
+        let DescribedRun {
+            run,
+            rollout,
+            reboot,
+            ..
+        } = described;
         let rollout = match rollout {
             Some(service) => format!("[rollout of {service}] "),
             None if *reboot => "[reboot] ".to_owned(),
@@ -161,7 +155,7 @@ async fn list(client: &ApiClient, args: &ListArgs, printer: &Printer) -> Result<
             run.id.clone(),
             rfc3339(Timestamp(run.time_ms)),
             run.author.clone(),
-            counts(run),
+            counts(described),
             shortened(&(rollout + &command_text(&run.method, &run.arguments))),
         ]
     };
@@ -217,7 +211,7 @@ fn describe(state: &RunState) -> String {
             is_waiting.then(|| rfc3339(Timestamp(run.expires_ms))),
         ),
         ("stopped", run.cancelled.clone()),
-        ("hosts", Some(counts(run))),
+        ("hosts", Some(counts(&state.described))),
     ];
     let facts: String = facts
         .into_iter()

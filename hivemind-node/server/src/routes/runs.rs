@@ -1,5 +1,6 @@
 //! Sends runs, and reads their states and output.
 
+use std::collections::BTreeMap;
 use std::time::Duration;
 
 use axum::response::Response;
@@ -14,7 +15,7 @@ use hivemind_core::regions::{
 };
 use hivemind_core::wire::access::Right;
 use hivemind_core::wire::codec;
-use hivemind_core::wire::feature::{V0_1_3, V0_1_4};
+use hivemind_core::wire::feature::{V0_1_3, V0_1_4, V0_1_5};
 use hivemind_core::wire::host_selector::{
     BUILT_IN_LABEL, DNS_ZONE_LABEL, HostSelector, VERSION_LABEL,
 };
@@ -232,7 +233,24 @@ async fn list(request: &RequestContext, query: &RunsQuery) -> Result<Response, A
     )
     .await?;
     let mut page = model::DescribedRuns::default();
-    page.runs = runs.iter().map(described_run).collect();
+    let mut untouched = BTreeMap::new();
+    let unsuccessful = runs.iter().filter(|run| run.failed > 0);
+    let ids: Vec<RunId> = unsuccessful.map(|run| run.id).collect();
+    if !ids.is_empty() && view.cluster_state.has_feature(V0_1_5) {
+        let query = requests::UntouchedTargets { ids };
+        for count in RegionAccess::new(request).read(query).await? {
+            // Further targets may have ended between the two reads.
+            untouched.insert((count.id, count.failed), count.untouched);
+        }
+    }
+    for run in &runs {
+        let mut described = described_run(run);
+        described.untouched = match run.failed {
+            0 => Some(0),
+            failed => untouched.get(&(run.id, failed)).copied(),
+        };
+        page.runs.push(described);
+    }
     page.next = runs.last().map(|oldest| oldest.id.0);
     request.respond(&view, &page)
 }
@@ -441,6 +459,10 @@ async fn show(request: &RequestContext, query: &RunDetailQuery) -> Result<Respon
         .into_iter()
         .map(|(host, target, blocker)| target_json(&summary, &host, &target, blocker))
         .collect();
+    if after == 0 && !has_more {
+        let untouched = detail.targets.iter().filter(|one| one.is_untouched());
+        detail.run.untouched = Some(untouched.count() as u32);
+    }
     detail.unreachable = unreachable.as_deref().map(names_of);
     if summary.spec().file.is_some() && !summary.has_ended() {
         let received = RegionAccess::new(request)
