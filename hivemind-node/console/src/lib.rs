@@ -39,6 +39,7 @@ const FILES: &[(&str, &str)] = files![
     "parts/instances.js",
     "parts/problems.js",
     "parts/route-list.js",
+    "parts/run-list.js",
     "parts/service-list.js",
     "parts/tail.js",
     "pages/access.js",

@@ -22,11 +22,17 @@ export function lackOfRights(purpose) {
 }
 
 /** @param {string} region @param {string} stream */
-export function mayWrite(region, stream, key = "") {
+export const mayRead = (region, stream) => isGranted("read", region, stream, "");
+
+/** @param {string} region @param {string} stream */
+export const mayWrite = (region, stream, key = "") => isGranted("write", region, stream, key);
+
+/** @param {string} needed @param {string} region @param {string} stream @param {string} key */
+function isGranted(needed, region, stream, key) {
   const wanted = [region || "global", stream, ...key.split("/")];
   return (session.access?.grants ?? []).some((grant) => {
     const [right, scope] = grant.split(" ");
-    return includes("write", right) && scope.split("/").every((part, place) => part === "*" || part === wanted[place]);
+    return includes(needed, right) && scope.split("/").every((part, place) => part === "*" || part === wanted[place]);
   });
 }
 

@@ -176,6 +176,7 @@ interface Instance {
   kept?: boolean;
   worker?: boolean;
   lost_listener?: boolean;
+  checks?: Record<string, { status: string }>;
   site?: string;
   state: string;
   meta?: Record<string, string>;
@@ -252,6 +253,8 @@ interface Run {
   targets: number;
   succeeded: number;
   failed: number;
+  untouched?: number;
+  active: number;
   cancelled?: string;
   rollout?: string;
   reboot?: boolean;
@@ -263,4 +266,5 @@ interface RunTarget {
   since_ms: number;
   exit_status?: number;
   reason?: string;
+  output?: { bytes: number };
 }

@@ -11,7 +11,10 @@ export const SIGNS = { good: "✓", warn: "!", bad: "✕", off: "–" };
 const STATES = [
   ["good", "up passing current done healthy active"],
   ["warn", "cut_off restarting warning behind degraded running taken parked"],
-  ["bad", "unreachable failed failing lost_listener down missing no_answer refused expired interrupted critical err crit alert emerg"],
+  [
+    "bad",
+    "unreachable failed failing drained,_failing lost_listener down missing no_answer refused expired interrupted critical err crit alert emerg",
+  ],
 ];
 const TONES = new Map(STATES.flatMap(([tone, states]) => states.split(" ").map((state) => [state, tone])));
 
@@ -34,8 +37,19 @@ export const link = (page, name, query) => h("a", { href: href(page, { ...query,
 /** @param {number} ms */
 export const time = (ms) => h("time", { title: new Date(ms).toJSON() ?? undefined }, clock(ms));
 
-/** A message in which commands are between backticks. @param {string} text */
-export const advice = (text) => text.split("`").map((part, place) => (place % 2 ? h("code", {}, part) : part));
+/** The id of a run after the words that introduce it in messages and in the reasons of drains. */
+const RUN_ID = /(?<=\b(?:rollout|run|runs [a-z]+(?: --force)?) )(\d+\.\d+)(?!\.?\w)/;
+
+/** @param {string} text */
+export const namesRun = (text) => RUN_ID.test(text);
+
+/** A text in which the ids of runs are links. @param {string} text @param {(part: string) => Child} [wrap] Gets the rest. */
+export const withRunLinks = (text, wrap = (part) => part) =>
+  text.split(RUN_ID).map((part, place) => (place % 2 ? h("a.run", { href: href("runs", { name: part }) }, part) : part && wrap(part)));
+
+/** A message in which commands are between backticks. @param {string} text @param {(part: string) => Child} [show] */
+export const advice = (text, show = withRunLinks) =>
+  text.split("`").map((part, place) => (place % 2 ? h("code", {}, show(part)) : show(part)));
 
 /** @param {string} title @param {Child[]} tools */
 export const heading = (title, ...tools) => h("div.heading", {}, h("h1", {}, title), h("div.actions", {}, tools));

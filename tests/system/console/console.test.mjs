@@ -330,6 +330,53 @@ story("a broken rollout and its rollback are shown", "#/runs", async (page) => {
   await see(row(page, "deploy v2"), "done");
 });
 
+/** The file that ends the command of a host. */
+const turnFlag = (host) => join(cluster.folder, `turn-${host}`);
+
+story("the overview shows a running rollout, and its page follows the current host unless one is chosen", "#/overview", async (page) => {
+  const script = `host=\${HIVEMIND_SUBJECT%%.*}; echo "turn of $host"; until [ -e ${turnFlag("$host")} ]; do sleep 0.2; done`;
+  const id = await tool(..."run --detach --rollout web --drain-time 0 --min-healthy 0 -- sh -c".split(" "), script);
+  const rollouts = page.getByRole("region", { name: "Rollouts in progress" });
+  await see(rollouts, "1 running");
+  await rollouts.getByRole("link", { name: id }).click();
+  const finished = [];
+  const nextTurn = async () => {
+    const output = page.locator(".output").filter({ hasText: new RegExp(`turn of (?!${finished.join("|") || "none"})`) });
+    return /turn of (\w+)/.exec(await output.innerText())[1];
+  };
+  finished.push(await nextTurn());
+  writeFileSync(turnFlag(finished[0]), "");
+  finished.push(await nextTurn());
+  await page.getByRole("link", { name: finished[0], exact: true }).click();
+  writeFileSync(turnFlag(finished[1]), "");
+  await see(page, "2 done");
+  await see(page, "1 running");
+  await see(page.locator(".output"), `turn of ${finished[0]}`);
+  await page.getByRole("link", { name: "Follow the current host" }).click();
+  writeFileSync(turnFlag(await nextTurn()), "");
+  await see(page, "3 done");
+});
+
+story("a failed deploy has one failed host, whose instance is drained and failing, and links to its run", "#/runs", async (page) => {
+  const rollout = "run --rollout web --method deploy --drain-time 0 --min-healthy 0".split(" ");
+  await assert.rejects(tool(...rollout, "--healthy-timeout", "2s", "--", "broken"), /0 of 3 hosts succeeded, 1 failed, 2 untouched/);
+  const [{ id }] = (await send("GET", "api/v1/runs")).runs;
+  await see(row(page, id), "1 failed");
+  await see(row(page, id), "2 untouched");
+  await visit(page, "overview");
+  await see(page.getByRole("region", { name: "Failing services" }), "degraded");
+  for (const name of ["Problems", "Last changes"]) {
+    await page.getByRole("region", { name }).getByRole("link", { name: id, exact: true }).first().waitFor();
+  }
+  await visit(page, "services?name=web");
+  const instance = row(page, "drained, failing");
+  assert.doesNotMatch(await instance.innerText(), /hivemind service resume/);
+  await instance.getByRole("link", { name: id }).first().click();
+  await see(page.locator(".output"), "deployed broken");
+  await see(page, "2 untouched");
+  await tool(...rollout, "--replace", "--", "v2");
+});
+
 story("a timeout in the middle of a response is explained", "#/logs", async (page) => {
   await page.evaluate(() => {
     Response.prototype.json = () => Promise.reject(AbortSignal.abort().reason);

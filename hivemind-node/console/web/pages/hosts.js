@@ -12,7 +12,7 @@ import { NO_SERVICES, instanceTable, liveInstances } from "../parts/instances.js
 import { concernsHost, problemCard } from "../parts/problems.js";
 import { here, href, param } from "../router.js";
 import { table } from "../table.js";
-import { advice, badge, card, chips, choice, facts, field, heading, hint, link, pending, time } from "../widgets.js";
+import { advice, badge, card, chips, choice, facts, field, heading, hint, link, pending, time, withRunLinks } from "../widgets.js";
 
 /** @type {Page} */
 export const hosts = (signal) => (param("name") ? oneHost(signal) : allHosts(signal));
@@ -24,7 +24,7 @@ function rolesOf({ name, member }) {
 }
 
 /** @param {Host} host */
-const stateOf = ({ state, member }) => [badge(state), h("span.note", {}, member?.drain_reason)];
+const stateOf = ({ state, member }) => [badge(state), h("span.note", {}, withRunLinks(member?.drain_reason ?? ""))];
 
 /** @param {Host} host */
 const versionOf = ({ name }) => descriptions.byName?.get(name)?.version;

@@ -10,6 +10,7 @@ import { historyCard } from "../parts/entries.js";
 import { liveHosts } from "../parts/host-list.js";
 import { liveInstances } from "../parts/instances.js";
 import { isFault, problemCard } from "../parts/problems.js";
+import { rolloutCard } from "../parts/run-list.js";
 import { serviceTable, servicesOf } from "../parts/service-list.js";
 import { table } from "../table.js";
 import { badge, card, heading, pending, tile, time } from "../widgets.js";
@@ -127,6 +128,7 @@ export function overview(signal) {
   const voters = resource(signal, v1(["voters"]), 5000);
   /** @type {import("../live.js").Resource<{causes: Problem[], complete: boolean}>} */
   const problems = resource(signal, v1(["problems"]));
+  const rollouts = rolloutCard(signal);
   const history = historyCard(signal, "Last changes", {}, ({ kind }) => {
     if (kind === "problem") problems.refresh();
     if (kind === "election" || kind === "member") voters.refresh();
@@ -164,6 +166,7 @@ export function overview(signal) {
         ),
       ),
       problemCard(found ?? [], problems.isCurrent()),
+      rollouts(),
       failing.length > 0 && card("Failing services", serviceTable(failing, [], "")),
       progressCard(voters.data?.progress ?? []),
       card("Cluster", all ? clusterMap(all, voters.data?.leader?.name) : pending(hosts.members), all && legend(all)),
@@ -186,7 +189,7 @@ export function overview(signal) {
                       badge(state, `${member.name ?? member.id}${state === "current" ? "" : `: ${state.replace("_", " ")}`}`),
                     ),
                   Survives: { cell: survives, order: (group) => (group.has_quorum ? group.tolerated_failures : -1) },
-                  "Found equal": (group) => foundEqual(group, voters.data?.comparisons ?? []),
+                  "Replicas last matched": (group) => foundEqual(group, voters.data?.comparisons ?? []),
                 },
                 "No voter answers.",
               )

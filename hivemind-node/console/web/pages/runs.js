@@ -4,12 +4,13 @@ import { mayWrite } from "../access.js";
 import { get, post, statusOf, v1 } from "../api.js";
 import { action } from "../dialogs.js";
 import { h } from "../dom.js";
-import { messageOf, number, person } from "../format.js";
+import { messageOf, person } from "../format.js";
 import { repeat, resource, sleep } from "../live.js";
 import { liveTimeline } from "../parts/entries.js";
+import { command, isUntouched, openTargets, progress, runTable } from "../parts/run-list.js";
 import { here, param } from "../router.js";
-import { table, timeColumn } from "../table.js";
-import { badge, card, empty, facts, heading, link, pending, time } from "../widgets.js";
+import { table } from "../table.js";
+import { advice, badge, card, empty, facts, heading, pending, time } from "../widgets.js";
 
 const INTERVAL_MS = 200;
 /** Only the end of a longer output is shown. */
@@ -18,26 +19,27 @@ const MAX_OUTPUT = 200_000;
 /** @type {Page} */
 export const runs = (signal) => (param("name") ? oneRun(signal) : allRuns(signal));
 
-/** @param {Run} run */
-const openTargets = (run) => run.targets - run.succeeded - run.failed;
-
 /** @param {NonNullable<Run["file"]>} file */
 const fileProgress = ({ name, bytes }, received = 0) => `has ${Math.floor((100 * received) / Math.max(bytes, 1))}% of ${name}`;
 
-/** @param {Run} run */
-const command = (run) => [
-  h("span.mono", {}, [...(run.method === "shellcommand" ? [] : [run.method]), ...run.arguments].join(" ")),
-  run.rollout !== undefined && h("span.note", {}, ` rollout of ${run.rollout}`),
-  run.reboot === true && h("span.note", {}, " reboot"),
-];
+/** @param {RunTarget} target */
+const isActive = ({ state }) => state === "taken" || state === "running";
 
-/** @param {Run} run */
-const progress = (run) => [
-  Object.entries({ done: run.succeeded, failed: run.failed, open: openTargets(run) }).map(
-    ([state, amount]) => amount > 0 && badge(state, `${number(amount)} ${state}`),
-  ),
-  run.cancelled !== undefined && badge("cancelled"),
-];
+/** The failures are first, because they need the reader. @param {RunTarget} target */
+function rankOfTarget(target) {
+  if (target.exit_status === 0) return 2;
+  return target.state === "waiting" || isUntouched(target) ? 1 : 0;
+}
+
+/** The host whose turn it is. Between turns it is the last one, unless one has failed.
+ * @param {RunTarget[]} rows @param {string | undefined} shown It stays while it is active, so that parallel hosts do not alternate. */
+function currentHost(rows, shown) {
+  const active = rows.filter(isActive);
+  if (active.length > 0) return (active.find(({ host }) => host === shown) ?? active[0]).host;
+  const failed = rows.filter((target) => rankOfTarget(target) === 0);
+  const ended = failed.length > 0 ? failed : rows.filter(({ exit_status }) => exit_status === 0);
+  return (ended.toSorted((a, b) => b.since_ms - a.since_ms)[0] ?? rows[0])?.host;
+}
 
 /** @type {Page} */
 function allRuns(signal) {
@@ -49,20 +51,7 @@ function allRuns(signal) {
     h(
       "section.card",
       {},
-      page.data
-        ? table(
-            page.data.runs,
-            ({ id }) => id,
-            {
-              Run: ({ id }) => link("runs", id),
-              Command: command,
-              Targets: { cell: progress, order: ({ targets }) => targets },
-              Sent: timeColumn(({ time_ms }) => time_ms),
-              Author: ({ author }) => h("span.note", {}, person(author)),
-            },
-            "No runs yet. Try `hivemind run --on 'web*' -- uptime`.",
-          )
-        : pending(page),
+      page.data ? runTable(page.data.runs) : pending(page),
       page.data?.runs.length === 100 && h("footer", {}, h("a", { href: here({ after: page.data.next }) }, "Older runs")),
     ),
   ];
@@ -83,17 +72,22 @@ function oneRun(signal) {
     });
     for (const target of detail.targets ?? []) targets.set(target.host, target);
   });
-  /** @type {(() => Child) | undefined} */
+  /** @type {{host: string, stop: AbortController, view: () => Child} | undefined} */
   let output;
+  const showOutput = (/** @type {string} */ host) => {
+    output?.stop.abort();
+    const stop = new AbortController();
+    output = { host, stop, view: outputCard(AbortSignal.any([signal, stop.signal]), id, host, () => targets.get(host)) };
+  };
   return () => {
     const { run, unreachable, received } = detail;
     if (!run) return [heading(`Run ${id}`), pending(detail)];
-    const [rows, isWritable] = [
-      [...targets.values()].toSorted((a, b) => Number(a.exit_status === 0) - Number(b.exit_status === 0) || (a.host < b.host ? -1 : 1)),
-      mayWrite("", "runs"),
-    ];
-    const chosen = param("host") || rows[0]?.host;
-    if (isWritable && chosen) output ??= outputCard(signal, id, chosen, () => targets.get(chosen)?.state);
+    const rows = [...targets.values()].toSorted((a, b) => rankOfTarget(a) - rankOfTarget(b) || (a.host < b.host ? -1 : 1));
+    const isWritable = mayWrite("", "runs");
+    const chosen = param("host") || currentHost(rows, output?.host);
+    if (isWritable && chosen && chosen !== output?.host) showOutput(chosen);
+    // A response has only the changed targets, so it cannot have this count.
+    const counted = { ...run, untouched: detail.more ? undefined : rows.filter(isUntouched).length };
     const question = { title: `Cancel the run ${id}?`, text: "No further host starts the command, and those that run it stop it." };
     return [
       heading(
@@ -106,7 +100,7 @@ function oneRun(signal) {
       h(
         "section.card",
         {},
-        facts({ Command: command(run), Sent: [time(run.time_ms), ` by ${person(run.author)}`], Targets: progress(run) }),
+        facts({ Command: command(run), Sent: [time(run.time_ms), ` by ${person(run.author)}`], Targets: progress(counted) }),
       ),
       h(
         "div.columns.narrow",
@@ -117,29 +111,42 @@ function oneRun(signal) {
             rows,
             ({ host }) => host,
             {
-              Host: ({ host }) => h("a", { href: here({ host }) }, host),
-              State: ({ host, state, exit_status, reason }) => [
-                exit_status ? badge("failed", `exit status ${exit_status}`) : badge(state),
-                state === "waiting" && run.file && h("span.note", {}, fileProgress(run.file, received?.[host])),
-                h("span.note", {}, reason ?? (unreachable?.includes(host) && "not reachable")),
+              Host: ({ host }) => h("a", { href: here({ host }), "aria-current": host === chosen && "true" }, host),
+              State: (target) => [
+                stateBadge(target),
+                target.state === "waiting" && run.file && h("span.note", {}, fileProgress(run.file, received?.[target.host])),
+                h("span.note", {}, advice(target.reason ?? (unreachable?.includes(target.host) ? "not reachable" : ""))),
               ],
             },
             "No targets.",
           ),
+          param("host") !== "" && openTargets(run) > 0 && h("a", { href: here({ host: "" }) }, "Follow the current host"),
         ),
-        output ? output() : card("Output", empty("The output needs the grant `write global/runs`.")),
+        output ? output.view() : card("Output", empty("The output needs the grant `write global/runs`.")),
       ),
     ];
   };
 }
 
-/** @param {AbortSignal} signal @param {string} run @param {string} host @param {() => string | undefined} state */
-function outputCard(signal, run, host, state) {
+/** @param {RunTarget} target */
+function stateBadge(target) {
+  if (isUntouched(target)) return badge("untouched", `untouched, ${target.state}`);
+  return target.exit_status ? badge("failed", `exit status ${target.exit_status}`) : badge(target.state);
+}
+
+/** @param {AbortSignal} signal @param {string} run @param {string} host @param {() => RunTarget | undefined} target */
+function outputCard(signal, run, host, target) {
+  const state = () => target()?.state;
   const decoder = new TextDecoder();
   let [text, position, isComplete, refusal] = ["", 0, false, ""];
   void repeat(signal, INTERVAL_MS, async () => {
     if (refusal) await sleep(2000);
     if (isComplete) return sleep(60_000);
+    const current = target();
+    if (current && isUntouched(current)) {
+      refusal = "The command has not started on this host.";
+      return;
+    }
     if (state() === "waiting" || state() === "taken") return;
     const hasEnded = state() !== "running";
     try {

@@ -5,7 +5,7 @@ import { h } from "../dom.js";
 import { person } from "../format.js";
 import { follow } from "../live.js";
 import { href } from "../router.js";
-import { advice, card, empty, hint, pending, time } from "../widgets.js";
+import { advice, card, empty, hint, namesRun, pending, time, withRunLinks } from "../widgets.js";
 
 /** Signs of a host's failure within this time belong to one crash. */
 const CRASH_MS = 60_000;
@@ -50,6 +50,13 @@ function target({ kind, key, table = "", run, service, host }) {
   return host && href("hosts", { name: host });
 }
 
+/** A link cannot contain another one, so a text that names a further run is split at its id. @param {Entry} entry */
+function linkedText(entry) {
+  const toTarget = (/** @type {Child} */ content) => h("a", { href: target(entry) }, content);
+  if (entry.run || !namesRun(entry.text)) return toTarget(advice(entry.text, String));
+  return advice(entry.text, (text) => withRunLinks(text, (part) => (/\w/.test(part) ? toTarget(part) : part)));
+}
+
 const row = (/** @type {Entry} */ entry) =>
   h(
     entry.failure ? "li.failure" : "li",
@@ -57,7 +64,7 @@ const row = (/** @type {Entry} */ entry) =>
     time(entry.time_ms),
     h("i", entry.failure ? { role: "img", "aria-label": "failure" } : {}, entry.failure && "!"),
     h("span.kind", {}, entry.kind),
-    h("a", { href: target(entry) }, advice(entry.text)),
+    h("span.text", {}, linkedText(entry)),
     h("span.note", {}, person(entry.author)),
   );
 

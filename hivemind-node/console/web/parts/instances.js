@@ -6,7 +6,7 @@ import { action } from "../dialogs.js";
 import { h } from "../dom.js";
 import { liveList } from "../live.js";
 import { table } from "../table.js";
-import { advice, badge, chips, link, rankOf } from "../widgets.js";
+import { advice, badge, chips, link, rankOf, withRunLinks } from "../widgets.js";
 import { drainQuestion } from "./drain-question.js";
 import { drainButton } from "./host-list.js";
 
@@ -19,9 +19,17 @@ const keyOf = ({ name, host, port, id }) => `${name}/${host}/${port}/${id ?? ""}
 export const liveInstances = (signal) => liveList(signal, v1(["services"], { down: "true" }), "service", keyOf);
 
 /** @param {Instance} instance */
-export function healthOf({ status, lost_listener }) {
-  if (lost_listener) return "lost listener";
-  return ["draining", "maintenance"].includes(status) ? "drained" : status.replace("unknown", "down");
+const isDrained = ({ status }) => status === "draining" || status === "maintenance";
+
+/** The status of a drained instance says nothing about its checks. @param {Instance} instance */
+const failsBehindDrain = (instance) =>
+  isDrained(instance) && !instance.down_since_ms && Object.values(instance.checks ?? {}).some(({ status }) => status === "failing");
+
+/** @param {Instance} instance */
+export function healthOf(instance) {
+  if (instance.lost_listener) return "lost listener";
+  if (failsBehindDrain(instance)) return "drained, failing";
+  return isDrained(instance) ? "drained" : instance.status.replace("unknown", "down");
 }
 
 /** Only the node of a host can drain a single instance. @param {Instance} instance */
@@ -49,7 +57,7 @@ export function instanceTable(instances, by, ifEmpty) {
       Service: by === "service" && (({ name }) => link("services", name)),
       Host: by === "host" && (({ host, member_id }) => (member_id ? link("hosts", host) : host)),
       Health: {
-        cell: (one) => [badge(healthOf(one)), one.output && !one.reason?.includes(one.output) && h("p.note", {}, one.output)],
+        cell: (one) => [badge(healthOf(one)), one.output && !one.reason?.includes(one.output) && h("p.note", {}, withRunLinks(one.output))],
         order: (one) => rankOf(healthOf(one)),
       },
       Address: ({ name, port, address, host_name, withheld_addresses, tags, all_tags, meta, id, worker }) => [

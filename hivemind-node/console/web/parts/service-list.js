@@ -11,7 +11,7 @@ export function serviceOf(name, instances) {
   const failed = instances.filter((one) => toneOf(healthOf(one)) === "bad").length;
   const drained = instances.filter((one) => healthOf(one) === "drained").length;
   const healthy = instances.length - failed - drained;
-  // A drain is what an operator wants, so it is not a failure.
+  // A drain is intended, so it is a failure only if the check fails too.
   let state = healthy ? "healthy" : "drained";
   // An instance without an address passes its check, but clients do not get it.
   const shared = instances.filter((one) => !one.withheld_addresses && !one.worker);
