@@ -11,7 +11,7 @@ use super::symptom::{ProblemSeverity, ProblemSubject};
 /// The name of the symptom of a service with a failing instance. It is critical if none is healthy.
 const UNHEALTHY: &str = "unhealthy";
 /// The names of the symptoms that only add a detail to the loss of their service.
-const DETAILS: [&str; 3] = ["rollout", "restarts", "drained"];
+const DETAILS: [&str; 3] = ["rollout", "refuses", "drained"];
 
 /// Maps the ids of these problems to the ids of their causes. `outage_of` returns the outage that
 /// explains a problem.
@@ -39,6 +39,12 @@ pub(super) fn causes_of_losses(
             .unwrap_or_else(|| id.clone());
         let service = loss.symptom.subject(loss.member.as_str());
         causes.extend(DETAILS.map(|name| (format!("{service}/{name}"), cause.clone())));
+        // The subject of a crash loop is one instance, like `service/web:8080`.
+        for (other, _) in by_id.range(format!("{service}:")..format!("{service};")) {
+            if other.ends_with("/restarts") {
+                causes.insert(other.clone(), cause.clone());
+            }
+        }
         causes.insert(id.clone(), cause);
     }
     causes
@@ -92,6 +98,7 @@ mod tests {
             of_service("db", "rollout"),
             of_service("db", UNHEALTHY),
             of_service("web", "rollout"),
+            of_service("web:8080", "restarts"),
             loss("web"),
         ];
         assert_eq!(
@@ -99,7 +106,7 @@ mod tests {
             [
                 "service/db/rollout warning 0",
                 "service/db/unhealthy warning 0",
-                "service/web/unhealthy critical 1"
+                "service/web/unhealthy critical 2"
             ]
         );
     }
