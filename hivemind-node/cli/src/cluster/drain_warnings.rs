@@ -177,14 +177,24 @@ pub(super) async fn remaining_drains(
     ))
     .await;
     let list: ServiceDetails = lookup.or_note("whether services stay drained", printer)?;
-    let instances = list.services.iter().map(|one| &one.detail.instance);
-    let drained = instances.filter(|one| one.host == host && one.status == ServiceStatus::Draining);
-    let lines: Vec<String> = drained.map(|one| {
+    let mut lines = Vec::new();
+    for listed in &list.services {
+        let one = &listed.detail.instance;
+        if one.host != host || one.status != ServiceStatus::Draining {
+            continue;
+        }
         let service = &one.name;
-        let reason = if one.output.is_empty() { String::new() } else { format!(" ({})", one.output) };
         let instance = ServiceKey::Port(service.clone(), one.port);
-        format!("{instance} stays drained{reason}; to end that, run `hivemind service resume {service}` on {host}")
-    }).collect();
+        let mut line = format!("{instance} stays drained");
+        if !one.output.is_empty() {
+            line += &format!(" ({})", one.output);
+        }
+        line += &match listed.failure_behind_drain() {
+            Some(_) => format!(", and its health check fails; see `hivemind services {service}`"),
+            None => format!("; to end that, run `hivemind service resume {service}` on {host}"),
+        };
+        lines.push(line);
+    }
     let knows_host = list.complete
         || list
             .services

@@ -45,19 +45,28 @@ pub(super) async fn note_order(client: &ApiClient, state: &RunState, printer: &P
     }
     for id in blockers.into_iter().take(MAX_BLOCKERS) {
         let reason = match RunState::load(client, id).await {
-            Ok(blocker) if blocker.is_stalled() && blocker.described.reboot => format!(
-                "{}. Its host does not respond; if it is not just booting, `hivemind runs cancel --force {id}` ends that run",
-                reason(&state.described, &blocker.described)
-            ),
-            Ok(blocker) if blocker.is_stalled() => format!(
-                "{}. Its host does not respond; `hivemind runs cancel --force {id}` ends that turn",
-                reason(&state.described, &blocker.described)
-            ),
+            Ok(blocker) if blocker.is_stalled() => {
+                stalled_reason(&state.described, &blocker.described)
+            }
             Ok(blocker) => reason(&state.described, &blocker.described),
             Err(_) => format!("which `hivemind runs show {id}` describes"),
         };
         printer.note(&format!("waiting for run {id}, {reason}"));
     }
+}
+
+fn stalled_reason(own: &DescribedRun, blocker: &DescribedRun) -> String {
+    // Each good reboot has a host that does not respond for a while.
+    let condition = if blocker.reboot {
+        "unless it is just booting, "
+    } else {
+        ""
+    };
+    format!(
+        "{}. Its host does not respond; {condition}`hivemind runs cancel --force {}` ends that turn",
+        reason(own, blocker),
+        blocker.run.id
+    )
 }
 
 fn reason(own: &DescribedRun, blocker: &DescribedRun) -> String {
@@ -73,5 +82,23 @@ fn reason(own: &DescribedRun, blocker: &DescribedRun) -> String {
         Some(service) if own.reboot => format!("a rollout of {service}"),
         None if blocker.reboot => "a reboot".to_owned(),
         _ => "because a host runs the commands of one --domain in order; another --domain does not wait".to_owned(),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    #[test]
+    fn a_reboot_whose_host_does_not_respond_can_be_cancelled_by_force() {
+        let reboot: DescribedRun = serde_json::from_value(json!({
+            "id": "1.7", "author": "ops", "key": "", "time_ms": 0, "expires_ms": 0, "method": "shellcommand", "domain": "os",
+            "arguments": [], "variables": [], "targets": 2, "at_once": 1, "active": 1, "succeeded": 0, "failed": 0, "reboot": true,
+        }))
+        .unwrap();
+        let own = DescribedRun::from(reboot.run.clone());
+        assert!(stalled_reason(&own, &reboot).contains("`hivemind runs cancel --force 1.7`"));
     }
 }

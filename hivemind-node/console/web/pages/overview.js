@@ -189,7 +189,7 @@ export function overview(signal) {
                       badge(state, `${member.name ?? member.id}${state === "current" ? "" : `: ${state.replace("_", " ")}`}`),
                     ),
                   Survives: { cell: survives, order: (group) => (group.has_quorum ? group.tolerated_failures : -1) },
-                  "Replicas last matched": (group) => foundEqual(group, voters.data?.comparisons ?? []),
+                  "Data verified": (group) => foundEqual(group, voters.data?.comparisons ?? []),
                 },
                 "No voter answers.",
               )
