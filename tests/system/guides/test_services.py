@@ -44,7 +44,9 @@ def test_a_service_is_deployed_proxied_resolved_and_monitored() -> None:
         if "LONG_TESTS" not in os.environ:
             reader.skip(until="Roll back a failed deploy")
             reader.follow(until="Roll back during a deploy")
-            reader.skip(until="Deploy with another tool")
+        else:
+            reader.follow(until="Deploy on one machine")
+        reader.skip(until="Deploy with another tool")
         reader.follow(until="Set up a proxy")
         reader.join("proxy1", "eu1")
         # unbound must not look for the root servers.
@@ -63,3 +65,17 @@ def test_a_service_is_deployed_proxied_resolved_and_monitored() -> None:
         reader.wait("eu1", "curl --silent --connect-to ::proxy1 https://own.example.org/", "Hello from")
         reader.follow()
         assert "/hooks/SECRET" in (reader.shared / "chat").read_text()
+
+
+def test_one_machine_deploys_instance_by_instance() -> None:
+    with Reader("docs/guides/deploys.md", varying=[SLOW_DRAIN]) as reader:
+        surround(reader, "eu1")
+        reader.cluster("eu1")
+        key = reader.sh("eu1", "hivemind signing-key 2> /dev/null").strip()
+        reader.sh("eu1", f"""deploy 2.0; echo 'commands.allow = ["shellcommand={key}"]' > /etc/hivemind-commands.toml""")
+        reader.sh("eu1", "systemctl start hivemind-commands.socket")
+        is_ready = "hivemind run --service app --dry-run > /dev/null && hivemind services app | grep --count passing"
+        reader.events["Both instances pass their checks."] = lambda: reader.wait("eu1", is_ready, "2")
+        reader.skip(until="Deploy on one machine")
+        reader.follow(until="Blue-green deploys")
+        reader.skip()
