@@ -61,10 +61,10 @@ async fn register_workers(host: &mut Host) {
     host.role.apply(Arc::new(Some(facts))).await.unwrap();
     for change in definitions() {
         // The role can take a request before the facts.
-        for _ in 0..100 {
-            if send(host, change.clone()).await.is_ok() {
-                break;
-            }
+        let mut attempts = 0;
+        while let Err(error) = send(host, change.clone()).await {
+            attempts += 1;
+            assert!(attempts < 100, "{error}");
         }
     }
 }
@@ -112,6 +112,9 @@ async fn removing_a_worker_by_its_id_spares_the_other_instances_of_its_service()
     register_workers(&mut host).await;
     let with_port = define(json!({ "name": "created", "port": 80 }));
     send(&host, with_port).await.unwrap();
+    let third =
+        json!({ "name": "created-with-id", "id": "third", "is_worker": true, "check_ttl": 5 });
+    send(&host, define(third)).await.unwrap();
     for (target, removed) in [
         (Target::Id("created".to_owned()), "created"),
         (named("created-with-id"), "created-with-id"),

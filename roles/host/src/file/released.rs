@@ -181,7 +181,7 @@ impl HostFile {
 
 impl HealthCheck {
     fn of(key: &CheckKey, check: &CheckSpec) -> Option<Self> {
-        // The port 0 is that of a worker.
+        // A worker has the port 0, and no released shape.
         let Some(ServiceKey::Port(service, port @ 1..)) = key.service.clone() else {
             return None;
         };

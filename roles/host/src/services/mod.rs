@@ -358,6 +358,11 @@ impl OwnServices {
         let mut effects = self.draft(request, watch).await?;
         let tables = self.check_effects(request, &mut effects, watch).await?;
         response.concerned = std::mem::take(&mut effects.concerned);
+        // Workers have no port that would tell them apart in this list.
+        let mut workers = BTreeSet::new();
+        response
+            .concerned
+            .retain(|one| one.port.is_some() || workers.insert(one.name.clone()));
         response.warnings = std::mem::take(&mut effects.warnings);
         response.warnings.extend(self.store.damage.clone());
         if request.dry_run {

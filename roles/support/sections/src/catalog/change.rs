@@ -155,7 +155,8 @@ impl ChangeRequest {
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct ChangeResponse {
-    /// The name and port of each instance that was concerned.
+    /// The name and port of each instance that was concerned. The workers of a service appear once,
+    /// without a port.
     pub concerned: Vec<ServiceSelector>,
     /// Why clients may still get an instance that the request has selected.
     pub warnings: Vec<String>,
