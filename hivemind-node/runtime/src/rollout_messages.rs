@@ -177,7 +177,7 @@ pub(crate) const PROXY_INSTANCE: &str = "@nginx";
 
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub(crate) struct InstanceState {
-    /// For a reboot, it is always `SERVICE:PORT`.
+    /// For a reboot, it is always `SERVICE:PORT`, or `SERVICE` for a worker.
     pub(crate) id: String,
     /// For any reason, also together with its host.
     pub(crate) is_drained: bool,

@@ -2,11 +2,12 @@
 //! [`crate::rollouts`], an application is a file that must say `good`.
 
 use std::fs;
-use std::net::TcpListener;
+use std::net::{TcpListener, TcpStream};
 
 use hivemind_test_support::host::{Host, free_port};
 use hivemind_test_support::process::Process;
-use hivemind_test_support::wait::until;
+use hivemind_test_support::time_limit::when_readable;
+use hivemind_test_support::wait::{TIMEOUT, until};
 use serde_json::Value;
 
 use crate::rollouts::{ROLLOUT, install, roll_out, take_touched, wait_for_statuses};
@@ -56,6 +57,14 @@ fn fleet(cluster: &Cluster, count: usize) -> Vec<(Host, Process, TcpListener)> {
     hosts
 }
 
+/// Both ends of a connection. It keeps an instance in its drain.
+fn connect(listener: &TcpListener) -> [TcpStream; 2] {
+    let client = TcpStream::connect(listener.local_addr().unwrap()).unwrap();
+    client.set_read_timeout(Some(TIMEOUT)).unwrap();
+    let (server, _) = when_readable(listener).accept().unwrap();
+    [client, server]
+}
+
 fn wait_for_output(cluster: &Cluster, id: &str, host: &str, text: &str) {
     let mut logs = cluster.voter.hivemind_command();
     let file = cluster.voter.path("logs");
@@ -90,8 +99,7 @@ fn a_release_that_fails_or_restarts_under_its_clients_reaches_no_further_host() 
     for only_restarts in [false, true] {
         let cluster = Cluster::new();
         let mut hosts = fleet(&cluster, 3);
-        // The connection keeps web2 in its drain.
-        let _client = std::net::TcpStream::connect(hosts[1].2.local_addr().unwrap()).unwrap();
+        let connection = connect(&hosts[1].2);
         let options = "--rollout web --drain-time 0s --drain-timeout 1h --min-healthy 0";
         let id = cluster.detach(options, &install(&cluster, "good"));
         cluster.wait_for(&id, "done running waiting");
@@ -113,6 +121,7 @@ fn a_release_that_fails_or_restarts_under_its_clients_reaches_no_further_host() 
         assert_eq!(take_touched(&cluster), "web1");
         wait_for_statuses(&cluster, "draining passing passing");
 
+        drop(connection);
         roll_out(&cluster, "--replace", "good").success();
         assert!(take_touched(&cluster).starts_with("web1"));
         wait_for_statuses(&cluster, "passing passing passing");
@@ -159,8 +168,7 @@ fn a_rollback_repairs_any_two_of_three_hosts_before_the_healthy_one() {
 fn a_host_that_becomes_the_last_healthy_one_lets_the_broken_one_go_first() {
     let cluster = Cluster::new();
     let hosts = fleet(&cluster, 2);
-    let client = std::net::TcpStream::connect(hosts[0].2.local_addr().unwrap()).unwrap();
-    let accepted = hosts[0].2.accept().unwrap();
+    let connection = connect(&hosts[0].2);
     let options = "--rollout web --drain-time 0s --drain-timeout 1h --min-healthy 0 --watch-time 0";
     let script = format!("{}; {}", cluster.gated_script(), install(&cluster, "good"));
     let id = cluster.detach(options, &script);
@@ -170,7 +178,7 @@ fn a_host_that_becomes_the_last_healthy_one_lets_the_broken_one_go_first() {
     cluster.voter.poll(&["services", "web"], |list: &Value| {
         list["services"][0]["status"] == "passing"
     });
-    drop((client, accepted));
+    drop(connection);
     fs::write(cluster.voter.path("go"), "").unwrap();
     assert_eq!(cluster.wait_for(&id, "done done")["run"]["succeeded"], 2);
     assert_eq!(take_touched(&cluster), "web2 web1");

@@ -59,7 +59,7 @@ hostname "$NAME"
 . ./variables
 remember() { test -n "$2" && echo "$1='$2'" >> variables; }
 typing() { text=$1; shift; printf "$text\n" | script -qec "$*" /dev/null; }
-refused() { text=$1; shift; if output=$("$@" 2>&1); then return 1; fi; echo "$output"; echo "$output" | grep -qF -e "$text"; }
+refused() { text=$1; shift; if output=$("$@" 2>&1); then return 1; fi; echo "$output"; grep -qF -e "$text" <<< "$output"; }
 "#;
 
 fn repository() -> PathBuf {

@@ -8,7 +8,7 @@ use clap::Args;
 use hivemind_api::model::{ListedInstance, ServiceStatus};
 use hivemind_core::duration_text::{self, DurationError};
 use hivemind_core::wire::run::Rollout;
-use hivemind_sections::catalog::names;
+use hivemind_sections::catalog::{ServiceKey, names};
 
 use super::run_state::name_list;
 use crate::connection::client::ApiClient;
@@ -284,10 +284,8 @@ pub(super) fn list<'a>(instances: impl Iterator<Item = &'a ListedInstance>) -> O
             .as_ref()
             .map(|registration| format!(" (/{})", registration.entry))
             .unwrap_or_default();
-        format!(
-            "{}:{} on {}{entry}",
-            instance.name, instance.port, instance.host
-        )
+        let name = ServiceKey::Port(instance.name.clone(), instance.port);
+        format!("{name} on {}{entry}", instance.host)
     };
     let texts: Vec<String> = instances.map(describe).collect();
     if texts.is_empty() {

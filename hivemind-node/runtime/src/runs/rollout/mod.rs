@@ -10,6 +10,7 @@
 //! | `take_out` | the executor | the guards and the drain |
 //! | `reboot` | the executor | the steps for a whole host, before and after its boot |
 //! | `boot` | the executor | reboots the machine, and remembers the turn |
+//! | `context` | the executor | what these steps share |
 //! | `link` | the executor | repeats each request until the daemon replies |
 //! | `own_service` | the daemon | drains, checks and resumes the instances of this host |
 //! | `instances` | the daemon | reads and changes them, through the role `host` |
@@ -23,6 +24,7 @@
 
 mod boot;
 mod connections;
+mod context;
 mod host_drain;
 mod instances;
 mod left_drains;
@@ -42,9 +44,10 @@ mod turn;
 
 pub(super) use boot::Systemd;
 pub use boot::forbid_reboots;
+pub(super) use context::Halt;
 pub(super) use instances::idle_services;
 pub(super) use link::DaemonLink;
 pub(super) use own_host::answer_reboots;
 pub(super) use own_service::answer_rollouts;
 pub(super) use reboot::{NoReboot, RebootTurn};
-pub(super) use turn::{Halt, Turn};
+pub(super) use turn::Turn;

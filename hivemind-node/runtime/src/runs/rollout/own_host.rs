@@ -7,7 +7,9 @@ use std::time::Duration;
 use hivemind_core::groups::{CopyState, GroupHealth};
 use hivemind_core::ids::NodeId;
 use hivemind_core::wire::member_info::MemberInfo;
-use hivemind_sections::catalog::{Change, ChangeRequest, HostServices, ServiceEntry, Target};
+use hivemind_sections::catalog::{
+    Change, ChangeRequest, HostServices, ServiceEntry, ServiceKey, Target,
+};
 use hivemind_sections::internal::ProxyHandle;
 use hivemind_sections::{Section as _, ServiceRegistry, ServiceSelector};
 use hivemind_types::internal::{Standing, Substitutes};
@@ -130,7 +132,7 @@ async fn state_of(node: &NodeHandle, own: &MemberInfo, services: &HostServices) 
     let mut state = ServiceState::default();
     for entry in &services.entries {
         let mut instance = instance_state(services, entry, own.is_drained);
-        instance.id = format!("{}:{}", entry.label(), entry.port);
+        instance.id = ServiceKey::Port(entry.label(), entry.port).to_string();
         state.instances.push(instance);
     }
     if is_proxy_listening(node).await {

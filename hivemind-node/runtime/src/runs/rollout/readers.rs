@@ -331,7 +331,7 @@ async fn read_host(
         for (service, tags) in tags {
             match find_last_instance(connection, reader, &query.host, service, tags).await? {
                 Some(Shortage::Service) => {
-                    drop(state.last_instance_of.get_or_insert(service.to_owned()))
+                    state.last_instance_of.get_or_insert(service.to_owned());
                 }
                 Some(Shortage::Tag(tag)) => {
                     state.serves_other = true;

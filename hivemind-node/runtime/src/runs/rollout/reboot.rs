@@ -17,8 +17,9 @@ use hivemind_core::ids::NodeName;
 use tokio::time::{Instant, sleep};
 
 use super::boot::{Boot, BootRecord};
+use super::context::{Halt, SURVEY_INTERVAL, until_stopped};
 use super::take_out::TakeOut;
-use super::turn::{Halt, SURVEY_INTERVAL, Turn, until_stopped};
+use super::turn::Turn;
 use crate::rollout_messages::{Action, CheckResult, InstanceState, PROXY_INSTANCE, ServiceState};
 
 /// How long a host waits until it can stop. Another daemon may just be restarting.
@@ -71,20 +72,20 @@ impl<'a, B: Boot> RebootTurn<'a, B> {
     ) -> Result<(), Halt> {
         let result = until_stopped(self.drain(), stop).await;
         if result.is_err() {
-            self.turn.undo().await;
+            self.turn.context.undo().await;
         }
         result
     }
 
     async fn drain(&mut self) -> Result<(), Halt> {
-        let before = self.turn.daemon.ask(Action::Read).await?;
+        let before = self.turn.context.daemon.ask(Action::Read).await?;
         self.record.services = services_of(&before);
-        if !self.turn.rollout.allows_outage {
+        if !self.turn.context.rollout.allows_outage {
             self.wait_for(Action::CheckVotes, GUARD_TIMEOUT).await?;
         }
-        TakeOut::new(&mut self.turn).run().await?;
+        TakeOut::new(&mut self.turn.context).run().await?;
         // A service may have been missing for a moment, as Patroni is after a switchover.
-        let after = self.turn.daemon.ask(Action::Read).await?;
+        let after = self.turn.context.daemon.ask(Action::Read).await?;
         self.record.services.extend(services_of(&after));
         Ok(self.wait_until_dispensable().await?)
     }
@@ -95,16 +96,26 @@ impl<'a, B: Boot> RebootTurn<'a, B> {
             self.machine.save(self.record.clone()).await?;
             // Another host may have failed during a long command.
             if let Err(reason) = self.wait_until_dispensable().await {
-                self.turn.print(&format!("not rebooting: {reason}")).await;
+                self.turn
+                    .context
+                    .print(&format!("not rebooting: {reason}"))
+                    .await;
                 self.wait_until_healthy().await?;
                 self.turn.resume().await?;
                 return Ok(format!("not rebooted: {reason}"));
             }
             // A host that has stayed in rotation needs the drain too: it marks the stop as planned.
-            if !self.turn.daemon.ask(Action::Read).await?.has_rollout_drain {
-                self.turn.daemon.ask(Action::Drain).await?;
+            if !self
+                .turn
+                .context
+                .daemon
+                .ask(Action::Read)
+                .await?
+                .has_rollout_drain
+            {
+                self.turn.context.daemon.ask(Action::Drain).await?;
             }
-            self.turn.print("rebooting").await;
+            self.turn.context.print("rebooting").await;
             self.machine.reboot().await?;
             Err(wait_for_shutdown().await.into())
         };
@@ -115,7 +126,7 @@ impl<'a, B: Boot> RebootTurn<'a, B> {
 
     /// Leaves the host drained, unless clients need it. Returns the next step, for people.
     pub(in crate::runs) async fn abandon(&mut self, host: &NodeName) -> String {
-        let state = self.turn.clean_up(Action::Abandon).await;
+        let state = self.turn.context.clean_up(Action::Abandon).await;
         if state.is_some_and(|state| state.details.last_instance_of.is_some()) {
             return format!(
                 "{host} is in rotation, because clients need it. Repair it, and retry the reboot"
@@ -136,8 +147,8 @@ impl<'a, B: Boot> RebootTurn<'a, B> {
                 // Only this process has restarted, perhaps during the shutdown.
                 return Err(wait_for_shutdown().await.into());
             }
-            self.turn.print("the host has booted").await;
-            let limit = Duration::from_millis(self.turn.rollout.healthy_timeout_ms);
+            self.turn.context.print("the host has booted").await;
+            let limit = Duration::from_millis(self.turn.context.rollout.healthy_timeout_ms);
             self.wait_for(Action::CheckCaughtUp, limit).await?;
             self.wait_until_healthy().await
         };
@@ -146,7 +157,7 @@ impl<'a, B: Boot> RebootTurn<'a, B> {
     }
 
     async fn wait_until_dispensable(&mut self) -> Result<(), String> {
-        if self.turn.rollout.allows_outage {
+        if self.turn.context.rollout.allows_outage {
             return Ok(());
         }
         self.wait_for(Action::CheckVotes, GUARD_TIMEOUT).await?;
@@ -164,7 +175,7 @@ impl<'a, B: Boot> RebootTurn<'a, B> {
     async fn wait_for(&mut self, check: Action, limit: Duration) -> Result<(), String> {
         let deadline = Instant::now() + limit;
         loop {
-            match self.turn.daemon.ask(check).await {
+            match self.turn.context.daemon.ask(check).await {
                 Err(_) if Instant::now() < deadline => sleep(SURVEY_INTERVAL).await,
                 result => return result.map(drop),
             }

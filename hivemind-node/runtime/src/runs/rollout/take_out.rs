@@ -7,7 +7,7 @@ use hivemind_core::duration_text;
 use hivemind_types::internal::{Standing, TurnFacts, TurnPlan, plan_turn};
 use tokio::time::{Instant, sleep, sleep_until};
 
-use super::turn::{Halt, READERS_TIMEOUT, SURVEY_INTERVAL, Turn, check_release};
+use super::context::{Halt, READERS_TIMEOUT, SURVEY_INTERVAL, TurnContext, check_release};
 use crate::rollout_messages::{Action, ServiceState, UNKNOWN_CONNECTIONS};
 
 /// How long a host waits for another healthy instance. A daemon may just be restarting.
@@ -29,14 +29,14 @@ impl<E: Into<Halt>> From<E> for Interruption {
 }
 
 pub(super) struct TakeOut<'t, 'a> {
-    turn: &'t mut Turn<'a>,
+    turn: &'t mut TurnContext<'a>,
     /// The standing of the instances before their drain.
     standing: Standing,
     gives_up_at: Instant,
 }
 
 impl<'t, 'a> TakeOut<'t, 'a> {
-    pub(super) fn new(turn: &'t mut Turn<'a>) -> Self {
+    pub(super) fn new(turn: &'t mut TurnContext<'a>) -> Self {
         TakeOut {
             turn,
             standing: Standing::Serving,

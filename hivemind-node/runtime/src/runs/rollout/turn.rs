@@ -15,44 +15,23 @@ use hivemind_core::wire::run::Rollout;
 use tokio::sync::mpsc;
 use tokio::time::{Instant, sleep};
 
+use super::context::{
+    Halt, READERS_TIMEOUT, SURVEY_INTERVAL, TurnContext, check_release, until_stopped,
+};
 use super::link::DaemonLink;
 use super::take_out::TakeOut;
 use crate::rollout_messages::{
-    Action, CheckResult, Instance, InstanceState, PROXY_INSTANCE, Scope, ServiceState, advice,
+    Action, CheckResult, Instance, InstanceState, Scope, ServiceState, advice,
 };
 
-/// How long a drain or its end may take to reach the readers.
-pub(super) const READERS_TIMEOUT: Duration = Duration::from_secs(30);
 const READ_INTERVAL: Duration = Duration::from_millis(200);
-pub(super) const SURVEY_INTERVAL: Duration = Duration::from_secs(1);
-/// The number of instances that a line of the output names.
-const MAX_NAMED: usize = 8;
-
-/// Why a turn does not go on.
-#[derive(Debug, PartialEq, Eq)]
-pub(in crate::runs) enum Halt {
-    Cancelled,
-    /// The reason is for people.
-    Failed(String),
-}
-
-impl From<String> for Halt {
-    fn from(reason: String) -> Self {
-        Halt::Failed(reason)
-    }
-}
 
 /// Returns why the instances are not known to work, for people.
 type FindFault<'a> = &'a (dyn Fn(&ServiceState) -> Option<String> + Sync);
 
 /// The turn of this host.
 pub(in crate::runs) struct Turn<'a> {
-    pub(super) rollout: &'a Rollout,
-    pub(super) daemon: DaemonLink,
-    /// The output of the command, which also has the progress.
-    output: &'a mpsc::Sender<Vec<u8>>,
-    /// Restores the state before the drain.
-    pub(super) undo: Option<Action>,
+    pub(super) context: TurnContext<'a>,
     /// Whether the command has changed instances that have not been resumed since.
     is_unverified: bool,
     /// The ids of the instances that the turn has resumed.
@@ -66,10 +45,12 @@ impl<'a> Turn<'a> {
         output: &'a mpsc::Sender<Vec<u8>>,
     ) -> Self {
         Turn {
-            rollout,
-            daemon,
-            output,
-            undo: None,
+            context: TurnContext {
+                rollout,
+                daemon,
+                output,
+                undo: None,
+            },
             is_unverified: false,
             resumed: BTreeSet::new(),
         }
@@ -77,21 +58,21 @@ impl<'a> Turn<'a> {
 
     /// Chooses what the command changes next. `None`: all instances of the service.
     pub(in crate::runs) async fn next_instance(&mut self) -> Result<Option<Instance>, Halt> {
-        self.daemon.set_scope(Scope {
+        self.context.daemon.set_scope(Scope {
             others: self.resumed.clone(),
             pending: BTreeSet::new(),
         });
-        let state = self.daemon.ask(Action::Read).await?;
-        check_instances(self.rollout, &state)?;
+        let state = self.context.daemon.ask(Action::Read).await?;
+        check_instances(self.context.rollout, &state)?;
         let Some(next) = state.details.first_instance else {
             return Ok(None);
         };
-        if !self.rollout.is_per_instance {
+        if !self.context.rollout.is_per_instance {
             return Ok(None);
         }
         let mut pending: BTreeSet<String> = state.instances.into_iter().map(|one| one.id).collect();
         pending.remove(&next.id);
-        self.daemon.set_scope(Scope {
+        self.context.daemon.set_scope(Scope {
             others: &self.resumed | &pending,
             pending,
         });
@@ -100,7 +81,7 @@ impl<'a> Turn<'a> {
 
     /// Whether the command must run again, for another instance.
     pub(in crate::runs) fn has_pending_instances(&self) -> bool {
-        !self.daemon.scope().pending.is_empty()
+        !self.context.daemon.scope().pending.is_empty()
     }
 
     /// Returns when the command may start. After an error, the service is as it was.
@@ -108,9 +89,9 @@ impl<'a> Turn<'a> {
         &mut self,
         stop: impl Future<Output = ()>,
     ) -> Result<(), Halt> {
-        let result = until_stopped(TakeOut::new(self).run(), stop).await;
+        let result = until_stopped(TakeOut::new(&mut self.context).run(), stop).await;
         if result.is_err() {
-            self.undo().await;
+            self.context.undo().await;
         }
         result
     }
@@ -120,22 +101,14 @@ impl<'a> Turn<'a> {
         &mut self,
         command: impl Future<Output = Result<T, Halt>>,
     ) -> Result<T, Halt> {
-        self.print("running the command").await;
+        self.context.print("running the command").await;
         let result = command.await;
         self.is_unverified = result.is_ok();
         if result.is_err() {
-            self.undo().await;
+            self.context.undo().await;
         }
-        self.undo = None;
+        self.context.undo = None;
         result
-    }
-
-    pub(super) async fn undo(&mut self) {
-        if let Some(action) = self.undo.take() {
-            self.clean_up(action).await;
-            // The voters must learn of this first. They begin the next rollout with drained hosts.
-            sleep(SURVEY_INTERVAL).await;
-        }
     }
 
     /// Call this if the command has succeeded. Returns when the next instance or host may drain.
@@ -165,27 +138,16 @@ impl<'a> Turn<'a> {
         } else {
             Action::DrainFaulty
         };
-        let state = self.clean_up(action).await;
+        let state = self.context.clean_up(action).await;
         let is_drained = state.is_none_or(|state| state.has_rollout_drain);
-        advice(&self.rollout.service, is_drained)
-    }
-
-    pub(super) async fn clean_up(&mut self, action: Action) -> Option<ServiceState> {
-        match self.daemon.ask(action).await {
-            Ok(state) => Some(state),
-            Err(error) => {
-                self.print(&format!("cannot change the drain: {error}"))
-                    .await;
-                None
-            }
-        }
+        advice(&self.context.rollout.service, is_drained)
     }
 
     pub(super) async fn wait_until_healthy(&mut self, fault_of: FindFault<'_>) -> Result<(), Halt> {
-        self.print("waiting for a passing check").await;
-        self.daemon.ask(Action::Recheck).await?;
-        let limit = Duration::from_millis(self.rollout.healthy_timeout_ms);
-        let min_healthy = Duration::from_millis(self.rollout.min_healthy_ms);
+        self.context.print("waiting for a passing check").await;
+        self.context.daemon.ask(Action::Recheck).await?;
+        let limit = Duration::from_millis(self.context.rollout.healthy_timeout_ms);
+        let min_healthy = Duration::from_millis(self.context.rollout.min_healthy_ms);
         let deadline = Instant::now() + limit;
         loop {
             let mut state = self
@@ -195,7 +157,7 @@ impl<'a> Turn<'a> {
             // process has ended.
             if fault_of(&state).is_none() && !min_healthy.is_zero() {
                 sleep(min_healthy).await;
-                self.daemon.ask(Action::Recheck).await?;
+                self.context.daemon.ask(Action::Recheck).await?;
                 state = self
                     .poll(Action::Verify, Instant::now() + limit, has_results)
                     .await?;
@@ -214,12 +176,13 @@ impl<'a> Turn<'a> {
 
     /// Returns the daemon's reply to the resume.
     pub(super) async fn resume(&mut self) -> Result<ServiceState, Halt> {
-        let resumed = self.daemon.ask(Action::Resume).await?;
+        let resumed = self.context.daemon.ask(Action::Resume).await?;
         self.is_unverified = false;
         let ids = resumed.instances.iter().map(|one| one.id.clone());
         self.resumed.extend(ids);
         if resumed.has_rollout_drain {
-            self.print("staying drained, because the next rollout follows on this host")
+            self.context
+                .print("staying drained, because the next rollout follows on this host")
                 .await;
             return Ok(resumed);
         }
@@ -230,14 +193,16 @@ impl<'a> Turn<'a> {
         // The next host does not drain if that reader needs it.
         if let Some(reader) = state.readers.iter().find(|reader| reader.awaits_host) {
             let name = &reader.name;
-            self.print(&format!("warning: {name} does not serve this host yet"))
+            self.context
+                .print(&format!("warning: {name} does not serve this host yet"))
                 .await;
         }
         for (is_drained, text) in [(false, "resumed"), (true, "still drained by an operator:")] {
             let mut instances = state.instances.clone();
             instances.retain(|instance| instance.is_drained == is_drained);
             if !instances.is_empty() {
-                self.print(&format!("{text} {}", self.names(&instances)))
+                self.context
+                    .print(&format!("{text} {}", self.context.names(&instances)))
                     .await;
             }
         }
@@ -249,14 +214,15 @@ impl<'a> Turn<'a> {
     fn needs_watch(&self, resumed: &ServiceState) -> bool {
         let progress = resumed.details.progress.unwrap_or_default();
         let is_last = !self.has_pending_instances() && !progress.has_waiting_host;
-        let is_wanted = self.rollout.watch_ms > 0 && !progress.is_stopped;
+        let is_wanted = self.context.rollout.watch_ms > 0 && !progress.is_stopped;
         is_wanted && !resumed.has_rollout_drain && (is_last || resumed.details.is_worker)
     }
 
     async fn watch(&mut self) -> Result<(), Halt> {
-        let time = Duration::from_millis(self.rollout.watch_ms);
+        let time = Duration::from_millis(self.context.rollout.watch_ms);
         let text = duration_text::format(time);
-        self.print(&format!("watching the release for {text}"))
+        self.context
+            .print(&format!("watching the release for {text}"))
             .await;
         let has_failed = |state: &ServiceState| state.details.fault.is_some();
         let state = self
@@ -273,7 +239,7 @@ impl<'a> Turn<'a> {
         is_reached: impl Fn(&ServiceState) -> bool,
     ) -> Result<ServiceState, String> {
         loop {
-            let state = self.daemon.ask(action).await?;
+            let state = self.context.daemon.ask(action).await?;
             if is_reached(&state) || Instant::now() >= deadline {
                 return Ok(state);
             }
@@ -284,40 +250,6 @@ impl<'a> Turn<'a> {
             })
             .await;
         }
-    }
-
-    pub(super) fn names(&self, instances: &[InstanceState]) -> String {
-        let ids = instances.iter().map(|instance| instance.id.as_str());
-        let ids: Vec<&str> = ids.filter(|id| *id != PROXY_INSTANCE).collect();
-        match ids.len() {
-            1..=MAX_NAMED => ids.join(", "),
-            _ if self.rollout.reboots => "the host".to_owned(),
-            count => format!("{count} instances of {}", self.rollout.service),
-        }
-    }
-
-    pub(super) async fn print(&self, progress: &str) {
-        let kind = if self.rollout.reboots {
-            "reboot"
-        } else {
-            "rollout"
-        };
-        // An error means that the output has reached its limit, which the result says.
-        let _ = self
-            .output
-            .send(format!("[{kind}] {progress}\n").into_bytes())
-            .await;
-    }
-}
-
-pub(super) async fn until_stopped<T>(
-    step: impl Future<Output = Result<T, Halt>>,
-    stop: impl Future<Output = ()>,
-) -> Result<T, Halt> {
-    tokio::select! {
-        biased;
-        () = stop => Err(Halt::Cancelled),
-        result = step => result,
     }
 }
 
@@ -336,14 +268,6 @@ fn check_instances(rollout: &Rollout, state: &ServiceState) -> Result<(), String
         Some(InstanceState { id, .. }) => Err(format!(
             "{id} has no health check, so a rollout cannot tell whether it works; give it one"
         )),
-        None => Ok(()),
-    }
-}
-
-/// Fails if an instance that the turn has resumed has failed since.
-pub(super) fn check_release(state: &ServiceState) -> Result<(), Halt> {
-    match &state.details.fault {
-        Some(fault) => Err(Halt::Failed(fault.clone())),
         None => Ok(()),
     }
 }
