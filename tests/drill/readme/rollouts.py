@@ -244,7 +244,8 @@ class WorkerRollout(ServiceEvent):
     def happen(self, cluster: Machines, costs: Costs) -> None:
         good = cluster.new_release()
         start = time.monotonic()
-        output = cluster.roll_out(WORKER, good).expect()
+        first = cluster.roll_out(WORKER, good)
+        first.status()
         seconds = time.monotonic() - start
         crashing = cluster.new_release("crashing")
         rollout = cluster.roll_out(WORKER, crashing)
@@ -255,6 +256,7 @@ class WorkerRollout(ServiceEvent):
         cluster.repair(WORKER)
         figure = f"the crashing release has reached {len(reached)} of 3 hosts; exit status {status}"
         cluster.figures.append(f"{self}: the good release has taken {seconds:.1f} s; {figure}")
+        output = first.expect()
         self.assert_deployed_once(cluster, good)
         assert "clients" not in output, f"the rollout of a worker waits for clients: {output}"
         assert len(reached) == 1, f"the crashing release has reached {reached}"
