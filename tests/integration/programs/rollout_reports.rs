@@ -73,7 +73,7 @@ fn a_failed_rollout_shows_its_untouched_hosts_and_the_check_behind_its_drain() {
 fn a_host_that_is_down_holds_no_rollout_back_and_is_a_problem_until_it_gets_the_expired_one() {
     let cluster = Cluster::new();
     let (web1, _one) = cluster.start("web1");
-    let (web2, mut daemon) = cluster.start("web2");
+    let (web2, daemon) = cluster.start("web2");
     add_instance(&cluster, &web1, "web1");
     add_instance(&cluster, &web2, "web2");
     wait_for_statuses(&cluster, "passing passing");
@@ -87,6 +87,10 @@ fn a_host_that_is_down_holds_no_rollout_back_and_is_a_problem_until_it_gets_the_
     cluster.wait_for(&id, "done expired");
 
     let _daemon = web2.start_daemon();
+    // An announced restart counts as up, so the problem may be from before the second expiry.
+    cluster.voter.poll(&["problems"], |list: &Value| {
+        list.to_string().contains("runs retry")
+    });
     let problem = wait_for_problems(&cluster.voter, &[("missed-rollout", "warning")]);
     let message = problem["message"].as_str().unwrap();
     assert!(
