@@ -6,9 +6,10 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde::{Deserialize, Serialize};
 
 use super::lost_service::causes_of_losses;
+use super::report::SymptomReport;
 use super::symptom::{ProblemSeverity, ProblemSubject, Symptom};
 use crate::ids::NodeName;
-use crate::problem::{MemberProblem, Problem, ProblemKind};
+use crate::problem::{MemberProblem, ProblemKind};
 use crate::time::Timestamp;
 
 /// The id of the problem that a node ashore reaches no majority of the voters.
@@ -17,48 +18,6 @@ pub const QUORUM_PROBLEM: &str = "cluster/quorum";
 pub const FORK_PROBLEM: &str = "cluster/history-fork";
 /// The name of the symptom that counts those for which a list has no room.
 pub const MORE_PROBLEMS: &str = "more-problems";
-
-/// A lasting symptom, with the member that has found it.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct SymptomReport {
-    /// The member that reports it.
-    pub member: NodeName,
-    /// When it began, by the clock of that member.
-    pub since: Timestamp,
-    /// What is wrong.
-    pub symptom: Symptom,
-}
-
-impl SymptomReport {
-    /// The id of its problem.
-    pub fn id(&self) -> String {
-        self.symptom.id(self.member.as_str())
-    }
-
-    /// The report in the released shape, unless it is a notice.
-    pub fn member_problem(&self) -> Option<MemberProblem> {
-        if self.symptom.is_notice() {
-            return None;
-        }
-        Some(MemberProblem {
-            member: self.member.clone(),
-            problem: Problem {
-                since: self.since,
-                finding: self.symptom.finding(),
-            },
-        })
-    }
-}
-
-impl From<MemberProblem> for SymptomReport {
-    fn from(MemberProblem { member, problem }: MemberProblem) -> Self {
-        SymptomReport {
-            member,
-            since: problem.since,
-            symptom: problem.finding.into(),
-        }
-    }
-}
 
 /// A cause of other problems: a host is down, a site is cut off, or the quorum is lost.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]

@@ -5,7 +5,7 @@
 
 use std::collections::BTreeMap;
 
-use super::list::SymptomReport;
+use super::report::SymptomReport;
 use super::symptom::{ProblemSeverity, ProblemSubject};
 
 /// The name of the symptom of a service with a failing instance. It is critical if none is healthy.

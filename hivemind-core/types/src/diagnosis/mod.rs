@@ -7,12 +7,12 @@
 mod host_names;
 mod list;
 mod lost_service;
+mod report;
 mod symptom;
 
 pub use host_names::{MAX_NAMED_HOSTS, ROLE_REPORT_PREFIX, host_list};
-pub use list::{
-    Diagnosis, FORK_PROBLEM, MORE_PROBLEMS, Outage, ProblemList, QUORUM_PROBLEM, SymptomReport,
-};
+pub use list::{Diagnosis, FORK_PROBLEM, MORE_PROBLEMS, Outage, ProblemList, QUORUM_PROBLEM};
+pub use report::SymptomReport;
 pub use symptom::{
     ExpectedDuring, MAX_EXPLANATIONS, ProblemSeverity, ProblemSubject, Symptom, problem_tolerance,
 };

@@ -22,7 +22,7 @@ impl Drainer {
     pub(super) fn of_host(host: &MemberInfo) -> Option<Self> {
         let reason = host.drain_reason.as_ref().map(|reason| reason.as_str());
         host.is_drained
-            .then(|| Self::of_reason(reason.unwrap_or_default(), REBOOT_PREFIX))
+            .then(|| Self::of_marker(reason.unwrap_or_default(), REBOOT_PREFIX))
     }
 
     /// `None` if the instance has no drain of its own.
@@ -32,11 +32,11 @@ impl Drainer {
         if !services.rollout_drains.contains(&entry.label()) {
             return Some(Drainer::Operator);
         }
-        Some(Self::of_reason(reason, ROLLOUT_PREFIX))
+        Some(Self::of_marker(reason, ROLLOUT_PREFIX))
     }
 
-    fn of_reason(reason: &str, prefix: &str) -> Self {
-        let run = reason.strip_prefix(prefix).and_then(|id| id.parse().ok());
+    fn of_marker(marker: &str, prefix: &str) -> Self {
+        let run = marker.strip_prefix(prefix).and_then(|id| id.parse().ok());
         run.map_or(Drainer::Operator, Drainer::Run)
     }
 }
@@ -77,7 +77,7 @@ mod tests {
             if has_rollout {
                 services.rollout_drains.insert("web".to_owned());
             }
-            let host = host_reason.map(|reason| Drainer::of_reason(reason, REBOOT_PREFIX));
+            let host = host_reason.map(|reason| Drainer::of_marker(reason, REBOOT_PREFIX));
             let run = draining_run(host, Drainer::of_entry(&services, &entry));
             assert_eq!(
                 run.map(|run| run.to_string()).as_deref(),
