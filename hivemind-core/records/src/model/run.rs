@@ -277,6 +277,11 @@ impl Run {
         self.summary.active > ignored && self.excludes(other)
     }
 
+    /// Like [`Run::has_turn_that_excludes`], but only turns without a mark count.
+    pub(crate) fn has_working_turn_that_excludes(&self, other: &RunSpec) -> bool {
+        self.summary.active > self.marks.len() as u32 && self.excludes(other)
+    }
+
     /// Whether this is a reboot whose host does not return.
     pub(crate) fn is_stalled_reboot(&self) -> bool {
         self.reboots() && self.count_marks(TurnMark::Absent) > 0

@@ -199,6 +199,21 @@ fn only_deploys_pass_the_turn_of_an_absent_host() {
 }
 
 #[test]
+fn a_host_that_returns_continues_only_after_the_turn_that_has_passed_it() {
+    let mut fleet = Fleet::new();
+    let reboot = fleet.send(Rollout::reboot());
+    fleet.take(reboot, "a");
+    fleet.change(reboot, "a", TurnChange::MarkAbsent);
+    let deploy = fleet.send(Rollout::new("web"));
+    assert!(fleet.take(deploy, "b"));
+    assert!(fleet.change(reboot, "a", TurnChange::Pause));
+    assert!(!fleet.change(reboot, "a", TurnChange::Continue));
+    assert!(fleet.change(deploy, "b", TurnChange::Pause));
+    assert!(fleet.change(reboot, "a", TurnChange::Continue));
+    assert!(!fleet.change(deploy, "b", TurnChange::Continue));
+}
+
+#[test]
 fn a_host_that_is_down_is_neither_awaited_nor_repaired() {
     let mut fleet = Fleet::new();
     let id = fleet.send(Rollout::new("web"));

@@ -15,6 +15,8 @@ use hivemind_records::internal::Rollouts;
 
 use super::{CheckContext, Invariant, Violation};
 
+const FAILED_RELEASE: End = End::Done(124);
+
 /// What really happened to a command on a host.
 #[derive(Debug, Default)]
 struct Execution {
@@ -109,8 +111,9 @@ impl RunChecker {
             if former.is_some_and(|former| former.summary().id != summary.id) {
                 return violation("it has two ids".to_owned());
             }
-            if summary.spec().at_once > 0 && summary.active > summary.spec().at_once {
-                return violation(format!("{} targets are active at once", summary.active));
+            let working = Rollouts::count_working_turns(run);
+            if summary.spec().at_once > 0 && working > summary.spec().at_once {
+                return violation(format!("{working} targets are active at once"));
             }
             if former.is_some_and(|former| former.version() == run.version()) {
                 continue;
@@ -119,10 +122,13 @@ impl RunChecker {
                 let before = former.map_or(&TargetState::Waiting, |former| {
                     &former.targets()[host].state
                 });
+                let execution = || self.executions.get(&(nonce, host.clone()));
+                if is_failed_release(summary.spec(), &target.state, execution()) {
+                    continue;
+                }
                 if *before != target.state && before.rank() >= target.state.rank() {
                     return violation(format!("{host} went from {before:?} to {:?}", target.state));
                 }
-                let execution = || self.executions.get(&(nonce, host.clone()));
                 if before.result().is_none()
                     && target
                         .state
@@ -223,6 +229,13 @@ fn reboots(spec: &RunSpec) -> bool {
     spec.rollout.as_ref().is_some_and(|rollout| rollout.reboots)
 }
 
+/// A rollout can turn the success of a command into a failure.
+fn is_failed_release(spec: &RunSpec, state: &TargetState, execution: Option<&Execution>) -> bool {
+    spec.rollout.is_some()
+        && state.result().is_some_and(|result| result.end == FAILED_RELEASE)
+        && execution.is_some_and(|execution| execution.ends.contains(&End::Done(0)))
+}
+
 /// Describes two rollouts whose turns overlap, or a turn that still waits although it was replaced.
 fn find_conflicting_turns(table: &RunTable) -> Option<String> {
     let rollouts: Vec<_> = table
@@ -231,19 +244,20 @@ fn find_conflicting_turns(table: &RunTable) -> Option<String> {
         .collect();
     for (position, (later, own)) in rollouts.iter().enumerate() {
         let id = later.summary().id;
-        if own.reboots && later.summary().active > 1 {
+        if own.reboots && Rollouts::count_working_turns(later) > 1 {
             return Some(format!("run {id} reboots several hosts at once"));
         }
         for (earlier, other) in &rollouts[..position] {
             let is_same_service = own.service == other.service;
-            // A deploy passes the turn of a host that has gone.
-            let is_active = |run: &Run, beside: &Rollout| {
-                run.open_targets().any(|(host, state)| {
-                    *state != TargetState::Waiting
-                        && (beside.reboots || !Rollouts::is_marked_absent(run, host))
-                })
+            // A deploy passes a turn with a mark. A reboot never passes another reboot.
+            let is_active = |run: &Run| {
+                if own.reboots && other.reboots {
+                    run.summary().active > 0
+                } else {
+                    Rollouts::count_working_turns(run) > 0
+                }
             };
-            let are_active = is_active(earlier, own) && is_active(later, other);
+            let are_active = is_active(earlier) && is_active(later);
             if are_active && (is_same_service || own.reboots || other.reboots) {
                 return Some(format!("run {id} overlaps run {}", earlier.summary().id));
             }

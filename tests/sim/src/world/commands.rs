@@ -9,15 +9,15 @@ use hivemind_core::ids::{NodeName, RequestId};
 use hivemind_core::keys::Keys as _;
 use hivemind_core::machine::MachineInput;
 use hivemind_core::message::GroupRequest;
-use hivemind_core::regions::{GLOBAL, Region, RegionCommand, RunCommand};
+use hivemind_core::regions::{GLOBAL, Region, RunCommand};
 use hivemind_core::runs::{AllowRule, Executor, ExecutorOutput, Journal};
 use hivemind_core::wire::access::PresentedSecret;
-use hivemind_core::wire::codec;
 use hivemind_core::wire::run::{
     End, OutputSummary, Progress, RunRequest, RunSpec, SignedRun, TargetResult, TargetState,
 };
 use hivemind_core::wire::run_order::{Order, Step};
 use hivemind_core::wire::target_tree::TargetTree;
+use hivemind_records::internal::{Operation, wire};
 
 use super::{RequestPurpose, SimEvent, World};
 use crate::checkers::{CheckContext, RunChecker, Violation};
@@ -83,8 +83,21 @@ impl World {
         command: RunCommand,
         secret: Option<&str>,
     ) -> Result<Option<RequestId>, Violation> {
+        self.propose_operation(slot, &Operation::Runs { command }, secret)
+    }
+
+    /// Like [`World::change_runs`], for any operation.
+    ///
+    /// # Errors
+    /// A violation that a checker found.
+    pub fn propose_operation(
+        &mut self,
+        slot: Slot,
+        operation: &Operation,
+        secret: Option<&str>,
+    ) -> Result<Option<RequestId>, Violation> {
         let command = GroupRequest {
-            body: codec::encode(&RegionCommand::Runs(command)).into(),
+            body: wire::encode_operation(operation).into(),
             credential: secret.map(PresentedSecret::from),
         };
         self.send_request(slot, RequestPurpose::UseRegion, |request| {

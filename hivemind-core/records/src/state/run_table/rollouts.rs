@@ -45,6 +45,11 @@ impl<'a> Rollouts<'a> {
         run.mark_of(host) == Some(TurnMark::Absent)
     }
 
+    /// The number of active turns that have neither paused nor lost their host.
+    pub fn count_working_turns(run: &Run) -> u32 {
+        run.summary().active - run.marks().count() as u32
+    }
+
     /// The standing of `host` in the rollout `run`, by its description.
     pub fn standing(self, run: &Run, host: &NodeName) -> Standing {
         match (self.0.description(host), &run.summary().spec().rollout) {

@@ -17,7 +17,7 @@ use hivemind_types::wire::codec;
 use hivemind_types::wire::run::{End, RunId, TargetResult, TargetState};
 
 use super::{RunEffects, RunTable};
-use crate::model::TurnMark;
+use crate::model::{Run, TurnMark};
 use crate::request::runs::TurnChange;
 
 /// The newest version of the format.
@@ -45,12 +45,21 @@ impl RunTable {
             TurnChange::Pause => Some(TurnMark::Paused),
             TurnChange::MarkAbsent => Some(TurnMark::Absent),
             // Two hosts that continue together would again count on each other.
-            TurnChange::Continue if run.has_other_working_turn(host) => return false,
+            TurnChange::Continue if self.is_other_turn_working(run, host) => return false,
             TurnChange::Continue => None,
         };
         let mut is_active = false;
         self.change(id, effects, |run, _| is_active = run.mark_turn(host, mark));
         is_active
+    }
+
+    /// Other rollouts count too: a deploy may have passed this turn while its host was absent.
+    fn is_other_turn_working(&self, run: &Run, host: &NodeName) -> bool {
+        let own = run.summary();
+        run.has_other_working_turn(host)
+            || self.open_runs().any(|other| {
+                other.summary().id != own.id && other.has_working_turn_that_excludes(own.spec())
+            })
     }
 
     fn fail_turn(

@@ -9,12 +9,14 @@ use hivemind_core::regions::{Run, RunCommand};
 use hivemind_core::wire::access::{Credential, CredentialId, Label, PresentedSecret};
 use hivemind_core::wire::command::Command;
 use hivemind_core::wire::grants::Grants;
-use hivemind_core::wire::run::{MethodName, Rollout, RunId, RunSpec, SignedRun};
+use hivemind_core::wire::run::{MethodName, Rollout, RunId, RunSpec, SignedRun, TargetState};
 use hivemind_core::wire::run_order::{Order, Step};
 use hivemind_core::wire::target_tree::TargetTree;
+use hivemind_records::internal::{Operation, TurnChange};
 
 use super::{DEFAULT_DURATION, NextAction, is_running, is_running_voter};
 use crate::checkers::{Invariant, Violation};
+use crate::network::Slot;
 use crate::node::{NodeKind, SimNode};
 use crate::scenario::ScenarioRun;
 use crate::world::World;
@@ -174,8 +176,42 @@ impl ScenarioRun<'_> {
                 }
                 Ok(())
             }
+            (16..22, _) => self.change_random_turn(voter),
             _ => Ok(()),
         }
+    }
+
+    /// Pauses, continues, marks or fails a turn that has begun.
+    fn change_random_turn(&mut self, voter: Slot) -> Result<(), Violation> {
+        let mut turns = Vec::new();
+        for run in self.world.run_checker().runs() {
+            let summary = run.summary();
+            if summary.spec().rollout.is_none() || summary.has_ended() {
+                continue;
+            }
+            for (host, target) in run.targets() {
+                if target.state != TargetState::Waiting {
+                    turns.push((summary.id, host.clone()));
+                }
+            }
+        }
+        let Some((id, host)) = self.rng.sample(&turns, 1).pop() else {
+            return Ok(());
+        };
+        let own = self.world.slot_of_name(&host).unwrap_or(voter);
+        let (sender, change) = match self.rng.below(8) {
+            0 => (voter, TurnChange::MarkAbsent),
+            1 => {
+                let reason = "the release has crashed".to_owned();
+                (own, TurnChange::Fail { reason })
+            }
+            2..5 => (own, TurnChange::Pause),
+            _ => (own, TurnChange::Continue),
+        };
+        let operation = Operation::ChangeTurn { id, host, change };
+        self.world
+            .propose_operation(sender, &operation, None)
+            .map(drop)
     }
 
     fn random_spec(&mut self) -> RunSpec {
