@@ -337,3 +337,22 @@ fn a_rollback_passes_a_turn_whose_host_has_died() {
     cluster.wait_for(&rollback, "waiting done done");
     cluster.wait_for(&stalled, "running cancelled cancelled");
 }
+
+/// No host allows the key, so even a faulty product cannot reboot this machine.
+#[test]
+fn a_reboot_that_may_repair_another_host_first_is_not_refused() {
+    let cluster = Cluster::new();
+    let _hosts = ["web1", "web2"].map(|name| {
+        let host = cluster.add(name, "");
+        let daemon = host.start_daemon();
+        create(&cluster, &host, name, &free_port().to_string());
+        (host, daemon)
+    });
+    set_release(&cluster, "web2", "bad");
+    wait_for_statuses(&cluster, "passing failing");
+    let only_healthy = cluster.run("--reboot --on web1", "true");
+    assert_fails(&only_healthy, 1, "web1 has the last healthy instance");
+    let both = cluster.run("--reboot --on web1 --on web2", "true");
+    assert_fails(&both, 1, "web2: ");
+    assert_fails(&both, 1, "does not allow");
+}

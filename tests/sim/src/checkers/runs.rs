@@ -232,7 +232,9 @@ fn reboots(spec: &RunSpec) -> bool {
 /// A rollout can turn the success of a command into a failure.
 fn is_failed_release(spec: &RunSpec, state: &TargetState, execution: Option<&Execution>) -> bool {
     spec.rollout.is_some()
-        && state.result().is_some_and(|result| result.end == FAILED_RELEASE)
+        && state
+            .result()
+            .is_some_and(|result| result.end == FAILED_RELEASE)
         && execution.is_some_and(|execution| execution.ends.contains(&End::Done(0)))
 }
 
