@@ -9,7 +9,7 @@ use std::sync::Arc;
 use hivemind_core::ids::NodeName;
 use hivemind_core::regions::{Run, RunTable};
 use hivemind_core::wire::access::CredentialId;
-use hivemind_core::wire::run::{End, Rollout, RunSpec, SignedRun, TargetResult, TargetState};
+use hivemind_core::wire::run::{End, RunSpec, SignedRun, TargetResult, TargetState};
 use hivemind_core::wire::run_order::{Order, Step};
 use hivemind_records::internal::Rollouts;
 
