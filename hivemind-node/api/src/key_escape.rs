@@ -34,9 +34,11 @@ pub fn escape_prefix(prefix: &str) -> String {
     let mut escaped = String::with_capacity(prefix.len());
     for part in prefix.split_inclusive('/') {
         escaped.extend(part.chars().map(|char| {
-            char::from_u32(FIRST_SYMBOL + u32::from(char))
-                .filter(|_| char <= ' ')
-                .unwrap_or(char)
+            if char <= ' ' {
+                char::from_u32(FIRST_SYMBOL + u32::from(char)).unwrap_or(char)
+            } else {
+                char
+            }
         }));
         if part.strip_suffix('/').is_some_and(is_reserved) {
             escaped.insert(escaped.len() - 1, MARK);

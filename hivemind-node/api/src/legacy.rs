@@ -153,9 +153,8 @@ fn add_to_object(object: &mut Map<String, Value>) {
                 .map(|index| ("index", index.into())),
         );
     }
-    if let Some(Value::Array(hosts)) = object
-        .get("hosts")
-        .filter(|_| object.contains_key("complete"))
+    if object.contains_key("complete")
+        && let Some(Value::Array(hosts)) = object.get("hosts")
     {
         added.push((
             "admitted",
@@ -166,8 +165,8 @@ fn add_to_object(object: &mut Map<String, Value>) {
                 .collect(),
         ));
     }
-    if let Some(kind) =
-        text("kind").filter(|_| object.contains_key("json") || object.contains_key("base64"))
+    if let Some(kind) = text("kind")
+        && (object.contains_key("json") || object.contains_key("base64"))
     {
         added.extend(section_content(kind, object));
     }

@@ -93,9 +93,12 @@ impl Retry {
         head: &Parts,
         body: &[u8],
     ) -> Result<Option<Self>, IdempotencyKeyError> {
-        let Some(key) = idempotency_key(&head.headers)?.filter(|_| has_records_3(view)) else {
+        let Some(key) = idempotency_key(&head.headers)? else {
             return Ok(None);
         };
+        if !has_records_3(view) {
+            return Ok(None);
+        }
         let mut parts = Vec::with_capacity(USUAL_PARTS);
         parts.extend([user, key, head.method.as_str(), head.uri.path()].map(str::as_bytes));
         // The secret of a credential changes with a rotation.

@@ -113,11 +113,11 @@ impl RegionClient {
     }
 
     fn instances_in_view(&self, service: &str) -> Result<Vec<Instance>, ClientError> {
-        let view = self
-            .node()?
-            .view()
-            .filter(|_| self.access.is_running())
-            .ok_or_else(incomplete)?;
+        let view = self.node()?.view().ok_or_else(incomplete)?;
+        // A node that has stopped still has its last view.
+        if !self.access.is_running() {
+            return Err(incomplete());
+        }
         let own = view.member(view.node).ok_or_else(incomplete)?;
         if !own
             .roles
@@ -192,11 +192,12 @@ async fn read_pages(
 
 fn served(listed: &ListedInstance) -> Option<Instance> {
     let instance = &listed.detail.instance;
+    if !instance.served || instance.port == 0 {
+        return None;
+    }
     let identity = listed.detail.identity.as_ref();
     Some(Instance {
-        address: instance
-            .address
-            .filter(|_| instance.served && instance.port != 0)?,
+        address: instance.address?,
         weight: instance.weight,
         tags: identity
             .map_or(&instance.tags, |identity| &identity.all_tags)

@@ -42,7 +42,10 @@ impl ChangeMark {
     }
 
     pub(super) fn set_for(&self, operation: &Operation, is_dry_run: bool) {
-        match operation.right.filter(|_| !is_dry_run) {
+        if is_dry_run {
+            return;
+        }
+        match operation.right {
             Some(Right::Admin) => self.set(Change::Cluster),
             Some(Right::Read | Right::Write) => self.set(Change::Data),
             None => {}

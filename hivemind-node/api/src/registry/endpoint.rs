@@ -75,9 +75,11 @@ pub fn hide_password(endpoint: &str) -> String {
     let has_user_and_port = first
         .rsplit_once('@')
         .is_some_and(|(_, address)| address.contains(':'));
-    let doubtful = path
-        .rfind('@')
-        .filter(|_| !is_web && first.contains(':') && !has_user_and_port);
+    let doubtful = if !is_web && first.contains(':') && !has_user_and_port {
+        path.rfind('@')
+    } else {
+        None
+    };
     at.max(doubtful.map(|at| start + at)).map_or_else(
         || endpoint.to_owned(),
         |at| format!("{}{HIDDEN}{}", &endpoint[..start], &endpoint[at..]),

@@ -324,11 +324,10 @@ async fn get_application(
     printer: &Printer,
 ) -> Result<(), CliError> {
     let application = get_object(client, &EntryPath::Application(name.clone())).await?;
-    let config = application
-        .get_json("config")
-        .filter(|_| !printer.json)
-        .map(str::to_owned);
-    print_json(&config.unwrap_or_else(|| application.to_string()), printer)
+    match application.get_json("config") {
+        Some(config) if !printer.json => print_json(config, printer),
+        _ => print_json(&application.to_string(), printer),
+    }
 }
 
 async fn put_application(

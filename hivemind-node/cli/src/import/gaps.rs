@@ -94,11 +94,12 @@ impl Gaps {
         let Some(first) = node.instances.first() else {
             return self.0.get(&(node.name.clone(), String::new()));
         };
-        self.get(node, first).filter(|_| {
-            node.instances
-                .iter()
-                .all(|instance| self.get(node, instance).is_some())
-        })
+        let has_gap = |instance| self.get(node, instance).is_some();
+        if node.instances.iter().all(has_gap) {
+            self.get(node, first)
+        } else {
+            None
+        }
     }
 
     /// `None` if the import makes the instance as it is in Consul.

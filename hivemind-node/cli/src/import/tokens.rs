@@ -838,9 +838,11 @@ async fn settle_by_events(
                 }
             }
         }
+        if !page.more {
+            break;
+        }
         next = page
             .next
-            .filter(|_| page.more)
             .map(|after| format!("/api/v1/events?after={after}"));
     }
     Ok(())

@@ -324,9 +324,11 @@ fn verified_targets(
         .targets
         .iter()
         .map(|name| {
-            NodeName::new(name)
-                .ok()
-                .filter(|_| selector.allows_name(name))
+            if selector.allows_name(name) {
+                NodeName::new(name).ok()
+            } else {
+                None
+            }
         })
         .collect();
     let cluster = u64::from_str_radix(&selected.cluster, 16)

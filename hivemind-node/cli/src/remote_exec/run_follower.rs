@@ -289,7 +289,10 @@ impl Follower<'_> {
             has_ended(target) && (is_read || output.error.is_some() || self.printer.json)
         };
         let finished: Vec<(String, HostOutput)> = self.open.extract_if(.., is_finished).collect();
-        for (host, mut output) in finished.into_iter().filter(|_| !self.printer.json) {
+        if self.printer.json {
+            return Ok(());
+        }
+        for (host, mut output) in finished {
             self.print(&output.lines.take(&self.prefix(&host)))?;
             if let Some(error) = output.error {
                 self.printer

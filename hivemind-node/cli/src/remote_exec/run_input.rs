@@ -51,8 +51,9 @@ pub(crate) fn warn_if_waiting(printer: &Printer) -> bool {
 /// Warns of input that the command does not get. On a terminal, asks first if the input was meant
 /// for this tool. Returns whether it has printed the warning.
 pub(crate) fn confirm_unread(printer: &Printer) -> Result<bool, CliError> {
-    let Some(terminal) = terminal().filter(|_| is_meant_for_this_tool()) else {
-        return Ok(warn_if_waiting(printer));
+    let terminal = match terminal() {
+        Some(terminal) if is_meant_for_this_tool() => terminal,
+        _ => return Ok(warn_if_waiting(printer)),
     };
     printer.note(WARNING);
     printer.note("type `yes` to run the command without input:");

@@ -202,8 +202,10 @@ fn host_and_rules(server: &ServerArgs, args: &CheckArgs) -> Result<OwnHost, CliE
     let folder = configured
         .as_ref()
         .and_then(|settings| settings.get("folder", SettingValue::path).ok());
-    let configured = configured.filter(|_| args.zones.is_empty());
-    let rules = file_rules(&configured.unwrap_or_else(|| host_settings(&args.zones)));
+    let rules = match configured {
+        Some(configured) if args.zones.is_empty() => file_rules(&configured),
+        _ => file_rules(&host_settings(&args.zones)),
+    };
     let rules = rules.map_err(|error| CliError::Usage(format!("--zone: {}", error.problem)))?;
     Ok(OwnHost {
         name: args.host.clone().or(name),

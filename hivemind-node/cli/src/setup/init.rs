@@ -123,7 +123,11 @@ async fn create_cluster(
     } else {
         BTreeSet::new()
     };
-    let site = new_node.site().filter(|_| !holds_features).cloned();
+    let site = if holds_features {
+        None
+    } else {
+        new_node.site().cloned()
+    };
     let builder = hivemind_daemon::node_builder(new_node.settings())
         .site(site)
         .new_cluster(ca)

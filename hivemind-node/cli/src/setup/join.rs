@@ -147,8 +147,12 @@ fn with_site_of_token(
     // folder.
     let has_joined_before =
         || EffectiveSettings::of(sources).is_ok_and(|settings| settings.is_kept());
-    if args.site.is_none() && sources.origin_of("site").is_none() {
-        args.site = token.site().filter(|_| !has_joined_before()).cloned();
+    if args.site.is_none()
+        && sources.origin_of("site").is_none()
+        && let Some(site) = token.site()
+        && !has_joined_before()
+    {
+        args.site = Some(site.clone());
     }
     args
 }

@@ -365,7 +365,10 @@ fn check_permission(path: &Path) -> Result<(), CliError> {
 
 /// Tells the user about addresses that may be wrong.
 fn describe_addresses(settings: &NodeSettings, args: &NewNodeArgs, printer: &Printer) {
-    for address in settings.addresses.iter().filter(|_| !settings.behind_nat) {
+    if settings.behind_nat {
+        return;
+    }
+    for address in &settings.addresses {
         if !is_own_address(address.ip()) {
             let ip = address.ip();
             printer.note(&format!(

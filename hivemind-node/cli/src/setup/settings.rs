@@ -20,12 +20,12 @@ pub(crate) async fn show(
     printer: &Printer,
 ) -> Result<(), CliError> {
     let own = EffectiveSettings::load(&server.config);
-    for warning in own
-        .iter()
-        .filter(|_| !server.is_remote())
-        .flat_map(EffectiveSettings::warnings)
+    if !server.is_remote()
+        && let Ok(own) = &own
     {
-        printer.note(&warning);
+        for warning in own.warnings() {
+            printer.note(&warning);
+        }
     }
     let is_remote = server.is_remote() || own.as_ref().is_err_and(|error| error.is_missing());
     let mut all: DaemonSettings = match own {

@@ -109,7 +109,10 @@ impl KeyClient<'_> {
     /// The credential that owns the sessions of this client.
     async fn owner(&self) -> Result<Option<CredentialTie>, ClientError> {
         let has_owners = self.node.view().is_some_and(|view| has_records_3(&view));
-        let Some(secret) = self.region.credential().filter(|_| has_owners) else {
+        if !has_owners {
+            return Ok(None);
+        }
+        let Some(secret) = self.region.credential() else {
             return Ok(None);
         };
         let find = || {

@@ -84,7 +84,10 @@ impl OpenConnection {
         let was_blocked = std::mem::replace(&mut activity.is_blocked, is_blocked);
         activity.since = Instant::now();
         drop(activity);
-        if let Some(all) = self.all.upgrade().filter(|_| is_blocked && !was_blocked) {
+        if is_blocked
+            && !was_blocked
+            && let Some(all) = self.all.upgrade()
+        {
             all.limit_blocked();
         }
     }

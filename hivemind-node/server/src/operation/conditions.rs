@@ -73,12 +73,16 @@ pub(crate) async fn call(
         };
         tried.extend(request.expected);
         // The region knows a repeated write by the revision that it expected.
-        let listed = condition
-            .listed()
-            .iter()
-            .copied()
-            .filter(|_| request.headers.contains_key(IDEMPOTENCY_KEY.name));
-        let mut candidates = error.revision.map(Revision).into_iter().chain(listed);
+        let listed = if request.headers.contains_key(IDEMPOTENCY_KEY.name) {
+            condition.listed()
+        } else {
+            &[]
+        };
+        let mut candidates = error
+            .revision
+            .map(Revision)
+            .into_iter()
+            .chain(listed.iter().copied());
         request.expected =
             candidates.find(|revision| condition.holds(*revision) && !tried.contains(revision));
         if request.expected.is_none() || tried.len() == MAX_ATTEMPTS {

@@ -179,11 +179,10 @@ impl Forwardable {
             .handle
             .view()
             .is_none_or(|view| is_sufficient(self.responder, &view));
-        let Some(credential) = request
-            .headers
-            .get(header::AUTHORIZATION)
-            .filter(|_| is_refused && !self.is_open_to_members() && !is_responder)
-        else {
+        if !is_refused || self.is_open_to_members() || is_responder {
+            return own;
+        }
+        let Some(credential) = request.headers.get(header::AUTHORIZATION) else {
             return own;
         };
         self.send_to_voter(request, credential).await
@@ -266,10 +265,10 @@ fn no_voter(cause: impl Display) -> Response {
 /// Without the feature `hosts-2`, the parameter `down` has no effect, and an older member would
 /// refuse it.
 fn compatible_uri(uri: &Uri, view: &View) -> Uri {
-    let Some(query) = uri
-        .query()
-        .filter(|_| !view.cluster_state.has_feature(HOSTS_2))
-    else {
+    if view.cluster_state.has_feature(HOSTS_2) {
+        return uri.clone();
+    }
+    let Some(query) = uri.query() else {
         return uri.clone();
     };
     let kept: Vec<&str> = query

@@ -47,10 +47,10 @@ impl Start {
             _ => parse_revision(text).map(ReadStart::After),
         };
         let ago = || {
-            duration_text::parse(text)
-                .ok()
-                .filter(|_| longest_number(text) <= MAX_AGE_DIGITS)
-                .map(Start::Ago)
+            if longest_number(text) > MAX_AGE_DIGITS {
+                return None;
+            }
+            duration_text::parse(text).ok().map(Start::Ago)
         };
         position
             .map(Start::Position)
@@ -81,9 +81,10 @@ pub(crate) fn parse_revision(text: &str) -> Option<Revision> {
 /// Parses RFC 3339. The time of the day, its seconds and its offset may be missing. Without an
 /// offset, it is UTC, as the tool prints it.
 fn parse_time(text: &str) -> Option<Timestamp> {
-    let (date, rest) = text
-        .split_at_checked("2026-12-24".len())
-        .filter(|_| text.len() <= 40)?;
+    if text.len() > 40 {
+        return None;
+    }
+    let (date, rest) = text.split_at_checked("2026-12-24".len())?;
     let rest = if rest.is_empty() {
         "00:00"
     } else {

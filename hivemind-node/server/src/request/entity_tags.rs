@@ -62,7 +62,9 @@ impl Tags {
                     (Some(parse_revision(tag)?), after)
                 }
             };
-            revisions.extend(revision.filter(|_| counts_weak || !is_weak));
+            if counts_weak || !is_weak {
+                revisions.extend(revision);
+            }
             rest = after.trim_start_matches(is_separator);
             if rest.is_empty() {
                 return Some(Tags::List(revisions));

@@ -158,12 +158,12 @@ pub(super) async fn change(
         return Ok(None);
     };
     // A cluster with open admission has hosts that are not enrolled.
-    let down = view
-        .cluster_state
-        .absent_hosts()
-        .get(name)
-        .filter(|_| action == Action::Evict)
-        .map(|host| host.member.key);
+    let down = if action == Action::Evict {
+        let absent = view.cluster_state.absent_hosts();
+        absent.get(name).map(|host| host.member.key)
+    } else {
+        None
+    };
     let known = admitted
         .iter()
         .find(|host| host.info.name == *name)

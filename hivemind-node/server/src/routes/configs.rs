@@ -98,10 +98,9 @@ route_query! {
 async fn config(request: &RequestContext, query: &ConfigQuery) -> Result<Response, ApiError> {
     let name = request.name()?;
     let view = request.view()?;
-    let config_of = |node: NodeId| {
-        view.configs
-            .get(&node)
-            .or_else(|| view.last_configs().get(&node).filter(|_| query.down))
+    let config_of = |node: NodeId| match view.configs.get(&node) {
+        None if query.down => view.last_configs().get(&node),
+        current => current,
     };
     let stored = view
         .cluster_state

@@ -99,11 +99,10 @@ async fn wait_for_history(request: &RequestContext, index: Index) -> Result<(), 
 
 /// The position in the header `Last-Event-ID`, if the client sent one.
 pub(super) fn last_event_id(request: &RequestContext) -> Result<Option<Cursor>, ApiError> {
-    let Some(value) = request
-        .headers
-        .get(LAST_EVENT_ID)
-        .filter(|_| request.wants_stream())
-    else {
+    if !request.wants_stream() {
+        return Ok(None);
+    }
+    let Some(value) = request.headers.get(LAST_EVENT_ID) else {
         return Ok(None);
     };
     let cursor = field::position(value.to_str().unwrap_or_default());

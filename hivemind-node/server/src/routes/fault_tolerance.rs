@@ -257,11 +257,11 @@ impl Survey {
 
     /// The ship that has a region, if this node could not ask the voters for that reason.
     pub(super) fn other_ship(&self, group: GroupId) -> Option<&str> {
+        if self.groups.contains_key(&group) {
+            return None;
+        }
         let state = &self.view.cluster_state;
-        let region = state
-            .regions()
-            .get(&group)
-            .filter(|_| !self.groups.contains_key(&group))?;
+        let region = state.regions().get(&group)?;
         state.ship_of_region(region)
     }
 
@@ -517,9 +517,8 @@ async fn can_stop(request: &RequestContext) -> Result<Response, ApiError> {
         .filter_map(|(group, health)| survey.objection(*group, health, node))
         .collect();
     for (group, region) in view.cluster_state.regions() {
-        if let Some(ship) = survey
-            .other_ship(*group)
-            .filter(|_| region.has_member(node))
+        if region.has_member(node)
+            && let Some(ship) = survey.other_ship(*group)
         {
             reasons.push(format!(
                 "{} is on the ship {ship}; ask a host there",

@@ -57,7 +57,7 @@ pub(super) fn page_of<T>(
             item
         });
     let page = page.collect();
-    (page, last.filter(|_| more))
+    (page, if more { last } else { None })
 }
 
 /// Reads a part of the state that only voters have. `what` names it in the error.

@@ -23,7 +23,9 @@ pub(super) fn refusal_error(request: &RequestContext, refusal: &Refusal) -> ApiE
             .voters()
             .filter_map(|voter| view.member(voter))
     });
-    if let Some(voter) = voters.next().filter(|_| *refusal == Refusal::NotAVoter) {
+    if *refusal == Refusal::NotAVoter
+        && let Some(voter) = voters.next()
+    {
         error.detail = format!(
             "only voters may do this; pass a credential with the `admin` permission, or run the \
              command on one of them, for example on {}",

@@ -165,8 +165,12 @@ impl StreamLimiter {
     /// Reserves a stream for a client. Returns `None` if it has as many as it may.
     pub(crate) fn take(&self, client: ClientAddr) -> Option<PoolSlot<IpAddr>> {
         let (pool, network) = self.pool_of(client);
-        pool.try_acquire(network)
-            .filter(|_| self.open() as u64 <= self.max_files)
+        let slot = pool.try_acquire(network)?;
+        // The count includes the new slot.
+        if self.open() as u64 > self.max_files {
+            return None;
+        }
+        Some(slot)
     }
 
     fn pool_of(&self, client: ClientAddr) -> (&FairSlotPool<IpAddr>, IpAddr) {

@@ -101,18 +101,19 @@ impl<T> CachedFetch<T> {
             .await;
         }
         let state = self.0.borrow();
-        state
-            .answer
-            .clone()
-            .filter(|_| state.ended.is_some_and(|end| end.elapsed() <= MAX_AGE))
+        if state.ended?.elapsed() > MAX_AGE {
+            return None;
+        }
+        state.answer.clone()
     }
 
     /// When the last attempt has ended, unless it had a useful answer.
     pub(crate) fn failed_at(&self, is_useful: impl Fn(&T) -> bool) -> Option<Instant> {
         let state = self.0.borrow();
-        state
-            .ended
-            .filter(|_| !state.answer.as_deref().is_some_and(is_useful))
+        if state.answer.as_deref().is_some_and(is_useful) {
+            return None;
+        }
+        state.ended
     }
 }
 

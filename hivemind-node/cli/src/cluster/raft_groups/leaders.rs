@@ -55,7 +55,10 @@ pub(crate) async fn run(
             site,
             region,
             any_site,
-        } => prefer(client, site.as_ref().filter(|_| !any_site), region, printer).await,
+        } => {
+            let site = if *any_site { None } else { site.as_ref() };
+            prefer(client, site, region, printer).await
+        }
     }
 }
 

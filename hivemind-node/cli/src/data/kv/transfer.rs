@@ -152,10 +152,11 @@ pub(super) fn read_text(file: &Path) -> Result<String, String> {
 /// Parses the JSON in a file. An error names a character that only looks like a plain one.
 pub(super) fn parse_json<T: DeserializeOwned>(text: &str) -> Result<T, String> {
     serde_json::from_str(text).map_err(|error| {
-        let line = text
-            .lines()
-            .nth(error.line().saturating_sub(1))
-            .filter(|_| !error.is_data());
+        // The syntax is valid, so no such character is the cause.
+        if error.is_data() {
+            return error.to_string();
+        }
+        let line = text.lines().nth(error.line().saturating_sub(1));
         match line.and_then(text_file::lookalike_advice) {
             Some(advice) => format!("line {}: {advice}", error.line()),
             None => error.to_string(),

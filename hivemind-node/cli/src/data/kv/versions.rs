@@ -157,7 +157,7 @@ impl Table {
         }
         let version = Version {
             content: content_of(former)?,
-            new_flags: flags.filter(|_| flags != present_flags),
+            new_flags: if flags == present_flags { None } else { flags },
             ttl: former
                 .expires_ms
                 .map(|end| Duration::from_millis(end.saturating_sub(former.time_ms).max(1))),

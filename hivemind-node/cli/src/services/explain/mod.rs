@@ -43,7 +43,11 @@ pub(crate) async fn explain(
         .map_err(|error| CliError::Usage(format!("not a valid DNS name: {error}")))?;
     let reversed = reversed_address(&name);
     // Only DNS servers have this zone in their settings.
-    let zones = zones_in_settings(server).filter(|_| !is_in_zone(&name, "consul"));
+    let zones = if is_in_zone(&name, "consul") {
+        None
+    } else {
+        zones_in_settings(server)
+    };
     let is_refused = reversed.is_none()
         && zones
             .as_ref()
@@ -74,7 +78,7 @@ pub(crate) async fn explain(
         fetch_failed(client).await?
     };
     let configs: Configs = fetch_all(client, "/api/v1/configs").await?;
-    let host = host_of(&name).filter(|_| !is_refused);
+    let host = if is_refused { None } else { host_of(&name) };
     let from_configs = search_configs(client, &configs, &services, &name, host.as_ref()).await?;
     published.extend(from_configs.published);
     mark_left_out(client, &name, &mut published).await?;

@@ -73,9 +73,11 @@ pub(super) fn pointer_to(config: &ConfigDetail, ip: IpAddr) -> Option<Published>
 
 pub(super) fn of_instance(listed: &ListedInstance) -> Published {
     let instance = &listed.detail.instance;
-    let left_out = listed
-        .reason()
-        .filter(|_| !instance.served && !listed.only_in_dns);
+    let left_out = if instance.served || listed.only_in_dns {
+        None
+    } else {
+        listed.reason()
+    };
     let mut data = if listed.worker {
         "a worker".to_owned()
     } else {
@@ -189,9 +191,9 @@ pub(super) fn of_config(
 ) -> Vec<Published> {
     let published = |source, data| Published::new(&config.config.host, source, data);
     let is_own_name = host.is_some_and(|host| host.as_str() == config.config.host);
-    let addresses: BTreeSet<String> = match section::<HostSection>(config).filter(|_| is_own_name) {
-        Some(section) => section.addresses.iter().map(ToString::to_string).collect(),
-        None => BTreeSet::new(),
+    let addresses: BTreeSet<String> = match section::<HostSection>(config) {
+        Some(section) if is_own_name => section.addresses.iter().map(ToString::to_string).collect(),
+        _ => BTreeSet::new(),
     };
     let records = section::<DnsSection>(config)
         .map(|section| section.records)

@@ -62,10 +62,11 @@ pub(super) fn check(
 
 /// If the node serves HTTPS, checks that its certificate is valid for all its addresses.
 fn check_https_addresses(settings: &NodeSettings, identity: &NodeIdentity) -> Option<CheckResult> {
-    let certificate = identity
-        .chain()
-        .first()
-        .filter(|_| accepts_remote_clients(settings.http.listen))?;
+    // A node that listens only locally serves no HTTPS.
+    if !accepts_remote_clients(settings.http.listen) {
+        return None;
+    }
+    let certificate = identity.chain().first()?;
     if settings.behind_nat {
         return Some(ok(
             "https",

@@ -192,6 +192,9 @@ pub(super) fn terms(machine: &Machine) -> Vec<(String, [u64; 2])> {
 }
 
 pub(super) fn write_terms(text: &mut MetricsText, terms: &[(String, [u64; 2])]) {
+    if terms.is_empty() {
+        return;
+    }
     let gauges = [
         (
             "hivemind_region_term",
@@ -202,7 +205,7 @@ pub(super) fn write_terms(text: &mut MetricsText, terms: &[(String, [u64; 2])]) 
             "1 if this node is the leader of the region.",
         ),
     ];
-    for (at, (name, help)) in gauges.into_iter().enumerate().filter(|_| !terms.is_empty()) {
+    for (at, (name, help)) in gauges.into_iter().enumerate() {
         text.head(name, "gauge", help);
         terms.iter().for_each(|(region, values)| {
             text.sample(name, &format!("{{region=\"{region}\"}}"), values[at])
@@ -212,6 +215,9 @@ pub(super) fn write_terms(text: &mut MetricsText, terms: &[(String, [u64; 2])]) 
 
 /// The copies of tables on a node that is not a voter of their region.
 pub(super) fn write_copies(text: &mut MetricsText, copies: &[CopyStatus]) {
+    if copies.is_empty() {
+        return;
+    }
     let metrics: [(&str, &str, CopyMetric); 2] = [
         (
             "hivemind_table_copy_bytes",
@@ -224,7 +230,7 @@ pub(super) fn write_copies(text: &mut MetricsText, copies: &[CopyStatus]) {
             |copy| copy.stale_since.is_some().into(),
         ),
     ];
-    for (name, help, value) in metrics.into_iter().filter(|_| !copies.is_empty()) {
+    for (name, help, value) in metrics {
         text.head(name, "gauge", help);
         for copy in copies {
             text.sample(

@@ -249,9 +249,8 @@ async fn fetch(app: Arc<AppState>, node: NodeId) -> Option<MemberMetrics> {
         .await
         .inspect_err(|error| tracing::debug!(peer = %member.name, %error, "cannot fetch metrics"))
         .ok()?;
-    if let Some(time) = metrics
-        .last_backup
-        .filter(|_| view.cluster_state.is_voter(node))
+    if view.cluster_state.is_voter(node)
+        && let Some(time) = metrics.last_backup
     {
         // If the disk fails, the other voter still has the time.
         if let Err(error) = app.last_backup.advance(time, app.handle.wall_time()).await {

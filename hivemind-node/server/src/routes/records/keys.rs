@@ -147,11 +147,11 @@ async fn keys(request: &RequestContext, query: &KeysQuery) -> Result<Response, A
         region.left_out(&query.table, selected.common_prefix())
     );
     let page = page?;
-    let next = page
-        .records
-        .last()
-        .filter(|_| page.has_more)
-        .map(|last| last.subject.to_string());
+    let next = if page.has_more {
+        page.records.last().map(|last| last.subject.to_string())
+    } else {
+        None
+    };
     let envelope = Permitted::new(
         KeyPage {
             records: Vec::new(),

@@ -250,7 +250,10 @@ impl Follower {
     }
 
     fn retry_delay(&self, error: &ClientError) -> Option<Duration> {
-        WatchCursor::retry_delay(error).filter(|_| self.handle.is_running())
+        if !self.handle.is_running() {
+            return None;
+        }
+        WatchCursor::retry_delay(error)
     }
 
     /// Tells the client when no voter answers any more, and when one answers again.
@@ -283,10 +286,11 @@ impl Follower {
 
     /// Sends records that follow `after`.
     async fn send(&mut self, after: Option<Revision>, records: &Records) -> Result<(), Closed> {
-        let mut sent = after.filter(|_| !records.has_gap);
+        let mut sent = after;
         if records.has_gap {
             let gap = gap(after, records);
             self.writer.send("gap", &gap.until, &gap).await?;
+            sent = None;
         }
         for record in &records.records {
             self.send_record(record, record.revision).await?;

@@ -171,13 +171,12 @@ pub(crate) async fn call(
     route: &BoundRoute,
     request: &mut RequestContext,
 ) -> Result<Response, ApiError> {
-    match request
-        .retry
-        .clone()
-        .filter(|_| !route.operation.answers_from_results)
+    if !route.operation.answers_from_results
+        && let Some(retry) = request.retry.clone()
     {
-        Some(retry) => Box::pin(call_once(route, request, retry.key())).await,
-        None => conditions::call(route, request).await,
+        Box::pin(call_once(route, request, retry.key())).await
+    } else {
+        conditions::call(route, request).await
     }
 }
 

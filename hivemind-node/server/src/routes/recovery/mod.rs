@@ -206,7 +206,8 @@ async fn check_other_hosts(
         .await
         .map_err(|_| stopped())?;
     let has_global = statement.0.recovery.kept_until.contains_key(&GLOBAL);
-    if let Some(host) = host_with_newer_global(copies).filter(|_| lacks_only_global || !has_global)
+    if (lacks_only_global || !has_global)
+        && let Some(host) = host_with_newer_global(copies)
     {
         return Err(conflict(format!(
             "{host} has a newer replica of the region global, or hears its leader; run the \

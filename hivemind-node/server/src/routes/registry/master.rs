@@ -58,9 +58,11 @@ impl RegistryAccess<'_> {
         if lease.is_none() && has_claims && !self.uses_leases(service).await? {
             return Ok(Master::AsSent);
         }
-        Ok(Master::Holder(
-            lease.filter(|_| !self.is_stale()).and_then(holder),
-        ))
+        // Without a response from a voter, the lease may have passed to another host.
+        if self.is_stale() {
+            return Ok(Master::Holder(None));
+        }
+        Ok(Master::Holder(lease.and_then(holder)))
     }
 
     /// Removes the claim of a host that is to be written, if its service uses leases. Nodes of
@@ -125,11 +127,12 @@ impl RegistryAccess<'_> {
     pub(super) async fn is_claim_outdated(&self, former: &Record) -> Result<bool, ApiError> {
         let claims =
             |record: &Record| Entry::of(record).is_some_and(|entry| entry.master() == Some(true));
-        let Some(EntryPath::Host { service, .. }) =
-            EntryPath::of(&former.subject).filter(|_| claims(former))
-        else {
+        let Some(EntryPath::Host { service, .. }) = EntryPath::of(&former.subject) else {
             return Ok(false);
         };
+        if !claims(former) {
+            return Ok(false);
+        }
         let hosts = or_unseen(
             self.list(&format!("srv/{service}/*"))
                 .await

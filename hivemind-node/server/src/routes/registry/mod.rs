@@ -157,9 +157,11 @@ impl<'a> RegistryAccess<'a> {
     /// The host that has the lease with this key.
     async fn leader(&self, key: &Subject) -> Result<Option<String>, ApiError> {
         let lease = self.newest(key).await?;
-        Ok(lease
-            .filter(|_| !self.is_stale())
-            .and_then(|lease| holder(&lease)))
+        // This comes after the read, which may be the first to find that no voter responds.
+        if self.is_stale() {
+            return Ok(None);
+        }
+        Ok(lease.and_then(|lease| holder(&lease)))
     }
 
     /// The lease of a service. It is read as a part of the list of instances, so that the host does not begin to copy it as a lock.
@@ -340,7 +342,11 @@ impl<'a> RegistryAccess<'a> {
         let member = self.member();
         entry.check(path, member.as_ref()).map_err(bad_body)?;
         let mut entry = self.check_claim(path, entry).await?;
-        let member = member.filter(|_| matches!(path, EntryPath::Host { .. }));
+        let member = if matches!(path, EntryPath::Host { .. }) {
+            member
+        } else {
+            None
+        };
         if member.is_some() {
             self.tie_to_machine(&mut entry);
         }
@@ -467,7 +473,10 @@ impl<'a> RegistryAccess<'a> {
         record: &NewRecord,
         former: Option<&Record>,
     ) -> Result<Option<Revision>, ApiError> {
-        let Some(lifetime_ms) = record.lifetime_ms.filter(|_| record.expected.is_none()) else {
+        if record.expected.is_some() {
+            return Ok(None);
+        }
+        let Some(lifetime_ms) = record.lifetime_ms else {
             return Ok(None);
         };
         let Some(former) =
@@ -666,14 +675,15 @@ fn base_url(request: &RequestContext) -> String {
     let settings = &request.app.settings;
     let is_socket = matches!(request.client, ClientAddr::Unix(_));
     let is_tls = settings.tls.is_some() && !matches!(request.client, ClientAddr::Plaintext(_));
-    let host = host_header(&request.headers)
-        .filter(|_| !is_socket)
-        .unwrap_or_else(|| match settings.listen {
+    let host = match host_header(&request.headers) {
+        Some(host) if !is_socket => host,
+        _ => match settings.listen {
             listen if listen.ip().is_loopback() || listen.ip().is_unspecified() => {
                 format!("localhost:{}", listen.port())
             }
             listen => listen.to_string(),
-        });
+        },
+    };
     format!("{}://{host}", if is_tls { "https" } else { "http" })
 }
 

@@ -197,7 +197,8 @@ async fn delete_service(request: &RequestContext) -> Result<Response, ApiError> 
     let list = registry.list(filter.as_str()).await?;
     let expected = request.expected;
     let expected = expected.filter(|expected| *expected != Revision::ANY);
-    if let Some(known) = expected.filter(|_| !list.records.is_empty())
+    if let Some(known) = expected
+        && !list.records.is_empty()
         && (known > list.through || !registry.is_unchanged(&filter, known).await?)
     {
         let error = ApiError::new(

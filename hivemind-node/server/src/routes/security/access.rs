@@ -31,9 +31,10 @@ async fn access(request: &RequestContext) -> Result<Response, ApiError> {
         Some(&everything)
     };
     // Without a credential, the right limits the grants of the host.
-    let limit = right
-        .filter(|_| request.credential.is_none())
-        .unwrap_or(Right::Admin);
+    let limit = match right {
+        Some(right) if request.credential.is_none() => right,
+        _ => Right::Admin,
+    };
     let usable = grants
         .iter()
         .flat_map(|grants| grants.iter())

@@ -297,14 +297,13 @@ async fn respond_with_secret(
 fn credential_id(request: &RequestContext) -> Result<CredentialId, ApiError> {
     let text = request.path_parameter(0);
     let is_valid = text.len() == 16 && text.bytes().all(|byte| byte.is_ascii_hexdigit());
-    let id = u64::from_str_radix(text, 16).ok().filter(|_| is_valid);
-    let invalid_id = || {
-        ApiError::new(
+    match u64::from_str_radix(text, 16) {
+        Ok(id) if is_valid => Ok(CredentialId(id)),
+        _ => Err(ApiError::new(
             ApiErrorKind::NotFound,
             "a credential id has 16 hexadecimal digits; get it from the list of credentials",
-        )
-    };
-    id.map(CredentialId).ok_or_else(invalid_id)
+        )),
+    }
 }
 
 fn find<'a>(request: &RequestContext, view: &'a View) -> Result<KnownCredential<'a>, ApiError> {
@@ -333,7 +332,11 @@ async fn change_credential(request: &RequestContext) -> Result<Response, ApiErro
     } = request.body()?;
     let view = view_for_change(request).await?;
     let known = find(request, &view)?.credential;
-    let right = right.map(parse_right).or(known.right.filter(|_| !no_right));
+    let right = match right {
+        Some(right) => Some(parse_right(right)),
+        None if no_right => None,
+        None => known.right,
+    };
     let grants = grants
         .map(|grants| parse_grants(&grants))
         .transpose()?

@@ -412,7 +412,10 @@ async fn send(
     response.warnings.extend(warning);
     let warning = (!response.warnings.is_empty()).then(|| response.warnings.join(". "));
     let concerned: Vec<String> = response.concerned.iter().map(ToString::to_string).collect();
-    if let Some(change) = logged_name(&change).filter(|_| !dry_run && by == Addressing::Name) {
+    if !dry_run
+        && by == Addressing::Name
+        && let Some(change) = logged_name(&change)
+    {
         tracing::info!(
             services = concerned.join(","),
             change,
