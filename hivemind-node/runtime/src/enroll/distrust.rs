@@ -15,9 +15,10 @@ use hivemind_core::wire::feature::V0_1_3;
 use hivemind_pki::NodeIdentity;
 use tokio::time::Instant;
 
-use crate::rpc::client::{ExpectedCa, OTHER_CLUSTER, RpcClient, VerifiedServer};
+use crate::rpc::client::{ExpectedCa, RpcClient, VerifiedServer};
 use crate::rpc::enroll_error::EnrollError;
 use crate::rpc::protocol::EnrollmentRequest;
+use crate::rpc::server_failure::ServerFailure;
 
 /// A host that has missed only one rotation renews its certificate within this time.
 const RENEWAL_TIME: Duration = Duration::from_secs(30);
@@ -35,9 +36,10 @@ pub(crate) fn digest(channel: &Digest256) -> Digest256 {
 pub(super) fn distrusted_server(error: &EnrollError) -> Option<SocketAddr> {
     match error {
         EnrollError::OtherCa { address } => Some(*address),
+        // This exported variant is frozen, and has only the description of each failure.
         EnrollError::NoDecision(results) => results
             .iter()
-            .find(|(_, why)| *why == OTHER_CLUSTER)
+            .find(|(_, why)| *why == ServerFailure::OtherCluster.description())
             .map(|(address, _)| *address),
         _ => None,
     }

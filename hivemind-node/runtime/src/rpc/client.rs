@@ -30,6 +30,7 @@ use super::protocol::{
     EnrollmentRequest, EnrollmentResponse, MAX_VOTERS, channel_binding, receive_message,
     send_message,
 };
+use super::server_failure::ServerFailure;
 
 /// Maximum time to get a decision, over all servers. Long enough for a few leader elections.
 pub(crate) const REQUEST_TIMEOUT: Duration = Duration::from_secs(20);
@@ -40,8 +41,6 @@ const RESPONSE_TIMEOUT: Duration = Duration::from_secs(8);
 const RETRY_DELAY: Duration = Duration::from_millis(300);
 /// The second list of servers is asked if the first one has not decided within this time.
 const HEAD_START: Duration = Duration::from_millis(500);
-const SILENT: &str = "does not answer";
-pub(crate) const OTHER_CLUSTER: &str = "belongs to another cluster";
 
 /// The server of an enrollment connection, a verified member of a cluster.
 pub(crate) struct VerifiedServer {
@@ -192,22 +191,22 @@ impl RpcClient {
                     .await
                 {
                     Ok((EnrollmentResponse::Redirect { voters }, _)) => {
-                        results.insert(address, "issues no certificates");
+                        results.insert(address, ServerFailure::Redirected);
                         let new_voters = voters
                             .into_iter()
                             .filter(|voter| servers.len() < MAX_VOTERS && servers.insert(*voter));
                         pending.extend(new_voters.collect::<Vec<_>>());
                     }
                     Ok((EnrollmentResponse::RetryLater, _)) => {
-                        results.insert(address, "cannot decide now");
+                        results.insert(address, ServerFailure::RetryLater);
                     }
                     Ok(decision) => return Ok(decision),
                     Err(Cause::OtherCa) => {
                         other_cluster.get_or_insert(address);
-                        results.insert(address, OTHER_CLUSTER);
+                        results.insert(address, ServerFailure::OtherCluster);
                     }
                     Err(cause) => {
-                        results.insert(address, summary(&cause));
+                        results.insert(address, ServerFailure::from(&cause));
                     }
                 }
                 if Instant::now() >= deadline {
@@ -215,21 +214,29 @@ impl RpcClient {
                 }
             }
             // If all servers belong to another cluster, a retry does not help.
-            let are_all_foreign =
-                !results.is_empty() && results.values().all(|why| *why == OTHER_CLUSTER);
-            if let Some(address) = other_cluster.filter(|_| are_all_foreign) {
+            if let Some(address) = other_cluster
+                && results
+                    .values()
+                    .all(|why| *why == ServerFailure::OtherCluster)
+            {
                 return Err(EnrollError::OtherCa { address });
             }
             if Instant::now() + RETRY_DELAY >= deadline || servers.is_empty() {
-                if let Some((address, why)) = results.iter_mut().find(|(_, why)| **why == SILENT)
+                if let Some((address, why)) = results
+                    .iter_mut()
+                    .find(|(_, why)| **why == ServerFailure::Silent)
                     && has_small_mtu(*address).await
                 {
-                    *why = "answers only small packets, so the MTU of the path is below 1280";
+                    *why = ServerFailure::SmallMtu;
                 }
-                return Err(EnrollError::NoDecision(results.into_iter().collect()));
+                let descriptions = results
+                    .into_iter()
+                    .map(|(address, why)| (address, why.description()))
+                    .collect();
+                return Err(EnrollError::NoDecision(descriptions));
             }
             // If no server answers, the link of this host may be slow.
-            let longest = if results.values().all(|why| *why == SILENT) {
+            let longest = if results.values().all(|why| *why == ServerFailure::Silent) {
                 CONNECT_TIMEOUT * 2
             } else {
                 connect_timeout
@@ -275,7 +282,9 @@ impl RpcClient {
         };
         match earlier {
             EnrollError::NoDecision(more) => results.extend(more),
-            EnrollError::OtherCa { address } => results.push((address, OTHER_CLUSTER)),
+            EnrollError::OtherCa { address } => {
+                results.push((address, ServerFailure::OtherCluster.description()));
+            }
             other => return Err(other),
         }
         results.sort_unstable();
@@ -285,13 +294,10 @@ impl RpcClient {
 
     /// Checks that a member of the cluster answers at an address, with a TLS handshake. Returns its
     /// key.
-    ///
-    /// # Errors
-    /// A description of the failure that continues "the address …".
     pub(crate) async fn check_reachable(
         &self,
         address: SocketAddr,
-    ) -> Result<Option<PublicKey>, &'static str> {
+    ) -> Result<Option<PublicKey>, ServerFailure> {
         match self.connect(&self.config, address, CONNECT_TIMEOUT).await {
             Ok(connection) => {
                 let key = peer_public_key(&connection);
@@ -300,7 +306,7 @@ impl RpcClient {
             }
             Err(cause) => {
                 tracing::debug!(%address, %cause, "cannot connect to a node");
-                Err(summary(&cause))
+                Err(ServerFailure::from(&cause))
             }
         }
     }
@@ -503,19 +509,6 @@ async fn exchange(
     let (mut send, mut receive) = connection.open_bi().await?;
     send_message(&mut send, request).await?;
     receive_message(&mut receive).await
-}
-
-/// The cause as a text that continues "the address …". [`EnrollError::NoDecision`] has only these
-/// fixed texts; the debug log has the details.
-fn summary(cause: &Cause) -> &'static str {
-    match cause {
-        Cause::InvalidAddress(_) => "is not a valid address",
-        Cause::ConnectTimeout | Cause::HandshakeTimeout => SILENT,
-        Cause::Refused(_) => "refuses the connection",
-        Cause::OtherCa => OTHER_CLUSTER,
-        Cause::CertificateRejected => "rejects the certificate of this node",
-        _ => "did not decide in time",
-    }
 }
 
 /// Accepts the certificates of all members of the expected cluster.

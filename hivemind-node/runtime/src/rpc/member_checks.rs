@@ -9,9 +9,10 @@ use hivemind_core::ids::{ClusterId, PublicKey};
 use hivemind_pki::{CertificateAuthority, NodeIdentity};
 use rustls::pki_types::CertificateDer;
 
-use super::client::{ExpectedCa, OTHER_CLUSTER, RpcClient};
+use super::client::{ExpectedCa, RpcClient};
 use super::enroll_error::EnrollError;
 use super::protocol::{ClusterStatus, EnrollmentRequest, EnrollmentResponse};
+use super::server_failure::ServerFailure;
 
 /// The start of a node waits this long for members that may know another process with its key.
 const OWN_ADDRESSES_TIMEOUT: Duration = Duration::from_millis(500);
@@ -26,7 +27,10 @@ pub async fn check_reachable(
 ) -> Result<Option<PublicKey>, &'static str> {
     let client =
         RpcClient::member(identity).map_err(|_| "cannot be contacted with this certificate")?;
-    client.check_reachable(address).await
+    client
+        .check_reachable(address)
+        .await
+        .map_err(ServerFailure::description)
 }
 
 /// The first of these addresses at which a node answers that is not in the cluster of `authority`.
@@ -44,7 +48,8 @@ pub(crate) async fn find_other_cluster(
         let client = Arc::clone(&client);
         // Not supervised: it ends with this function.
         requests.spawn(async move {
-            (client.check_reachable(address).await == Err(OTHER_CLUSTER)).then_some(address)
+            let result = client.check_reachable(address).await;
+            matches!(result, Err(ServerFailure::OtherCluster)).then_some(address)
         });
     }
     while let Some(answer) = requests.join_next().await {

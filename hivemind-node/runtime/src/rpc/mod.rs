@@ -17,4 +17,5 @@ pub(crate) mod error;
 pub(crate) mod member_checks;
 pub(crate) mod protocol;
 pub(crate) mod region_copies;
+pub(crate) mod server_failure;
 pub(crate) mod tunnel;
