@@ -251,7 +251,9 @@ fn default_options(
     token: &JoinToken,
 ) -> Vec<Assignment> {
     let mut options = Vec::new();
-    if let Some(site) = token.site().filter(|_| sources.origin_of("site").is_none()) {
+    if let Some(site) = token.site()
+        && sources.origin_of("site").is_none()
+    {
         options.push(Assignment::new("site", site.as_str()));
     }
     if settings.roles.is_empty() && settings.voter {

@@ -152,7 +152,11 @@ impl Commands {
             .chain([SHELL_COMMAND.to_owned()]);
         let describe = |name: MethodName| {
             let keys: Vec<_> = allowed_keys(&self.allow, &name).collect();
-            let summary = match self.find(&name).filter(|_| !keys.is_empty())? {
+            // No key may run this method, so it is not offered.
+            if keys.is_empty() {
+                return None;
+            }
+            let summary = match self.find(&name)? {
                 Method::ShellCommand => "Runs any program".to_owned(),
                 Method::Executable(path) => first_comment(&path).unwrap_or_default(),
                 Method::Handler(_) => self.handlers.get(&name)?.0.clone(),

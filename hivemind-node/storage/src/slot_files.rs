@@ -18,12 +18,11 @@ pub(super) const COPIES: &str = "set-aside";
 pub(super) const LABELS: &str = "regions";
 
 pub(super) fn path(folder: &Path, slot: GroupId) -> PathBuf {
-    match slot
-        .slot_number()
-        .filter(|_| slot != GroupId::REGION_LABELS)
-    {
-        Some(number) => folder.join(COPIES).join(number.to_string()),
-        None => folder.join(LABELS),
+    match slot.slot_number() {
+        Some(number) if slot != GroupId::REGION_LABELS => {
+            folder.join(COPIES).join(number.to_string())
+        }
+        _ => folder.join(LABELS),
     }
 }
 

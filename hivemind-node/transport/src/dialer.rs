@@ -92,14 +92,9 @@ async fn try_addresses(
     for &address in addresses {
         // The limit does not apply to dials by address, so that a joining node does not wait for
         // others' probes.
-        let limit = shared
-            .settings
-            .shared_handshake_limit
-            .as_ref()
-            .filter(|_| matches!(target, DialTarget::Key(_)));
-        let permit = match limit {
-            Some(limit) => Some(limit.acquire().await),
-            None => None,
+        let permit = match &shared.settings.shared_handshake_limit {
+            Some(limit) if matches!(target, DialTarget::Key(_)) => Some(limit.acquire().await),
+            _ => None,
         };
         // The peer may have connected in the meantime.
         if !shared.connection_table().is_lost(target) {

@@ -125,10 +125,14 @@ impl Hello {
             newest: rest[1],
         };
         let list = str::from_utf8(list).ok()?;
-        let names = list.split(',').filter(|_| !list.is_empty());
-        let features: BTreeSet<FeatureName> = names
-            .map(|name| FeatureName::new(name).ok())
-            .collect::<Option<_>>()?;
+        // Splitting an empty list would yield one empty name.
+        let features: BTreeSet<FeatureName> = if list.is_empty() {
+            BTreeSet::new()
+        } else {
+            list.split(',')
+                .map(|name| FeatureName::new(name).ok())
+                .collect::<Option<_>>()?
+        };
         (wire.oldest <= wire.newest).then(|| Hello {
             instance: u64::from_be_bytes(*instance),
             wire,

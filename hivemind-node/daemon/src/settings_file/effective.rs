@@ -315,11 +315,10 @@ fn find_addresses(
     }
     match result {
         Ok(result) => {
-            let mut origins = Vec::from_iter(
-                document
-                    .origin_of("addresses")
-                    .filter(|_| !search.choices.is_empty()),
-            );
+            let mut origins = Vec::new();
+            if !search.choices.is_empty() {
+                origins.extend(document.origin_of("addresses"));
+            }
             origins.extend(result.origins);
             origins.dedup();
             document.set(

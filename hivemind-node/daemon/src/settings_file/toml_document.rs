@@ -65,12 +65,12 @@ impl SettingsDocument {
     /// Unlike in TOML, a table may appear twice, so that a block from the manual can be pasted at
     /// the end of a file.
     pub(super) fn add_file(&mut self, path: &Path, text: &str) {
-        let is_toml = DeTable::parse(text).is_ok();
-        let starts = text
-            .match_indices("\n[")
-            .map(|(at, _)| at + 1)
-            .filter(|_| !is_toml);
-        let bounds: Vec<usize> = [0].into_iter().chain(starts).chain([text.len()]).collect();
+        let mut bounds = vec![0];
+        // A table that appears twice is invalid TOML, so such a file is parsed table by table.
+        if DeTable::parse(text).is_err() {
+            bounds.extend(text.match_indices("\n[").map(|(at, _)| at + 1));
+        }
+        bounds.push(text.len());
         for (start, end) in bounds.iter().zip(&bounds[1..]) {
             let origin_of =
                 |offset: usize| Origin(path.to_owned(), line_and_column(text, start + offset).0);

@@ -154,15 +154,14 @@ impl<R: Fn(&mut [u8], u64) -> io::Result<()>> RestoredVoter<R> {
             Some(ca) => (ca, false),
             None => (CertificateAuthority::new(recovery.cluster)?, true),
         };
-        let ca = match recovery_key.filter(|_| is_new_ca) {
-            Some(key) => ca.cross_signed_by_recovery_key(&key.keys())?,
-            None => ca,
+        let ca = match recovery_key {
+            Some(key) if is_new_ca => ca.cross_signed_by_recovery_key(&key.keys())?,
+            _ => ca,
         };
-        let new_ca = trusted_cas
-            .first()
-            .filter(|_| is_new_ca)
-            .map(|former| replacement(former, &ca))
-            .transpose()?;
+        let new_ca = match trusted_cas.first() {
+            Some(former) if is_new_ca => Some(replacement(former, &ca)?),
+            _ => None,
+        };
         recovery.new_ca = new_ca.as_ref().map(|(_, next)| next.certificate.clone());
         let statement = RecoveryStatement(SignedRecovery {
             recovery,

@@ -74,9 +74,12 @@ impl BackupScanner {
                 }
                 None => {
                     self.buffer.extend_from_slice(chunk);
-                    self.file = parse_file_prefix(&self.buffer)
-                        .filter(|_| self.head.is_some())
-                        .map(|id| (id, Hasher::default(), 0));
+                    // Files of records come only after the head.
+                    if self.head.is_some()
+                        && let Some(id) = parse_file_prefix(&self.buffer)
+                    {
+                        self.file = Some((id, Hasher::default(), 0));
+                    }
                 }
             }
             if self.part_size()? == self.part_read() {
@@ -183,8 +186,11 @@ impl BackupScanner {
                 self.part_size()?
             })
             .saturating_add(missing);
-        self.head
-            .take_if(|_| found == expected)
-            .ok_or(BackupFileError::Incomplete { found, expected })
+        if found == expected
+            && let Some(head) = self.head.take()
+        {
+            return Ok(head);
+        }
+        Err(BackupFileError::Incomplete { found, expected })
     }
 }

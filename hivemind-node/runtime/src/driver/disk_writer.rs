@@ -527,10 +527,12 @@ impl Disk {
         match written {
             Ok(Written { groups_error }) => {
                 write_ids.into_iter().all(|(write_id, has_group_writes)| {
-                    let error = groups_error.clone().filter(|_| has_group_writes);
-                    self.send(Ok(match error {
-                        Some(error) => MachineInput::GroupStoreFailed { write_id, error },
-                        None => MachineInput::Stored { write_id },
+                    self.send(Ok(match &groups_error {
+                        Some(error) if has_group_writes => MachineInput::GroupStoreFailed {
+                            write_id,
+                            error: error.clone(),
+                        },
+                        _ => MachineInput::Stored { write_id },
                     }))
                 })
             }

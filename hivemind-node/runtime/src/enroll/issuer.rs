@@ -80,10 +80,10 @@ impl Issuer<'_> {
     /// a voter, does not have the key of the current CA, or has a clock that is far from the dates
     /// of its own certificate.
     fn issuing_ca(&self, view: &View) -> Option<Arc<CertificateAuthority>> {
-        let ca = self
-            .ca_keys
-            .current()
-            .filter(|_| view.cluster_state.is_voter(view.node))?;
+        if !view.cluster_state.is_voter(view.node) {
+            return None;
+        }
+        let ca = self.ca_keys.current()?;
         let is_current = view
             .cluster_state
             .trusted_cas()

@@ -219,15 +219,21 @@ async fn ask_copy_or_voters(
     query: &Query,
     consistency: Consistency,
 ) -> Result<DatedReply, ClientError> {
-    let view = node.view().filter(|_| client.uses_copies());
+    let view = if client.uses_copies() {
+        node.view()
+    } else {
+        None
+    };
     if let Some(view) = &view {
         node.table_copies
             .note_read(node, view, client.region(), query);
     }
     let copied = |is_last_resort| {
-        let view = view
-            .as_ref()
-            .filter(|_| consistency == Consistency::Stale)?;
+        // A cache can lag behind the voters, so it serves only stale reads.
+        if consistency != Consistency::Stale {
+            return None;
+        }
+        let view = view.as_ref()?;
         let copied = node.table_copies.answer(
             query,
             client.region(),
@@ -263,13 +269,9 @@ async fn ask_copy_or_voters(
     let may_use_copy = view.is_some()
         && consistency == Consistency::Stale
         && !matches!(query, Query::Records { wait: true, .. });
-    let last_resort = || match node
-        .table_copies
-        .refusal(client.region(), query)
-        .filter(|_| may_use_copy)
-    {
-        Some(error) => Some(Err(error)),
-        None => copied(true),
+    let last_resort = || match node.table_copies.refusal(client.region(), query) {
+        Some(error) if may_use_copy => Some(Err(error)),
+        _ => copied(true),
     };
     let while_silent = async {
         Box::pin(node.table_copies.until_silent(node, client.region())).await;

@@ -32,7 +32,7 @@ pub(super) async fn end_sessions_of_former_boots(node: &NodeHandle, folder: Opti
     while let Some(view) = node
         .wait_for_view(|view| Some(local_regions(view)) != settled)
         .await
-        .filter(|_| node.is_running())
+        && node.is_running()
     {
         let mut boots = Boots::new();
         for region in local_regions(&view) {
@@ -41,7 +41,8 @@ pub(super) async fn end_sessions_of_former_boots(node: &NodeHandle, folder: Opti
             boots.insert(region, if is_settled { current } else { known });
         }
         // New sessions wait for this, so that a restart of the daemon does not end them.
-        if let Some(path) = path.clone().filter(|_| boots != saved)
+        if boots != saved
+            && let Some(path) = path.clone()
             && let Err(error) = save(path, &boots).await
         {
             tracing::warn!("cannot save the boot id: {error}");

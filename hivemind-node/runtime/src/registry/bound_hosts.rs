@@ -141,12 +141,10 @@ pub fn is_gone(view: &View, name: &NodeName) -> bool {
 /// If this node is ephemeral and the entry has an endpoint on it, lets the entry end when the node
 /// is gone.
 pub fn tie_to_ephemeral_host(entry: &mut Entry, node: &NodeHandle) {
-    let Some(view) = node
-        .view()
-        .filter(|_| node.is_ephemeral.load(Ordering::Relaxed))
-    else {
+    let Some(view) = node.view() else { return };
+    if !node.is_ephemeral.load(Ordering::Relaxed) {
         return;
-    };
+    }
     if let Some(own) = view.member(view.node).filter(|own| runs_on(entry, own)) {
         entry.set_ephemeral_key(&own.key.to_string());
     }

@@ -152,7 +152,10 @@ impl Executors {
                 .service
                 .as_ref()
                 .is_some_and(|socket| socket.exists());
-        if let Some(nonce) = nonce.filter(|_| is_start && owner.is_none()) {
+        if is_start
+            && owner.is_none()
+            && let Some(nonce) = nonce
+        {
             self.owners.truncate(MAX_OWNERS - 1);
             self.owners.push_front((nonce, uses_service));
         }

@@ -113,7 +113,9 @@ async fn next_view(node: &mut NodeHandle) -> bool {
 /// Only voters know the leader. Other nodes hear of a new term.
 async fn follow_elections(node: &NodeHandle, history: &History) {
     let mut known = None;
-    while let Some(view) = node.view().filter(|_| node.is_running()) {
+    while let Some(view) = node.view()
+        && node.is_running()
+    {
         let machine = node.status().machine;
         let leader = machine
             .leader

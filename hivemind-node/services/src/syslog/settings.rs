@@ -96,9 +96,10 @@ impl FromStr for SyslogServer {
 
     fn from_str(text: &str) -> Result<Self, String> {
         let is_ipv6 = text.parse::<std::net::Ipv6Addr>().is_ok();
-        let (host, port) = match text.rsplit_once(':').filter(|_| !is_ipv6) {
+        let (host, port) = match text.rsplit_once(':') {
+            // The colons of a bare IPv6 address do not start a port.
+            _ if is_ipv6 => (format!("[{text}]"), Some(SERVER_PORT)),
             Some((host, port)) => (host.to_owned(), port.parse().ok()),
-            None if is_ipv6 => (format!("[{text}]"), Some(SERVER_PORT)),
             None => (text.to_owned(), Some(SERVER_PORT)),
         };
         let is_host =

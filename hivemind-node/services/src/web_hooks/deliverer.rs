@@ -304,9 +304,9 @@ impl Deliverer {
     /// Handles a new record.
     fn update(&mut self, record: &Record) {
         let key = &record.subject;
-        match WebHook::of(record).filter(|_| !record.is_deletion) {
-            Some(hook) => drop(self.hooks.insert(key.clone(), hook)),
-            None => drop(self.hooks.remove(key)),
+        match WebHook::of(record) {
+            Some(hook) if !record.is_deletion => drop(self.hooks.insert(key.clone(), hook)),
+            _ => drop(self.hooks.remove(key)),
         }
         if let Some(view) = self.node.view() {
             self.assign(key, &view);
@@ -436,10 +436,11 @@ impl Deliverer {
         });
         self.set_problem("parked web-hooks", problem);
         // Only voters know all members.
-        let hooks = self
-            .hooks
-            .values()
-            .filter(|_| view.cluster_state.is_voter(view.node));
+        if !view.cluster_state.is_voter(view.node) {
+            self.set_problem("waiting web-hooks", None);
+            return;
+        }
+        let hooks = self.hooks.values();
         let problem = summary(
             hooks.filter_map(|hook| Some((hook, obstacle(hook, &view)?))),
             "waiting",

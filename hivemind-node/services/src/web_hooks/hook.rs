@@ -148,11 +148,10 @@ impl WebHook {
         let endpoint = hide_password(&endpoint);
         let secrets = HookSecrets::new(secret, &url)?;
         // Programs on several machines can have the same name and URL on `localhost`.
-        let machine = origin
-            .member
-            .as_ref()
-            .filter(|_| url.is_local())
-            .map_or("", NodeName::as_str);
+        let machine = match &origin.member {
+            Some(member) if url.is_local() => member.as_str(),
+            _ => "",
+        };
         let id = id.map_or_else(
             || id_of([resource, &name, &endpoint, machine]),
             str::to_owned,

@@ -61,7 +61,9 @@ pub(super) async fn rewrite(
             hook.set_credential(Some(**id));
         }
     }
-    if let Some(id) = hook.credential().filter(|_| hook.is_revoked(&view)) {
+    if let Some(id) = hook.credential()
+        && hook.is_revoked(&view)
+    {
         let cause = match hook.credential_expiry(&view) {
             Some(_) => "has expired",
             None => "was revoked",

@@ -90,9 +90,10 @@ impl Worker {
             own.and_then(|own| own.addresses.first())
                 .map(|address| address.ip()),
         );
-        let base_url = own_url
-            .filter(|_| is_replaced)
-            .unwrap_or_else(|| origin.base_url.clone());
+        let base_url = match own_url {
+            Some(url) if is_replaced => url,
+            _ => origin.base_url.clone(),
+        };
         let region = node.region(RegionName::GLOBAL).without_copies();
         let reader = region.consumer(table(), hook.consumer());
         Worker {

@@ -120,7 +120,11 @@ pub(crate) fn read_identity(folder: &Path) -> Option<(Option<Identity>, NodeKey)
     let is_interrupted = [CONVERTED, INSTALLING]
         .iter()
         .any(|name| folder.join(name).exists());
-    old_identity(folder).or_else(|| old_identity(&folder.join(ORIGINAL)).filter(|_| is_interrupted))
+    match old_identity(folder) {
+        // An interrupted conversion may have moved the old files already.
+        None if is_interrupted => old_identity(&folder.join(ORIGINAL)),
+        identity => identity,
+    }
 }
 
 /// Whether the cluster of this data folder, or of this folder of `hivemind-lite`, comes from the

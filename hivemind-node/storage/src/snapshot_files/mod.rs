@@ -320,11 +320,12 @@ fn decode(file: &Bytes, found: &SnapshotFile) -> Result<FileContent, FileFormatE
 /// The state in the body of a snapshot file, or in its beginning.
 pub(super) fn state<'a>(file: &SnapshotFile, body: &'a [u8]) -> Option<&'a [u8]> {
     let (header, length) = codec::decode_prefix::<SnapshotHeader, 1024>(body).ok()?;
+    if header.id != file.id {
+        return None;
+    }
     // The state is the first field of a protobuf message: a tag, and a length whose last byte is
     // below 128, precede it.
-    let field = body[length..]
-        .strip_prefix(&[0x0a])
-        .filter(|_| header.id == file.id)?;
+    let field = body[length..].strip_prefix(&[0x0a])?;
     Some(&field[field.iter().position(|byte| *byte < 0x80)? + 1..])
 }
 

@@ -186,9 +186,14 @@ impl NodeBuilder {
             .site
             .clone()
             .or(self.settings.location().map(|location| location.site));
-        let token_site = site_of_token(&self.identity, location, own_site.as_ref())?
-            .filter(|_| own_site.is_none());
-        if let Some(site) = self.site.take().or(token_site) {
+        let token_site = site_of_token(&self.identity, location, own_site.as_ref())?;
+        // A site from the settings is in the location already, so it needs no change.
+        let site = if own_site.is_some() {
+            self.site.take()
+        } else {
+            token_site
+        };
+        if let Some(site) = site {
             self.settings
                 .set_location(Some(&Location::new(site, self.is_behind_nat)));
         }

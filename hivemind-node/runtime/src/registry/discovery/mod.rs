@@ -208,6 +208,9 @@ impl ResolvedEntry {
     /// Why the roles do not get all endpoints. It is not a fault if they disappear with the member
     /// that has registered them.
     fn fault(&self) -> Option<String> {
+        if self.entry.ignores_problems {
+            return None;
+        }
         let unknown_name = || {
             self.entry
                 .instances
@@ -221,11 +224,10 @@ impl ResolvedEntry {
                 })
         };
         let taken_name = || {
-            let node = self
-                .entry
-                .outside_node
-                .as_ref()
-                .filter(|_| self.hosts == [None])?;
+            if self.hosts != [None] {
+                return None;
+            }
+            let node = self.entry.outside_node.as_ref()?;
             Some(format!(
                 "its node has the name of the host {}",
                 names::host_of_node(&node.name)?
@@ -236,7 +238,6 @@ impl ResolvedEntry {
             .clone()
             .or_else(unknown_name)
             .or_else(taken_name)
-            .filter(|_| !self.entry.ignores_problems)
     }
 }
 

@@ -70,6 +70,13 @@ impl RecordChanges {
 
     /// The regions that can have selected entries.
     fn regions(&self) -> Vec<String> {
+        // The regions keep no entries of the other kinds.
+        if !matches!(
+            self.selection.kind.as_str(),
+            "" | "key" | "registry" | "run"
+        ) {
+            return Vec::new();
+        }
         let view = self.node.view();
         let created = view
             .iter()
@@ -79,17 +86,11 @@ impl RecordChanges {
                     .map(|(_, region)| region)
             })
             .filter(|region| region.has_started);
-        let all = [RegionName::GLOBAL]
+        [RegionName::GLOBAL]
             .into_iter()
-            .chain(created.map(|region| region.name.as_str()));
-        all.filter(|_| {
-            matches!(
-                self.selection.kind.as_str(),
-                "" | "key" | "registry" | "run"
-            )
-        })
-        .map(str::to_owned)
-        .collect()
+            .chain(created.map(|region| region.name.as_str()))
+            .map(str::to_owned)
+            .collect()
     }
 
     /// The unseen changes of a region, the newest first, and the id below which there may be more.
@@ -325,10 +326,11 @@ fn describe_key(region: &str, stream: &StreamName, record: &Record) -> TimelineE
     };
     let is_registry = (region, stream.as_str()) == (RegionName::GLOBAL, REGISTRY);
     let part = |number| {
-        key.split('/')
-            .nth(number)
-            .filter(|_| is_registry)
-            .map(str::to_owned)
+        // Only the keys of the registry name a service and a host.
+        if !is_registry {
+            return None;
+        }
+        key.split('/').nth(number).map(str::to_owned)
     };
     let table = format!("{region}/{stream}");
     let location = if is_registry || table == "global/kv" {
