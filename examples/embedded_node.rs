@@ -1,4 +1,4 @@
-//! A program that is a member of a cluster, offers a service, and keeps a list of all services in a file.
+//! An application that is a member of a cluster, offers a service, and keeps a list of all services in a file.
 
 use hivemind_node::{Node, Service, ServiceInstance, Services};
 

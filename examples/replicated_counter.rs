@@ -1,4 +1,4 @@
-//! A counter that copies of this program share: `replicated_counter NAME ADDRESS [TOKEN_FILE]`. Type a number to add it.
+//! A counter that instances of this application share: `replicated_counter NAME ADDRESS [TOKEN_FILE]`. Type a number to add it.
 
 use hivemind_node::{Error, JoinTokenRequest, Node, StateMachine};
 use tokio::io::{AsyncBufReadExt, BufReader, stdin};

@@ -6,10 +6,10 @@ use std::ops::Bound::{Excluded, Unbounded};
 use hivemind_node::{CommandContext, StateMachine};
 use serde::{Deserialize, Serialize};
 
-/// The number of items in one answer.
+/// The number of items in one response.
 const PAGE: usize = 500;
 
-/// The stock of each item. A real program has one version; this one plays both, so that you can try an upgrade with one build.
+/// The stock of each item. A real application has one version; this one plays both, so that you can try an upgrade with one build.
 #[derive(Clone, Default)]
 pub(crate) struct Ledger<const V: u32> {
     items: BTreeMap<String, Item>,
@@ -91,7 +91,7 @@ impl<const V: u32> StateMachine for Ledger<V> {
         Output::Count(stock.count)
     }
 
-    /// The version of the log decides about the new rule, whatever this program supports. So all voters decide alike.
+    /// The version of the log decides about the new rule, whatever this application supports. So all voters decide alike.
     fn apply_with(&mut self, command: Command, context: CommandContext) -> Output {
         if let Command::Take { item, count } = &command {
             let stock = self.items.get(item).map_or(0, |item| item.count);

@@ -35,7 +35,7 @@ async fn main() -> ExitCode {
     ExitCode::SUCCESS
 }
 
-/// Runs a node in the current folder, until SIGTERM or SIGINT.
+/// Runs a node in the current directory, until SIGTERM or SIGINT.
 async fn run<const V: u32>(name: &str, address: Option<&str>) -> Result<(), Error> {
     tracing_subscriber::fmt().with_ansi(false).init();
     let mut builder = Node::join(name, "data")
@@ -49,7 +49,7 @@ async fn run<const V: u32>(name: &str, address: Option<&str>) -> Result<(), Erro
     let mut terminate = signal(SignalKind::terminate())?;
     let mut interrupt = signal(SignalKind::interrupt())?;
 
-    // With this socket, the tool `hivemind` works on this host. A recovery needs that.
+    // With this socket, the CLI `hivemind` works on this host. A recovery needs that.
     let settings = HttpSettings {
         listen: "127.0.0.1:0".parse()?,
         ..HttpSettings::default()

@@ -1,4 +1,4 @@
-//! The interface for users: one line on a Unix socket, and its answer.
+//! The interface for users: one line on a Unix socket, and its response.
 
 use std::io;
 use std::time::Duration;
@@ -17,7 +17,7 @@ const MAX_LINE: u64 = 256;
 /// A slow client must not delay the stop for longer.
 const PATIENCE: Duration = Duration::from_secs(30);
 
-/// Sends a request to the ledger that runs in this folder.
+/// Sends a request to the ledger that runs in this directory.
 pub(crate) async fn send(line: &str) -> io::Result<String> {
     let not_running = |error| {
         io::Error::other(format!(
@@ -37,14 +37,14 @@ pub(crate) async fn send(line: &str) -> io::Result<String> {
     }
 }
 
-/// Call it after the start of the node, which locks the folder.
+/// Call it after the start of the node, which locks the directory.
 pub(crate) fn listen() -> io::Result<UnixListener> {
     // An earlier run has left it behind.
     let _ = std::fs::remove_file(SOCKET);
     UnixListener::bind(SOCKET)
 }
 
-/// After the stop, it answers the requests that have begun.
+/// After the stop, it responds to the requests that have begun.
 pub(crate) async fn serve<const V: u32>(
     listener: UnixListener,
     ledger: &Replicated<Ledger<V>>,

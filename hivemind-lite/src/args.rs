@@ -118,7 +118,7 @@ pub struct ExtraArgs {
     pub consul_listen: Option<SocketAddr>,
 }
 
-/// Parses the command line of the program. Ends the process if it is invalid, or asks for help.
+/// Parses the command line of the binary. Ends the process if it is invalid, or asks for help.
 pub fn parse_command_line() -> (Cli, ExtraArgs) {
     let command = Cli::augment_args(ExtraArgs::augment_args(clap::Command::new("hivemind-lite")));
     let matches = command

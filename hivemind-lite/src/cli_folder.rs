@@ -1,12 +1,12 @@
-//! The folder through which the CLI `hivemind` reaches this process. Only this user can open it,
+//! The directory through which the CLI `hivemind` reaches this process. Only this user can open it,
 //! and it is removed at the end.
 //!
 //! ```text
 //! lock           locked while the process runs, and contains its id
-//! hivemind.sock  the HTTP API of the first voter, with all rights
+//! hivemind.sock  the HTTP API of the first voter, with all permissions
 //! signing-key    the key that all nodes obey
 //! syslog.sock    receives syslog messages
-//! bin/hivemind   a link to this program, for commands at the prompt
+//! bin/hivemind   a link to this binary, for commands at the prompt
 //! voter1.d/      the host files of the first voter
 //! hosts.d/       the host files of `--demo`
 //! ```
@@ -71,7 +71,7 @@ impl CliFolder {
         [tool.path("bin"), tool.voter_files(), tool.demo_files()]
             .iter()
             .try_for_each(fs::create_dir)?;
-        // This link also works after the program was replaced on disk.
+        // This link also works after the binary was replaced on disk.
         symlink(
             format!("/proc/{}/exe", fs::read_link("/proc/self")?.display()),
             tool.path("bin/hivemind"),

@@ -1,9 +1,9 @@
-//! The folder that contains the data of a cluster: a permanent one, or a temporary one that the
+//! The directory that contains the data of a cluster: a permanent one, or a temporary one that the
 //! process removes.
 //!
 //! ```text
-//! DIR/format         identifies the folder and its version
-//! DIR/lock           locked by the process that uses the folder
+//! DIR/format         identifies the directory and its version
+//! DIR/lock           locked by the process that uses the directory
 //! DIR/ca/            the certificate authority
 //! DIR/bootstrapping  exists during the first start; if that is interrupted, the next start deletes nodes/
 //! DIR/bootstrapped   exists after the first successful start
@@ -38,17 +38,17 @@ const BOOTSTRAPPING_FILE: &str = "bootstrapping";
 const BOOTSTRAPPED_FILE: &str = "bootstrapped";
 const ADDRESSES_FILE: &str = "addresses";
 const NODES_FOLDER: &str = "nodes";
-/// This file is in the folder of each node that has ever run.
+/// This file is in the directory of each node that has ever run.
 const IDENTITY_FILE: &str = "identity";
 const TEMPORARY_PREFIX: &str = "hivemind-lite-";
 
-/// Why a data folder cannot be used. Its content was not changed.
+/// Why a data directory cannot be used. Its content was not changed.
 #[derive(Debug, Error)]
 pub enum DataFolderError {
     /// This user has no write permission.
     #[error("--data-dir: cannot write to {}: {source}; make it writable for this user, or choose another directory", path.display())]
     NotWritable {
-        /// The file or folder.
+        /// The file or directory.
         path: PathBuf,
         /// The error of the operating system.
         source: io::Error,
@@ -59,18 +59,18 @@ pub enum DataFolderError {
         /// The path of the file.
         path: PathBuf,
     },
-    /// The folder contains files of another program.
+    /// The directory contains files of another program.
     #[error("--data-dir: {} contains {found:?}, which is not from hivemind-lite; choose an empty directory or a new one", path.display())]
     ForeignFolder {
-        /// The path of the folder.
+        /// The path of the directory.
         path: PathBuf,
         /// The name of one of these files.
         found: String,
     },
-    /// Another process uses the folder.
+    /// Another process uses the directory.
     #[error("--data-dir: {} is in use{}; stop that process, or choose another directory", path.display(), by_process(*process))]
     InUse {
-        /// The path of the folder.
+        /// The path of the directory.
         path: PathBuf,
         /// The id of the process, if known.
         process: Option<u32>,
@@ -87,39 +87,39 @@ pub enum DataFolderError {
     /// The certificate authority cannot be loaded or saved.
     #[error("--data-dir: {0}")]
     Ca(#[from] CertificateFileError),
-    /// The folder contains a cluster, but its certificate authority is missing.
+    /// The directory contains a cluster, but its certificate authority is missing.
     #[error(
         "--data-dir: the certificate authority of the cluster in {} is missing; restore {} from a backup, or choose another directory \
          for a new cluster", path.display(), path.join(CA_FOLDER).display()
     )]
     MissingCa {
-        /// The path of the folder.
+        /// The path of the directory.
         path: PathBuf,
     },
-    /// The folder contains nodes, but nothing shows whether their cluster was bootstrapped.
+    /// The directory contains nodes, but nothing shows whether their cluster was bootstrapped.
     #[error(
         "--data-dir: {} contains {node} and perhaps other nodes, but the file {} is missing; create an empty file with this name to \
          resume the cluster, or choose another directory for a new one", path.display(), path.join(BOOTSTRAPPED_FILE).display()
     )]
     NotBootstrapped {
-        /// The path of the folder.
+        /// The path of the directory.
         path: PathBuf,
         /// The name of the first node.
         node: String,
     },
-    /// The voters that would run are not a majority of those in the folder.
+    /// The voters that would run are not a majority of those in the directory.
     #[error(
         "--data-dir: {} contains a cluster of {}, and --voters {run} is not a majority; use --voters {last}, or, if {} left the cluster, \
          move {} aside", path.display(), count(*stored, "voter"), unused.join(", "), node_folders(path, unused)
     )]
     TooFewVoters {
-        /// The path of the folder.
+        /// The path of the directory.
         path: PathBuf,
         /// The number of voters that would run.
         run: u16,
-        /// The number of voters in the folder.
+        /// The number of voters in the directory.
         stored: usize,
-        /// The highest number of a voter in the folder.
+        /// The highest number of a voter in the directory.
         last: u16,
         /// The names of the voters that would not run.
         unused: Vec<String>,
@@ -127,7 +127,7 @@ pub enum DataFolderError {
     /// Any other error of the file system.
     #[error("--data-dir: {}: {source}; correct that, or choose another directory", path.display())]
     Io {
-        /// The file or folder.
+        /// The file or directory.
         path: PathBuf,
         /// The error of the operating system.
         source: io::Error,
@@ -161,21 +161,21 @@ impl DataFolderError {
     }
 }
 
-/// The data folder of a cluster. Only one process can have it open.
+/// The data directory of a cluster. Only one process can have it open.
 #[derive(Debug)]
 pub struct DataFolder {
     path: PathBuf,
     /// Holds the lock until it is dropped.
     _lock: File,
-    /// Removes a temporary folder when it is dropped.
+    /// Removes a temporary directory when it is dropped.
     temporary: Option<TempDir>,
 }
 
 impl DataFolder {
-    /// Opens a permanent folder. Creates it if it does not exist.
+    /// Opens a permanent directory. Creates it if it does not exist.
     ///
     /// # Errors
-    /// The folder cannot be written, is in use, or contains something else.
+    /// The directory cannot be written, is in use, or contains something else.
     pub fn open(path: &Path) -> Result<Self, DataFolderError> {
         let io_error = |error| DataFolderError::new(path, error);
         let path = &std::path::absolute(path).map_err(io_error)?;
@@ -212,23 +212,24 @@ impl DataFolder {
         })
     }
 
-    /// Creates a temporary folder, which is removed when this is dropped. Also removes the folders
-    /// of killed processes.
+    /// Creates a temporary directory, which is removed when this is dropped. Also removes the
+    /// directories of killed processes.
     ///
     /// # Errors
-    /// The system's folder for temporary files cannot be written.
+    /// The system's directory for temporary files cannot be written.
     pub fn temporary() -> Result<Self, DataFolderError> {
         DataFolder::temporary_in(&std::env::temp_dir())
     }
 
-    /// Removes a temporary folder now. A task that shares this value may not drop it before the
+    /// Removes a temporary directory now. A task that shares this value may not drop it before the
     /// process ends.
     pub(crate) fn remove_if_temporary(&self) {
         // After an error, the next process removes it.
         let _ = self.temporary.as_ref().map(fs::remove_dir_all);
     }
 
-    /// Like [`temporary`](Self::temporary), in another parent. Only this user can open the folder.
+    /// Like [`temporary`](Self::temporary), in another parent. Only this user can open the
+    /// directory.
     pub(crate) fn temporary_in(parent: &Path) -> Result<Self, DataFolderError> {
         remove_abandoned_folders(parent);
         let folder = tempfile::Builder::new()
@@ -244,7 +245,7 @@ impl DataFolder {
         })
     }
 
-    /// The path of the folder.
+    /// The path of the directory.
     pub fn path(&self) -> &Path {
         &self.path
     }
@@ -259,7 +260,7 @@ impl DataFolder {
         self.path.join(NODES_FOLDER).join(name.as_str())
     }
 
-    /// Whether the folder contains a cluster whose first start was successful.
+    /// Whether the directory contains a cluster whose first start was successful.
     pub fn is_bootstrapped(&self) -> bool {
         self.path.join(BOOTSTRAPPED_FILE).exists()
     }
@@ -267,7 +268,7 @@ impl DataFolder {
     /// Records that the first start was successful. Later starts resume the cluster.
     ///
     /// # Errors
-    /// The folder cannot be written.
+    /// The directory cannot be written.
     pub fn mark_bootstrapped(&self) -> Result<(), DataFolderError> {
         let path = self.path.join(BOOTSTRAPPED_FILE);
         atomic_file::replace(&path, b"").map_err(|error| DataFolderError::new(&path, error))?;
@@ -283,8 +284,8 @@ impl DataFolder {
     /// Prepares the first start. Deletes the nodes of an interrupted one.
     ///
     /// # Errors
-    /// The folder cannot be written, or contains nodes that may belong to a cluster. These are not
-    /// deleted.
+    /// The directory cannot be written, or contains nodes that may belong to a cluster. These are
+    /// not deleted.
     pub fn begin_bootstrap(&self) -> Result<(), DataFolderError> {
         let bootstrapping = self.path.join(BOOTSTRAPPING_FILE);
         if !bootstrapping.exists()
@@ -307,10 +308,10 @@ impl DataFolder {
         create_private_folder(&nodes).map_err(|error| DataFolderError::new(&nodes, error))
     }
 
-    /// The names of the voters in the folder that do not run if there are `run` voters.
+    /// The names of the voters in the directory that do not run if there are `run` voters.
     ///
     /// # Errors
-    /// The running voters would not be a majority, or the folder cannot be read.
+    /// The running voters would not be a majority, or the directory cannot be read.
     pub fn unused_voters(&self, run: u16) -> Result<Vec<String>, DataFolderError> {
         let number = |name: &String| name.strip_prefix(VOTER_PREFIX)?.parse::<u16>().ok();
         let stored: Vec<(u16, String)> = self
@@ -338,7 +339,7 @@ impl DataFolder {
         }
     }
 
-    /// Whether the folder contains data of this node.
+    /// Whether the directory contains data of this node.
     pub fn has_node(&self, name: &NodeName) -> bool {
         self.node(name).join(IDENTITY_FILE).exists()
     }
@@ -376,7 +377,7 @@ impl DataFolder {
     /// Saves the address of each node.
     ///
     /// # Errors
-    /// The folder cannot be written.
+    /// The directory cannot be written.
     pub fn save_addresses(
         &self,
         addresses: &BTreeMap<NodeName, SocketAddr>,
@@ -391,7 +392,7 @@ impl DataFolder {
     }
 }
 
-/// Refuses a folder that a newer version has written to. Changes nothing.
+/// Refuses a directory that a newer version has written to. Changes nothing.
 fn refuse_newer_data(folder: &Path) -> Result<(), DataFolderError> {
     let refused = |path: PathBuf, why: String| DataFolderError::Io {
         path,
@@ -437,8 +438,8 @@ fn lock(folder: &Path) -> Result<File, DataFolderError> {
     })
 }
 
-/// Removes the temporary folders of killed processes, which are no longer locked. Ignores errors,
-/// since a folder may belong to another user.
+/// Removes the temporary directories of killed processes, which are no longer locked. Ignores
+/// errors, since a directory may belong to another user.
 fn remove_abandoned_folders(parent: &Path) {
     for entry in fs::read_dir(parent).into_iter().flatten().flatten() {
         if !entry

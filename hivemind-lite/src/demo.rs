@@ -41,8 +41,8 @@ redirect = "http://www.example.org"
 "#;
 const ORDER_INTERVAL: Duration = Duration::from_secs(2);
 const FILL_ATTEMPTS: usize = 5;
-/// It can be repeated. If it has reached its end before, it changes nothing, so a data folder keeps
-/// the changes of the user.
+/// It can be repeated. If it has reached its end before, it changes nothing, so a data directory
+/// keeps the changes of the user.
 const SHOP: &str = "\
     hivemind kv show settings/colour && exit
     set -e

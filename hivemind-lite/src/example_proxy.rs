@@ -30,7 +30,7 @@ pub struct ExampleProxy {
     output: &'static TerminalOutput,
     /// The web servers by host and address. `None` if the address is not free.
     servers: Mutex<BTreeMap<(NodeName, SocketAddr), Option<ExampleServer>>>,
-    /// Ends before its folder is deleted.
+    /// Ends before its directory is deleted.
     _nginx: PrivateNginx,
     _folder: TempDir,
 }

@@ -1,4 +1,4 @@
-//! A small web server that stands for a service of a host. `POST /fail` makes it answer with
+//! A small web server that stands for a service of a host. `POST /fail` makes it respond with
 //! errors, until `POST /recover` or the next deployment.
 
 use std::borrow::Borrow;
@@ -55,7 +55,7 @@ impl ExampleServer {
     }
 }
 
-/// Answers all requests with `body`, until it cannot accept a connection.
+/// Responds to all requests with `body`, until it cannot accept a connection.
 pub async fn serve(listener: impl Borrow<TcpListener>, body: String) {
     serve_page(listener.borrow(), &Page::new(body)).await;
 }
@@ -144,7 +144,7 @@ impl Page {
     }
 }
 
-/// Answers the requests of one connection. Bodies of requests are not supported.
+/// Responds to the requests of one connection. Bodies of requests are not supported.
 async fn answer(stream: TcpStream, page: &Page) -> io::Result<()> {
     let mut stream = BufReader::new(stream);
     let mut head = String::new();

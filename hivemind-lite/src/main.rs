@@ -1,4 +1,4 @@
-//! The program `hivemind-lite`. Under the names `hivemind` and `hivemind-node`, it is the CLI and
+//! The binary `hivemind-lite`. Under the names `hivemind` and `hivemind-node`, it is the CLI and
 //! the daemon, so a release has one file.
 
 use std::fmt::Debug;

@@ -92,7 +92,7 @@ pub async fn run(options: RunOptions, output: &'static TerminalOutput) -> ExitCo
     )
 }
 
-/// Like [`run`], with all features of the program `hivemind-lite`. Only that can call it, because
+/// Like [`run`], with all features of the binary `hivemind-lite`. Only that can call it, because
 /// it starts itself as the CLI.
 pub async fn run_program(
     args: &RunArgs,

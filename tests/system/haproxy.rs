@@ -32,8 +32,8 @@ impl Drop for Haproxy {
     }
 }
 
-/// Starts an HTTP server that answers with its port. It listens on all addresses, because each test
-/// cluster has its own.
+/// Starts an HTTP server that responds with its port. It listens on all addresses, because each
+/// test cluster has its own.
 fn start_server() -> u16 {
     let listener = TcpListener::bind("0.0.0.0:0").unwrap();
     let port = listener.local_addr().unwrap().port();
@@ -46,7 +46,7 @@ fn start_server() -> u16 {
     port
 }
 
-/// Sends a request to HAProxy, and returns the port of the server that answered.
+/// Sends a request to HAProxy, and returns the port of the server that responded.
 fn request(socket: &Path) -> Option<u16> {
     let mut stream = UnixStream::connect(socket).ok()?;
     stream.set_read_timeout(Some(TIMEOUT)).ok()?;

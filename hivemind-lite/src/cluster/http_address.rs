@@ -25,9 +25,9 @@ pub(super) struct HttpAddress {
 
 #[derive(Debug)]
 enum EndpointState {
-    /// The address is bound, but requests are not answered yet.
+    /// The address is bound, but requests are not served yet.
     Bound(Box<HttpListener>),
-    /// The server of a node answers requests.
+    /// The server of a node serves requests.
     Serving(HttpServer),
     /// The address is released.
     Closed,

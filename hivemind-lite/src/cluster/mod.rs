@@ -207,7 +207,7 @@ impl Cluster {
         })
     }
 
-    /// Starts hosts whose files are invalid at the start of the process, if the data folder has
+    /// Starts hosts whose files are invalid at the start of the process, if the data directory has
     /// their data. They keep what they published before.
     async fn start_hosts_with_invalid_files(&self, change: &FolderUpdate) {
         let files: BTreeSet<&PathBuf> = change.errors.iter().map(|error| &error.file).collect();
@@ -290,7 +290,7 @@ impl Cluster {
         self.shared.extras.consul
     }
 
-    /// The folder through which the CLI reaches the cluster, if there is one.
+    /// The directory through which the CLI reaches the cluster, if there is one.
     pub(crate) fn tool(&self) -> Option<&CliFolder> {
         self.shared.extras.tool.as_deref()
     }

@@ -45,7 +45,7 @@ impl Cluster {
         }
     }
 
-    /// A host of another process has neither a supervisor nor a folder here.
+    /// A host of another process has neither a supervisor nor a directory here.
     fn is_removed(&self, name: &NodeName) -> bool {
         match self.supervisor(name) {
             Some(supervisor) => supervisor.state().node_state == NodeState::Removed,

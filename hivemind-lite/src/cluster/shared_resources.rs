@@ -34,7 +34,7 @@ const MAX_HANDSHAKES: usize = 16;
 /// The errors of each invalid host file.
 pub(super) type FileErrors = BTreeMap<PathBuf, Vec<String>>;
 
-/// What only the program `hivemind-lite` adds to a cluster.
+/// What only the binary `hivemind-lite` adds to a cluster.
 #[derive(Default)]
 pub(crate) struct Extras {
     pub(crate) tool: Option<Arc<CliFolder>>,

@@ -25,7 +25,7 @@ use crate::roles::{DnsBindError, DnsServer, FolderChange, FolderUpdate, Zone};
 /// Why a cluster cannot be prepared. No node runs then.
 #[derive(Debug, Error)]
 pub enum PrepareError {
-    /// The data folder cannot be used.
+    /// The data directory cannot be used.
     #[error(transparent)]
     DataFolder(#[from] DataFolderError),
     /// The certificate authority cannot be created.
@@ -43,7 +43,7 @@ pub enum PrepareError {
 }
 
 impl Cluster {
-    /// Opens the data folder, loads or creates the certificate authority, and binds the DNS and
+    /// Opens the data directory, loads or creates the certificate authority, and binds the DNS and
     /// HTTP addresses. Does not start nodes.
     ///
     /// # Errors
@@ -175,10 +175,10 @@ impl Cluster {
         }
     }
 
-    /// Marks the cluster as bootstrapped. From now on, the data folder resumes this cluster.
+    /// Marks the cluster as bootstrapped. From now on, the data directory resumes this cluster.
     ///
     /// # Errors
-    /// The data folder cannot be written.
+    /// The data directory cannot be written.
     pub fn mark_bootstrapped(&self) -> Result<(), DataFolderError> {
         self.shared.save_addresses();
         self.shared.data_folder.mark_bootstrapped()

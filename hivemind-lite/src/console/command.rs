@@ -75,7 +75,7 @@ pub fn parse(line: &str) -> Result<Option<Command>, String> {
         .map_err(|error| explain(&words, &error))
 }
 
-/// The line for a shell, if it is a command of the tool. Where the console has a command with the
+/// The line for a shell, if it is a command of the CLI. Where the console has a command with the
 /// same name, that needs an option, or the word `hivemind` before it.
 pub(super) fn as_cli_command(line: &str) -> Option<String> {
     let mut words = line.split_whitespace();
@@ -97,7 +97,7 @@ pub(super) fn as_cli_command(line: &str) -> Option<String> {
     (!is_own && hivemind_cli::is_command(first)).then(|| format!("hivemind {line}"))
 }
 
-/// The names of the commands of the console and of the tool.
+/// The names of the commands of the console and of the CLI.
 pub(super) fn all_names() -> Vec<String> {
     let own = names();
     let of_cli = hivemind_cli::command_names()

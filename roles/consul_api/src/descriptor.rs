@@ -64,7 +64,7 @@ fn settings() -> Vec<Setting> {
 }
 
 fn is_standby(settings: &RoleSettings) -> Result<bool, SettingError> {
-    // A program may build the settings of version 0.1.2 without their defaults.
+    // An application may build the settings of version 0.1.2 without their defaults.
     Ok(settings.contains("standby") && settings.get("standby", |value| value.boolean())?)
 }
 

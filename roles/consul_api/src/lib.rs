@@ -3,7 +3,7 @@
 //!
 //! It keeps no data. Keys and sessions are those of one region, and registered services are
 //! instances of the role `host`. Services outside the cluster are entries of the registry.
-//! `directory.rs` is the pure half, which converts the view. `api/` answers the requests that the
+//! `directory.rs` is the pure half, which converts the view. `api/` serves the requests that the
 //! HTTP server of the node passes on.
 
 #[cfg(feature = "io")]
@@ -18,8 +18,8 @@ pub use api::{Route, routes};
 pub use descriptor::{DEFAULT_PORT, ROLE, role_at};
 pub use directory::{ConsulApi, Directory};
 
-/// What only other crates of hivemind need. It is not offered to programs, and may change with any
-/// version.
+/// What only other crates of hivemind need. It is not offered to applications, and may change with
+/// any version.
 #[doc(hidden)]
 #[cfg(feature = "io")]
 pub mod internal {

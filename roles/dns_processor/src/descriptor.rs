@@ -1,4 +1,4 @@
-//! The role `dns_processor` for programs: its settings, and the half that runs the DNS server.
+//! The role `dns_processor` for applications: its settings, and the half that runs the DNS server.
 
 use std::net::SocketAddr;
 use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
@@ -27,7 +27,7 @@ pub const ROLE: RoleDescriptor = RoleDescriptor {
 
 /// The port of an address without one.
 const DEFAULT_PORT: u16 = 53;
-/// The file in the data folder with the last valid sections.
+/// The file in the data directory with the last valid sections.
 const LAST_VALID_FILE: &str = "dns-last-valid";
 
 fn settings() -> Vec<Setting> {

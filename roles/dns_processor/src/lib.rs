@@ -15,8 +15,8 @@ pub mod zone;
 #[cfg(feature = "io")]
 pub use descriptor::{ROLE, listen_addresses};
 
-/// What only other crates of hivemind need. It is not offered to programs, and may change with any
-/// version.
+/// What only other crates of hivemind need. It is not offered to applications, and may change with
+/// any version.
 #[doc(hidden)]
 #[cfg(feature = "io")]
 pub mod internal {

@@ -257,7 +257,7 @@ fn published_sections(
         .collect()
 }
 
-/// Like [`host_of`], for a host for which programs have registered services. Also returns these
+/// Like [`host_of`], for a host for which applications have registered services. Also returns these
 /// services.
 fn registered_host_of(
     view: &View,

@@ -514,7 +514,7 @@ impl TestView {
         changed
     }
 
-    /// Replaces the services that programs have registered for a host.
+    /// Replaces the services that applications have registered for a host.
     fn register(&mut self, id: NodeId, host: &Host) {
         let registration = Registration {
             entry: "srv/web/x".to_owned(),

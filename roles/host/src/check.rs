@@ -49,10 +49,10 @@ impl fmt::Display for CheckResult {
     }
 }
 
-/// Checks files, and all host files of folders. Each file must describe one host, and no two files
-/// the same one.
+/// Checks files, and all host files of directories. Each file must describe one host, and no two
+/// files the same one.
 ///
-/// A file can have any extension here. A folder without host files is an error.
+/// A file can have any extension here. A directory without host files is an error.
 pub fn check(paths: &[PathBuf], rules: &HostFileRules) -> CheckResult {
     let (contents, mut errors) = read_all(paths);
     let files = contents.len();
@@ -76,7 +76,8 @@ pub fn check_merged(paths: &[PathBuf], name: &NodeName, rules: &HostFileRules) -
     }
 }
 
-/// Reads files and the host files of folders. Returns an error for each folder without host files.
+/// Reads files and the host files of directories. Returns an error for each directory without host
+/// files.
 fn read_all(paths: &[PathBuf]) -> (BTreeMap<PathBuf, FileContent>, Vec<HostFileError>) {
     let mut contents = BTreeMap::new();
     let mut errors = Vec::new();

@@ -1,5 +1,5 @@
-//! The role `host` for programs: its settings, and the half that watches the folder of host files
-//! and publishes their content.
+//! The role `host` for applications: its settings, and the half that watches the directory of host
+//! files and publishes their content.
 
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -62,7 +62,7 @@ fn settings() -> Vec<Setting> {
 fn create(settings: &RoleSettings) -> Result<InstalledRole, SettingError> {
     let folder = settings.get("folder", SettingValue::path)?;
     let allow_programs = settings.get("allow_exec", SettingValue::boolean)?;
-    // A program may give only the settings of an earlier version.
+    // An application may give only the settings of an earlier version.
     let watches_listeners = !settings.contains("watch_listeners")
         || settings.get("watch_listeners", SettingValue::boolean)?;
     Ok(install(HostSettings {
@@ -144,7 +144,7 @@ pub fn file_rules(settings: &RoleSettings) -> Result<HostFileRules, SettingError
 /// Why inotify is not available to the current watch, if so.
 type InotifyError = watch::Receiver<Option<String>>;
 
-/// Publishes the host files of a folder.
+/// Publishes the host files of a directory.
 struct HostFolder {
     settings: HostSettings,
     /// The task that publishes changes, and the sender that stops it when it is dropped.
@@ -153,7 +153,7 @@ struct HostFolder {
     /// Why inotify is not available, if so. `None` before the start.
     inotify_error: Option<watch::Receiver<InotifyError>>,
     /// Changes the services on request. `None` before the start, and if the node has no data
-    /// folder.
+    /// directory.
     registry: Option<Arc<ServiceRegistry>>,
 }
 

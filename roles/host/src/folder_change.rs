@@ -1,4 +1,4 @@
-//! What changed in a folder of host files since the last update.
+//! What changed in a directory of host files since the last update.
 
 use std::collections::BTreeMap;
 use std::path::PathBuf;
@@ -7,7 +7,7 @@ use hivemind_types::ids::NodeName;
 
 use crate::file::{HostDefinition, HostFile, HostFileError};
 
-/// The difference between two states of a folder: what to publish, and which errors to report.
+/// The difference between two states of a directory: what to publish, and which errors to report.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct FolderUpdate<Host = HostDefinition> {
     /// Hosts that are new or have new content, by name.

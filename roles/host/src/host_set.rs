@@ -1,4 +1,4 @@
-//! The hosts of a folder in which each file describes one host.
+//! The hosts of a directory in which each file describes one host.
 //!
 //! An error in a file does not remove its host: the last valid version stays active until the file
 //! is corrected or removed.
@@ -14,7 +14,7 @@ use crate::file::{
 use crate::file_content::{FileContent, is_host_file};
 use crate::folder_change::{FolderChange, FolderUpdate, ReportedErrors};
 
-/// The hosts of one folder. It does not access the file system: the caller reads the files.
+/// The hosts of one directory. It does not access the file system: the caller reads the files.
 #[derive(Debug)]
 pub struct HostSet {
     rules: HostFileRules,

@@ -1,4 +1,4 @@
-//! The one host that all files of a folder describe together.
+//! The one host that all files of a directory describe together.
 //!
 //! The host changes as a whole. While any file has an error or conflicts with another, the
 //! published version stays, also after a restart.
@@ -167,7 +167,7 @@ impl MergedHost {
         self.files.get(path).is_some_and(Result::is_err)
     }
 
-    /// Adds a file from outside the folder. The next update merges it with the others.
+    /// Adds a file from outside the directory. The next update merges it with the others.
     #[cfg(feature = "io")]
     pub(crate) fn add_file(&mut self, path: &Path, content: &FileContent) {
         self.dry_run = None;
@@ -177,7 +177,7 @@ impl MergedHost {
         self.files.insert(path.to_owned(), parsed);
     }
 
-    /// Replaces a file outside the folder, or removes it.
+    /// Replaces a file outside the directory, or removes it.
     #[cfg(feature = "io")]
     pub(crate) fn set_file(&mut self, path: &Path, content: Option<&FileContent>) -> FolderUpdate {
         if let Some(dry_run) = self.dry_run.take()

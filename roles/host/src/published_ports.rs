@@ -1,7 +1,7 @@
 //! Finds published addresses that refuse connections although the check of their port passes,
-//! because the program listens elsewhere.
+//! because the application listens elsewhere.
 //!
-//! This only reports. Clients may still reach the program, for example through a rule of the
+//! This only reports. Clients may still reach the application, for example through a rule of the
 //! firewall, so no answer changes.
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -24,9 +24,9 @@ use tokio::task::JoinSet;
 use tokio::time::{sleep, timeout};
 
 /// The time between two rounds. A port must refuse in two of them. By then, a usual check has
-/// noticed a program that has ended.
+/// noticed an application that has ended.
 const INTERVAL: Duration = Duration::from_secs(15);
-/// The own kernel refuses at once. A longer wait means that the program is busy.
+/// The own kernel refuses at once. A longer wait means that the application is busy.
 const TIMEOUT: Duration = Duration::from_millis(200);
 
 /// The name of the service at each address.

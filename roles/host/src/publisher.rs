@@ -30,7 +30,7 @@ use crate::watch::FolderWatch;
 
 /// Requests that may wait.
 const QUEUE: usize = 64;
-/// The number of waiting requests whose changes are published together.
+/// The number of queued requests whose changes are published together.
 const BATCH: usize = 16;
 /// How often the host looks at problems that can end without an event.
 const RECHECK_INTERVAL: Duration = Duration::from_secs(5);
@@ -89,7 +89,7 @@ pub(crate) struct Publisher<'a> {
     burst: Burst,
     ports: PublishedPorts,
     listeners: ListenerWatch,
-    /// About when the last clients have their answers.
+    /// About when the last clients have their responses.
     answered_at: Instant,
     /// The content of the host files. `None` while they have never been valid.
     host: Option<HostDefinition>,
@@ -223,7 +223,7 @@ impl<'a> Publisher<'a> {
             && self.outcome.is_ok()
     }
 
-    /// Carries out requests, and answers them when their changes are published or deferred.
+    /// Carries out requests, and responds to them when their changes are published or deferred.
     async fn answer(&mut self, batch: Vec<Request>) {
         let mut responses = Vec::new();
         let started_at = Instant::now();
@@ -290,7 +290,8 @@ impl<'a> Publisher<'a> {
                 && update.errors.iter().all(|error| error.file != *file)
         });
         for error in &update.errors {
-            // At once, for an operator who edits the files. Errors that stay are problems too.
+            // At once, for an operator who edits the files. `hivemind problems` also reports errors
+            // that stay.
             tracing::warn!("{error}");
             let problem = format!(
                 "{error}. Until this is corrected, no change of the host files is published"
@@ -388,7 +389,7 @@ impl<'a> Publisher<'a> {
         let file = self.host.as_ref().map(|host| &host.file);
         let foreign = file.and_then(|file| foreign_address(file, &self.node.addresses));
         // The machine may get the address later, for example from a VPN. And no watch covers the
-        // data folder.
+        // data directory.
         if foreign.is_some()
             || self.services.has_failed_to_settle()
             || self

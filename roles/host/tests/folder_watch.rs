@@ -1,4 +1,4 @@
-//! Watches real folders while files change in the ways of editors and deployment tools.
+//! Watches real directories while files change in the ways of editors and deployment tools.
 
 use std::fs;
 use std::os::unix::fs::symlink;
@@ -24,7 +24,7 @@ struct Watched {
 }
 
 impl Watched {
-    /// Watches a new folder that holds `web1.toml` with the address 10.0.0.1.
+    /// Watches a new directory that holds `web1.toml` with the address 10.0.0.1.
     async fn start() -> Watched {
         let root = tempfile::tempdir().expect("create a temporary folder");
         let folder = root.path().join("hosts.d");
@@ -204,8 +204,8 @@ async fn a_removed_folder_keeps_its_hosts_until_a_new_one_replaces_it() {
     watched.wait_for_web1("10.0.0.6").await;
 }
 
-/// Creates a file outside the watched folder with the address 10.0.0.7, and a link to it in the
-/// folder.
+/// Creates a file outside the watched directory with the address 10.0.0.7, and a link to it in the
+/// directory.
 async fn link_file(watched: &mut Watched) -> (TempDir, PathBuf) {
     let elsewhere = tempfile::tempdir().expect("create a temporary folder");
     let target = elsewhere.path().join("db1");

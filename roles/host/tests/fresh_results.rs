@@ -14,7 +14,7 @@ use tokio::time::timeout;
 
 use crate::published_services::{Host, folder};
 
-/// `quick` always passes its check, `slow` passes when the test answers, and `web` reports itself.
+/// `quick` always passes its check, `slow` passes when the test responds, and `web` reports itself.
 struct Machine {
     root: TempDir,
     _quick: TcpListener,

@@ -1,4 +1,4 @@
-//! In a folder with one host per file, the right hosts are active whatever happens to the files.
+//! In a directory with one host per file, the right hosts are active whatever happens to the files.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};

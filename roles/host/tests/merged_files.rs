@@ -1,5 +1,5 @@
-//! All files of a folder describe one host together. An error in one of them never withdraws what
-//! is published.
+//! All files of a directory describe one host together. An error in one of them never withdraws
+//! what is published.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};

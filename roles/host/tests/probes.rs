@@ -40,7 +40,7 @@ async fn serve<F: Future<Output = ()> + Send + 'static>(
     address
 }
 
-/// `/STATUS/REST` redirects to `/REST`, or to `REST` if that is a URL. `/STATUS` only answers.
+/// `/STATUS/REST` redirects to `/REST`, or to `REST` if that is a URL. `/STATUS` only responds.
 /// `/echo` describes the request.
 async fn answer_http(stream: TcpStream) {
     let mut stream = BufReader::new(stream);
@@ -140,7 +140,7 @@ async fn a_redirect_keeps_the_headers_only_for_the_same_server_and_the_body_only
     }
 }
 
-/// The name of the service says how the server answers.
+/// The name of the service says how the server responds.
 async fn answer_grpc(stream: impl AsyncRead + AsyncWrite + Unpin) {
     let mut connection = h2::server::handshake(stream).await.unwrap();
     while let Some(Ok((request, mut respond))) = connection.accept().await {

@@ -1,5 +1,5 @@
 //! The role `hosts_file`: writes the names and addresses of all hosts to a file in the format of
-//! `/etc/hosts`, for programs that do not use DNS.
+//! `/etc/hosts`, for applications that do not use DNS.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -13,7 +13,7 @@ use hivemind_types::role::{
 };
 use hivemind_types::view::View;
 
-/// The role as a program offers it. Its settings are in the table `[roles.hosts_file]`.
+/// The role as an application offers it. Its settings are in the table `[roles.hosts_file]`.
 pub const ROLE: RoleDescriptor = RoleDescriptor {
     summary: "Write the addresses of all hosts to a file",
     spec: || HostsFile.spec(),

@@ -1,4 +1,4 @@
-//! The role `nginx` for programs: its settings.
+//! The role `nginx` for applications: its settings.
 
 use std::ops::RangeInclusive;
 use std::time::Duration;
@@ -22,18 +22,18 @@ pub const ROLE: RoleDescriptor = RoleDescriptor {
     create,
 };
 
-/// The program nginx of Debian.
+/// Debian's nginx binary.
 const DEFAULT_PROGRAM: &str = "/usr/sbin/nginx";
 /// The main configuration file of Debian's nginx.
 const DEFAULT_MAIN_FILE: &str = "/etc/nginx/nginx.conf";
-/// The file that hivemind writes. Debian's main file includes its folder.
+/// The file that hivemind writes. Debian's main file includes its directory.
 const DEFAULT_CONFIG: &str = "/etc/nginx/conf.d/hivemind.conf";
-/// The folder of TLS certificates.
+/// The directory of TLS certificates.
 pub const DEFAULT_CERTIFICATES: &str = "/etc/nginx/certificates";
 
 /// The directory of the files of directives that routes name.
 const DEFAULT_INCLUDES: &str = "/etc/nginx/includes";
-/// The folder for the files of ACME clients. Debian's nginx creates it.
+/// The directory for the files of ACME clients. Debian's nginx creates it.
 const DEFAULT_WEBROOT: &str = "/var/www/html";
 /// The largest setting `max_upload`, in bytes.
 const MAX_MAX_UPLOAD: u64 = 1 << 40;
@@ -169,7 +169,7 @@ fn create(settings: &RoleSettings) -> Result<InstalledRole, SettingError> {
         })?,
         http2: settings.get("http2", SettingValue::boolean)?,
     };
-    // A program may pass the settings of an earlier version.
+    // An application may pass the settings of an earlier version.
     let includes = if settings.contains("includes") {
         settings.get("includes", SettingValue::path)?
     } else {

@@ -1,4 +1,4 @@
-//! What only the tests of hivemind need. It is not offered to programs, and may change with any
+//! What only the tests of hivemind need. It is not offered to applications, and may change with any
 //! version.
 
 use std::path::Path;

@@ -1,5 +1,5 @@
-//! An nginx that belongs to one program: it runs as the current user, with all of its files in one
-//! folder.
+//! An nginx that belongs to one application: it runs as the current user, with all of its files in
+//! one directory.
 
 use std::net::{SocketAddr, TcpListener};
 use std::path::{Path, PathBuf};
@@ -28,7 +28,7 @@ impl PrivateNginx {
     /// Starts `program` without any server name. An [`installer`](Self::installer) adds them.
     ///
     /// # Errors
-    /// The folder is not writable, or the program does not start.
+    /// The directory is not writable, or the binary does not start.
     pub async fn start(program: &Path, folder: &Path, listen: SocketAddr) -> io::Result<Self> {
         fs::create_dir_all(folder.join("conf.d"))?;
         let path = |name: &str| folder.join(name).display().to_string();
@@ -87,7 +87,7 @@ impl PrivateNginx {
         Ok(nginx)
     }
 
-    /// The paths of the program and its files.
+    /// The paths of the binary and its files.
     pub fn files(&self) -> &InstallFiles {
         &self.files
     }

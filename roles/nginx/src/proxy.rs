@@ -63,7 +63,7 @@ pub struct Delays {
 pub enum InstalledBy {
     /// The daemon itself.
     Daemon(Box<Installer>),
-    /// The service `hivemind-nginx`, which has the rights for it.
+    /// The service `hivemind-nginx`, which has the permissions for it.
     Service(ConfigSettings),
 }
 
@@ -238,7 +238,7 @@ impl Apply<ProxyState> for Proxy {
 }
 
 /// Adds what helps if the daemon itself configures nginx (`direct = true`). The service
-/// `hivemind-nginx` has all rights and fixed paths.
+/// `hivemind-nginx` has all privileges and fixed paths.
 fn direct_error(error: &InstallError) -> String {
     // This nginx may run in a container, or without systemd.
     if let InstallError::Program(ProgramError::NotRunning { pid_file }) = error {

@@ -90,7 +90,7 @@ impl Findings {
         self.add(Symptom::new(ProblemKind::Role, name, message));
     }
 
-    /// Notes that a route has not got its name or path, which is a problem.
+    /// Notes that a route has not got its name or path, which `hivemind problems` reports.
     pub(crate) fn leave_out(&mut self, claim: &Claim<'_>, reason: String) {
         let route = claim.key();
         let message = format!(

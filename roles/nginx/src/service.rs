@@ -1,9 +1,9 @@
 //! The systemd service `hivemind-nginx`, which installs configurations for a daemon that does not
 //! run as root.
 //!
-//! The daemon writes a request to a file in its data folder. systemd starts the service, which runs
-//! as root: it checks the request, installs the configuration, and writes a response. The daemon
-//! decides about routes and listen addresses, but not about files and programs.
+//! The daemon writes a request to a file in its data directory. systemd starts the service, which
+//! runs as root: it checks the request, installs the configuration, and writes a response. The
+//! daemon decides about routes and listen addresses, but not about files and programs.
 //!
 //! systemd does not watch the file while the service runs or exits, so it can miss a request that
 //! closely follows another one. The daemon therefore signals each request until it has a response.
@@ -26,7 +26,7 @@ use crate::options::ClientSettings;
 use crate::route_faults::RouteFaults;
 use crate::settings::ConfigSettings;
 
-/// The name of the request in the data folder.
+/// The name of the request in the data directory.
 const REQUEST_FILE: &str = "nginx-request.json";
 /// The file with the response of the service.
 pub const RESPONSE_FILE: &str = "/run/hivemind-nginx/response.json";

@@ -1,4 +1,4 @@
-//! Tests of rights: credentials, anonymous access and proxies.
+//! Tests of permissions: credentials, anonymous access and proxies.
 
 use hivemind_node::http::model::ApiErrorKind;
 use hivemind_node::http::{Anonymous, HttpSettings};

@@ -54,7 +54,7 @@ async fn each_resource_with_a_revision_obeys_lists_of_tags() {
                 "{method} {path} with {name}: {value}"
             );
         }
-        // A repetition finds its first attempt, although the revision is in the list no longer.
+        // A retry finds its first attempt, although the revision is in the list no longer.
         let tag = get(cluster.at, path)
             .await
             .header("etag")

@@ -338,7 +338,7 @@ async fn invalid_grants_are_refused() {
             .problem(),
         ApiErrorKind::BadBody
     );
-    // A right without grants applies to all records.
+    // A permission without grants applies to all records.
     let created: NewCredential = create(r#"{"label":"a","right":"write"}"#).await.json();
     let listed: Credentials = send_request(cluster.at, "GET", "/api/v1/credentials", &[ADMIN], "")
         .await

@@ -23,7 +23,7 @@ const APPLICATION: &str = r#"{"name":"dm","config":{}}"#;
 const HOST: &str = r#"{"name":"host1","endpoints":{"http":"http://localhost:5432/"}}"#;
 const HOOK: &str = r#"{"name":"dm-host1","endpoint":"http://localhost:4322/web-hooks"}"#;
 
-/// Registers a web-hook, and returns its id.
+/// Registers a webhook, and returns its id.
 async fn create_hook(at: SocketAddr, path: &str, credential: (&str, &str)) -> String {
     let path = [
         "/app/dm/web-hooks",
@@ -308,7 +308,7 @@ async fn every_operation_matches_the_openapi_document() {
                 continue;
             }
             if path.contains("/host/queue/") {
-                // This node has no data folder.
+                // This node has no data directory.
                 assert_eq!(response.problem(), ApiErrorKind::Conflict, "{path}");
                 continue;
             }
@@ -375,7 +375,7 @@ async fn every_operation_matches_the_openapi_document() {
                 );
                 continue;
             }
-            // A web-hook can be new.
+            // A webhook can be new.
             let status = if path.contains("/web-hooks") && response.status == 201 {
                 201
             } else {
@@ -398,7 +398,7 @@ async fn every_operation_matches_the_openapi_document() {
                 described["content"].get(media_type).is_some(),
                 "{path}: {media_type}"
             );
-            // Only answers during an outage have the last header.
+            // Only responses during an outage have the last header.
             for header in described["headers"]
                 .as_object()
                 .unwrap()

@@ -439,7 +439,7 @@ async fn a_service_has_its_hosts_until_their_lifetimes_end() {
     let first = revision(&put(&cluster, "/srv/dm/host1", &host("host1")).await);
     put(&cluster, "/srv/dm/host2?ttl=1ms", &host("host2")).await;
     put(&cluster, "/srv/other/host1", &host("host1")).await;
-    // The answer to each request has a change that the client does not know.
+    // The response to each request has a change that the client does not know.
     let mut known = first;
     let mut hosts = Vec::new();
     while hosts != ["host1"] {
@@ -689,7 +689,7 @@ async fn a_repeated_write_succeeds_although_the_region_is_full_by_then() {
 }
 
 /// If the response to a request for a lease was lost, the client sends the request again. Then it
-/// has the whole lifetime.
+/// has the whole TTL.
 #[tokio::test]
 async fn a_repeated_request_for_a_lease_renews_it() {
     let cluster = Cluster::open_for_writes().await;

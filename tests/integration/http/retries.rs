@@ -1,4 +1,4 @@
-//! Every write of records can be repeated with its `Idempotency-Key`.
+//! Every write of records can be retried with its `Idempotency-Key`.
 
 use std::collections::BTreeSet;
 use std::net::SocketAddr;
@@ -88,7 +88,7 @@ async fn succeed(at: SocketAddr, method: &str, path: &str, body: &str) -> HttpRe
 }
 
 /// Writes what a request to this path would change or delete, so that a second effect shows.
-/// Returns the id of the web-hook.
+/// Returns the id of the webhook.
 async fn prepare(at: SocketAddr, path: &str) -> String {
     let writes: &[_] = match path {
         _ if path.starts_with("/app") && path.contains("web-hooks") => {
@@ -140,8 +140,8 @@ async fn state(at: SocketAddr) -> Vec<Value> {
     state
 }
 
-/// What must be equal in a repeated answer. A lease begins again, because its holder counts from
-/// its last request.
+/// What must be equal in the response to a retry. A lease begins again, because its holder counts
+/// from its last request.
 fn answer(response: &HttpResponse) -> Value {
     let mut body: Value = serde_json::from_str(&response.body).unwrap();
     body.as_object_mut()
@@ -271,8 +271,8 @@ async fn each_repeated_write_has_one_effect_and_its_first_answer() {
             answer(&first),
             "{id}, after other writes"
         );
-        // A purge erases the saved answers. That is like a node that has failed between the change
-        // and its answer.
+        // A purge erases the saved responses. That is like a node that has failed between the
+        // change and its response.
         succeed(at, "POST", "/api/v1/purge/none", "").await;
         assert_eq!(
             send().await.status,

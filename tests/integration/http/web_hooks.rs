@@ -1,4 +1,4 @@
-//! Tests of web-hooks with real receivers.
+//! Tests of webhooks with real receivers.
 
 use hivemind_node::client::{
     ClientError, ConsumerConfig, RegionCommand, RegionError, StreamName, StreamStatus,
@@ -47,8 +47,8 @@ async fn a_web_hook_gets_every_change_until_it_is_deleted() {
     );
     assert!(notification.headers.starts_with("POST /hook HTTP/1.1\r\n"));
 
-    // A program registers again at each start. That repeats a change which is not settled yet, and
-    // changes nothing else.
+    // An application registers again at each start. That repeats a change which is not settled yet,
+    // and changes nothing else.
     get_until(
         cluster.at,
         "/api/v1/streams/registry/consumers",
@@ -135,7 +135,7 @@ async fn the_first_attempt_does_not_wait_for_a_write_to_the_consumer() {
     .await;
     let revision = put_app(&cluster, "dm", 0).await;
     assert_eq!(receiver.next().await.revision(), revision);
-    // The attempt lasts until the receiver answers.
+    // The attempt lasts until the receiver responds.
     let answer = region.ask(&query, Default::default()).await.unwrap();
     let hivemind_node::client::RegionAnswer::Consumers(consumers) = answer else {
         panic!("{answer:?}")
@@ -305,7 +305,7 @@ async fn a_receiver_that_is_gone_parks_the_hook_until_it_is_resumed() {
     .await
     .json();
     assert!(parked["parked"].as_str().unwrap().contains("410"));
-    // The tool sends it back to resume it.
+    // The CLI sends it back to resume it.
     assert_eq!(
         send_request(cluster.at, "PUT", &path, &[], &parked.to_string())
             .await
@@ -347,7 +347,7 @@ async fn a_hook_does_not_continue_without_its_lost_secret() {
         .await;
         assert_eq!(refused.problem(), ApiErrorKind::Conflict, "{method}");
     }
-    // A program with the client library can replace it.
+    // An application with the client library can replace it.
     let region = cluster.voter.handle().region("global");
     region
         .change(&RegionCommand::DeleteConsumer {
@@ -411,7 +411,7 @@ async fn receivers_that_never_answer_do_not_delay_another_one() {
     let cluster = Cluster::open_for_writes().await;
     let mut silent = Receiver::start(|_| None).await;
     let mut working = Receiver::start(|_| Some(OK.to_owned())).await;
-    // More than a node has connections for receivers that answer at once.
+    // More than a node has connections for receivers that respond at once.
     const SILENT: usize = 140;
     for number in 0..SILENT {
         silent

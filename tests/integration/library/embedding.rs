@@ -1,4 +1,4 @@
-//! What a program that embeds a node can rely on, with real nodes.
+//! What an application that embeds a node can rely on, with real nodes.
 
 use std::net::SocketAddr;
 use std::time::Duration;
@@ -161,7 +161,7 @@ async fn both_clients_register_without_the_voters_on_a_node_that_publishes_nothi
         let announced = async {
             loop {
                 match client.register("radar", "one", "localhost:5000").await {
-                    // The node has not found out yet that it is cut off.
+                    // The node has not found out yet that it is partitioned.
                     Err(error) if error.is_temporary() => {}
                     result => return result,
                 }
@@ -289,7 +289,7 @@ async fn a_program_that_no_longer_offers_a_service_removes_it() {
 
 #[tokio::test]
 async fn a_node_whose_seeds_do_not_answer_says_so() {
-    // The port stays bound, so that no other program answers there.
+    // The port stays bound, so that no other program responds there.
     let silent = std::net::UdpSocket::bind(loopback()).unwrap();
     let seed = Seed::from(silent.local_addr().unwrap());
     let authority = CertificateAuthority::new(ClusterId(7)).unwrap().into();

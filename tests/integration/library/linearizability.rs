@@ -1,5 +1,5 @@
-//! Clients read and change the same keys through all nodes, while voters crash and are cut off. The
-//! history must be linearizable.
+//! Clients read and change the same keys through all nodes, while voters crash and are partitioned.
+//! The history must be linearizable.
 
 #[path = "../../sim/tests/injected_bugs/key_model.rs"]
 mod key_model;

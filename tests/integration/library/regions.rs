@@ -374,7 +374,7 @@ async fn a_watcher_on_a_host_with_a_copy_of_the_table_sees_every_change() {
         }
     };
     within("a copy", copied).await;
-    // The copy has never had the deleted key.
+    // The cache has never had the deleted key.
     let mut watchers = [ReadStart::After(expected[0]), ReadStart::Oldest]
         .map(|from| host.watch_from(name("kv"), SubjectFilter::all(), from));
     let mut seen = [vec![expected[0]], Vec::new()];
@@ -498,7 +498,7 @@ async fn a_node_answers_from_its_copy_while_no_voter_answers() {
     let mut cluster = TestCluster::start(4).await.unwrap();
     let kv = name("kv");
     let other = region(&cluster, "node4");
-    // More keys than one answer has.
+    // More keys than one response has.
     for numbers in [0..750, 750..1_500] {
         let records = numbers
             .map(|number| record(&format!("numbers/{number:04}"), "x"))
@@ -719,7 +719,7 @@ async fn a_fetch_is_one_round_trip_that_acknowledges_and_returns_the_bodies() {
         {}
     };
     within("the region uses the features", upgraded).await;
-    // Only three of the large ones fit in an answer.
+    // Only three of the large ones fit in a response.
     let bodies: Vec<String> = (0..10)
         .map(|number| {
             number

@@ -1,4 +1,4 @@
-//! The code of a state machine may panic or be slow, and a program can wait for its changes.
+//! The code of a state machine may panic or be slow, and an application can wait for its changes.
 
 use std::sync::Mutex;
 use std::sync::atomic::{AtomicUsize, Ordering::SeqCst};

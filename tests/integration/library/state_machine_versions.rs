@@ -1,5 +1,5 @@
-//! A program with a state machine gets a second version: with the care that the manual asks for,
-//! and without it.
+//! An application with a state machine gets a second version: with the care that the manual asks
+//! for, and without it.
 
 use std::collections::{HashMap, HashSet};
 use std::net::SocketAddr;
@@ -18,8 +18,8 @@ use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use tempfile::TempDir;
 
-/// A program of this version. From the version `CHECKS_FROM` of the log on, it refuses to take more
-/// than is in stock.
+/// An application of this version. From the version `CHECKS_FROM` of the log on, it refuses to take
+/// more than is in stock.
 #[derive(Clone, Default, Serialize, Deserialize)]
 struct Stock<C, const VERSION: u32, const CHECKS_FROM: u32> {
     count: i64,
@@ -117,7 +117,7 @@ where
     }
 }
 
-/// The folders and addresses of the hosts `n0` to `n3`.
+/// The directories and addresses of the hosts `n0` to `n3`.
 struct Hosts {
     folder: TempDir,
     addresses: [SocketAddr; 4],
@@ -258,8 +258,8 @@ async fn status(node: &Node) -> ComparisonStatus {
         .unwrap_or_default()
 }
 
-/// Asks for rounds until a new one has this finding. If `is_trusted`, the operator chooses the copy
-/// of this node.
+/// Asks for rounds until a new one has this finding. If `is_trusted`, the operator chooses the
+/// replica of this node.
 async fn verify(node: &Node, is_trusted: bool, finding: ComparisonFinding) {
     let before = status(node).await.applied;
     until("the verdict", async || {
@@ -303,8 +303,8 @@ async fn the_version_rises_only_when_all_voters_support_it() {
         Err(StateMachineError::Refused(_))
     ));
 
-    // Before the rise, a host can go back. A voter that is down holds the version back, as an old
-    // one does.
+    // Before the rise, a host can be downgraded. A voter that is down holds the version back, as an
+    // old one does.
     let n2 = hosts.restart::<First>(2, n2).await;
     let n0 = hosts.restart::<Second>(0, n0).await;
     until_count(&n2, -1).await;
@@ -401,7 +401,7 @@ async fn an_orderly_stop_under_load_leaves_no_acknowledged_command_to_replay() {
         .min()
         .unwrap();
 
-    // This program would refuse each of these commands.
+    // This application would refuse each of these commands.
     let node = start::<Careless>(hosts.builder(0)).await;
     assert!(change(&node, 0).await.count <= acknowledged);
 }
@@ -478,7 +478,7 @@ async fn a_difference_outlasts_a_restart_until_an_operator_chooses_even_against_
     })
     .await;
 
-    // The results are equal, but the first program ignores the note.
+    // The results are equal, but the first application ignores the note.
     n1.replicated::<Careless>().propose(&noted()).await.unwrap();
     until("the problem", async || {
         has_problem(

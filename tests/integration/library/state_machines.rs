@@ -1,4 +1,4 @@
-//! A program creates a cluster, and replicates a state machine of its own.
+//! An application creates a cluster, and replicates a state machine of its own.
 
 use std::net::SocketAddr;
 use std::path::Path;
@@ -10,7 +10,7 @@ use hivemind_node::{
 use hivemind_test_support::host::free_port;
 use hivemind_test_support::wait::within;
 
-/// A text that grows. Version 0 of the program cannot read its snapshots.
+/// A text that grows. Version 0 of the application cannot read its snapshots.
 #[derive(Clone, Default)]
 struct Text<const VERSION: u8 = 1>(String);
 

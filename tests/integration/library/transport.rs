@@ -874,7 +874,7 @@ async fn nodes_with_a_shared_limit_never_overload_a_peer_with_handshakes() {
     let peers: Vec<Peer> = (0..24)
         .map(|_| start_at(loopback_address(), &identity(&ca), paced.clone()))
         .collect();
-    // A peer that does not answer does not delay the others.
+    // A peer that does not respond does not delay the others.
     let unused = std::net::UdpSocket::bind("127.0.0.1:0").unwrap();
     let dead = Destination {
         key: Some(PublicKey([9; 32])),

@@ -213,14 +213,14 @@ fn a_node_with_damaged_data_is_reported_and_the_others_run() {
         "{status}"
     );
     assert_eq!(lite.row("members", "web2")[4], "failed");
-    // As the message advises: delete the folder of the node and start it. The old member must leave
-    // first, because it has the name.
+    // As the message advises: delete the directory of the node and start it. The old member must
+    // leave first, because it has the name.
     fs::remove_dir_all(node("first", "web2")).unwrap();
     lite.type_and_expect("leave web2", "`start web2`");
     lite.type_and_expect("start web2", "started web2");
     resolve_until(lite.dns("dns1"), "web2.node.hive A", &["10.0.0.12"]);
 
-    // A file in place of the node's folder. A failure may pass, so the next version of the host
+    // A file in place of the node's directory. A failure may pass, so the next version of the host
     // file starts the node.
     for name in ["db1", "db2"] {
         fs::write(node("first", name), "").unwrap();
@@ -410,7 +410,7 @@ fn closing_the_output_does_not_stop_the_cluster() {
         .stderr(Stdio::piped())
         .spawn()
         .unwrap();
-    // The pipes are closed before the program writes anything.
+    // The pipes are closed before the process writes anything.
     drop((child.stdout.take(), child.stderr.take()));
     let mut input = child.stdin.take().unwrap();
     std::io::Write::write_all(&mut input, b"status\nmembers\nquit\n").unwrap();
@@ -437,7 +437,7 @@ fn output_that_is_not_read_does_not_block_a_stop() {
         .stderr(Stdio::null())
         .spawn()
         .unwrap();
-    // The output is much larger than a pipe. Writing all commands only succeeds if the program
+    // The output is much larger than a pipe. Writing all commands only succeeds if the process
     // still reads them.
     let mut input = child.stdin.take().unwrap();
     std::io::Write::write_all(

@@ -1,4 +1,4 @@
-//! Tests of the program `hivemind-lite`.
+//! Tests of the binary `hivemind-lite`.
 #![allow(clippy::unwrap_used, reason = "a test's helpers fail as tests do")]
 
 mod added_roles;

@@ -1,4 +1,4 @@
-//! The tool `hivemind` finds a lite of the same user, and lite is the tool and the daemon under
+//! The CLI `hivemind` finds a lite of the same user, and lite is the CLI and the daemon under
 //! their names.
 
 use std::fs::{self, Permissions};

@@ -1,4 +1,4 @@
-//! The registry on a ship: what it copies, and what its programs announce without the voters.
+//! The registry on a ship: what it caches, and what its applications announce without the voters.
 
 use hivemind_node::http::model::Status;
 use hivemind_test_support::dns::addresses;

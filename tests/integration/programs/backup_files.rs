@@ -15,7 +15,7 @@ use crate::saved_files::saved_on_windows;
 
 const SECRET: &str = "only-for-the-holder-of-the-key";
 
-/// Runs the tool in the folder of a host.
+/// Runs the CLI in the directory of a host.
 pub(crate) fn tool(host: &Host, line: &str) -> CommandOutput {
     CommandOutput::new(
         &host
@@ -161,7 +161,7 @@ fn a_backup_is_verified_and_restored_elsewhere_only_if_it_is_whole_and_the_key_f
 fn a_backup_opens_only_with_its_passphrase() {
     let (host, _daemon) = Host::first_voter();
     tool(&host, "backup plain").success();
-    // The work factor of the tool would cost seconds.
+    // The work factor of the CLI would cost seconds.
     let mut recipient = age::scrypt::Recipient::new("a long passphrase".into());
     recipient.set_work_factor(2);
     fs::write(

@@ -1,4 +1,4 @@
-//! A voter whose Raft data is damaged keeps the files, and gets new copies without an operator.
+//! A voter whose Raft data is damaged keeps the files, and gets new replicas without an operator.
 
 use std::fs;
 use std::path::PathBuf;
@@ -41,7 +41,7 @@ pub(crate) fn wait_for_three_voters(host: &Host) {
     });
 }
 
-/// Zeroes the second half of the first log file in a folder. Returns the new content.
+/// Zeroes the second half of the first log file in a directory. Returns the new content.
 fn damage_log(host: &Host, folder: &str) -> Vec<u8> {
     let file = host.path(&format!("data/{folder}/0000000000000001.raftlog"));
     let mut content = fs::read(&file).unwrap();

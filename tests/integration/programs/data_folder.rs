@@ -1,4 +1,4 @@
-//! A data folder belongs to one member, and only one daemon can use it.
+//! A data directory belongs to one member, and only one daemon can use it.
 
 use std::process::Command;
 

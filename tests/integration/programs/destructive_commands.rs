@@ -1,4 +1,4 @@
-//! No command destroys what is healthy. Each command of the tool needs a decision here.
+//! No command destroys what is healthy. Each command of the CLI needs a decision here.
 
 use std::collections::BTreeSet;
 use std::fs;
@@ -13,7 +13,7 @@ use serde_json::Value;
 use crate::backup_files::tool;
 use crate::damaged_copies::three_voters;
 
-/// They change nothing in the cluster, or in a data folder.
+/// They change nothing in the cluster, or in a data directory.
 pub(crate) const READS: &str = "acme, app list, app show, backup verify, ca, ca show, check, completions, config, configs, consul status, consumer list, consumer show, \
     credential list, credential show, doctor, events, explain, features list, grants show, history, hook list, hook show, kv export, \
     kv history, kv list, kv show, kv watch, logs, man, member list, member show, members, problems, queue list, queue show, \
@@ -43,8 +43,8 @@ const PRECIOUS: [&str; 7] = [
 ];
 
 /// The commands that delete or replace something, and their exit statuses on a voter of a healthy
-/// cluster. `db1` has the only copy of the region `eu`. Words in capitals stand for values of that
-/// cluster. What a command may delete has the name `spare`.
+/// cluster. `db1` has the only replica of the region `eu`. Words in capitals stand for values of
+/// that cluster. What a command may delete has the name `spare`.
 const DESTRUCTIVE: &[(&str, &str, i32)] = &[
     ("init", "", 1),
     ("join", "TOKEN", 1),
@@ -170,7 +170,7 @@ fn statement_of_test_restore(host: &Host) -> String {
     .to_string()
 }
 
-/// Repeats a command while a new leader is elected.
+/// Retries a command while a new leader is elected.
 fn output_of(host: &Host, line: &str) -> String {
     until(
         || format!("{line}: {:?}", tool(host, line)),

@@ -12,7 +12,7 @@ fn member(host: &Host, name: &str) -> Member {
         .unwrap()
 }
 
-/// The settings of a node on loopback, in the folder of its host.
+/// The settings of a node on loopback, in the directory of its host.
 fn settings(host: &Host, name: &str, more: &str) -> String {
     let port = free_port();
     let data = host.data_dir();

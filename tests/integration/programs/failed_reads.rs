@@ -1,4 +1,4 @@
-//! The tool never shows a failed read as the absence of something.
+//! The CLI never shows a failed read as the absence of something.
 
 use hivemind_test_support::host::Host;
 

@@ -1,4 +1,4 @@
-//! A proxy before a daemon, which answers some requests itself.
+//! A proxy before a daemon, which responds to some requests itself.
 
 use std::io::{self, BufRead as _, BufReader, Read as _, Write as _};
 use std::net::{SocketAddr, TcpListener, TcpStream};
@@ -24,7 +24,7 @@ pub(crate) struct FaultyProxy {
 
 impl FaultyProxy {
     /// `intercept` gets the head of each request. It returns the response, or `None` to let the
-    /// daemon answer.
+    /// daemon respond.
     pub(crate) fn start(
         host: &Host,
         mut intercept: impl FnMut(&str) -> Option<String> + Send + 'static,
@@ -52,7 +52,8 @@ impl FaultyProxy {
         format!("http://{}", self.address)
     }
 
-    /// Runs the tool against this proxy, in the folder of the host. Its standard input is one line.
+    /// Runs the CLI against this proxy, in the directory of the host. Its standard input is one
+    /// line.
     pub(crate) fn tool(&self, host: &Host, line: &str) -> CommandOutput {
         let (input, mut writer) = io::pipe().unwrap();
         writer.write_all(b"line\n").unwrap();

@@ -1,4 +1,4 @@
-//! After each kind of start, the first answer of each reader has the instances of all sources.
+//! After each kind of start, the first response of each reader has the instances of all sources.
 
 use std::net::SocketAddr;
 use std::time::Duration;
@@ -29,7 +29,7 @@ struct Server {
     consul: SocketAddr,
 }
 
-/// Returns `None` if the server gives no answer that a client would use.
+/// Returns `None` if the server gives no response that a client would use.
 type Reader = fn(&Server) -> Option<String>;
 
 const HOSTS_FILE: &str = "the role hosts_file";
@@ -103,7 +103,7 @@ impl Server {
             .filter(|response| response.starts_with("HTTP/1.1 200"))
     }
 
-    /// Asks more often than [`until`], because a wrong answer may last only for milliseconds.
+    /// Asks more often than [`until`], because a wrong response may last only for milliseconds.
     fn first_answer(&self, read: Reader) -> Option<String> {
         let start = Instant::now();
         while start.elapsed() < TIMEOUT {

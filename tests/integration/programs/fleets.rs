@@ -1,4 +1,4 @@
-//! One settings file for many hosts: further files, variables, a daemon that joins by itself,
+//! One settings file for many hosts: further files, variables, a daemon that joins automatically,
 //! `hivemind config` and `hivemind reload`.
 
 use std::fs;
@@ -13,8 +13,8 @@ use serde_json::Value;
 const SHARED: &str =
     "listen = '127.0.0.1:0'\naddresses = ['127.0.0.0/8']\n[http]\nlisten = '127.0.0.1:0'\n";
 
-/// A machine with the shared file. Its name and data folder, which real machines need not set, are
-/// in `conf.d`.
+/// A machine with the shared file. Its name and data directory, which real machines need not set,
+/// are in `conf.d`.
 fn machine(name: &str, shared: &str) -> Host {
     let host = Host::new();
     host.write_settings(shared);

@@ -1,4 +1,4 @@
-//! Every command works on a plain host, which passes it on to a voter. The voter trusts only the
+//! Every command works on a non-voter, which passes it on to a voter. The voter trusts only the
 //! credential.
 
 use std::fs;

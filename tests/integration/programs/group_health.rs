@@ -1,4 +1,4 @@
-//! What an operator sees of a region and of a state machine, on a daemon that has no copy of
+//! What an operator sees of a region and of a state machine, on a daemon that has no replica of
 //! either.
 
 use std::fs;
@@ -78,7 +78,7 @@ fn a_host_can_stop_or_leave_only_while_the_other_copies_work(content: Content) {
     hosts[2].kill();
     assert_eq!(["db1", "db3"].map(can_stop), [1, 0]);
 
-    // All hosts run again, but only one has a copy.
+    // All hosts run again, but only one has a replica.
     hosts[1].kill();
     for host in &mut hosts[1..] {
         fs::remove_dir_all(host.host.path("data/groups/raft")).unwrap();

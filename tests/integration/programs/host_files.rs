@@ -1,4 +1,4 @@
-//! A daemon publishes its folder of host files, and follows changes.
+//! A daemon publishes its directory of host files, and follows changes.
 
 use hivemind_node::http::model::Services;
 use hivemind_test_support::host::Host;

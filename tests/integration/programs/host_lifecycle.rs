@@ -19,7 +19,7 @@ fn a_host_is_reinstalled_renamed_and_moved_as_the_manual_says() {
     web.join(&[&voter.create_token(&[])], "web1").success();
     let daemon = web.start_daemon();
 
-    // The machine was re-installed: its data folder is gone.
+    // The machine was re-installed: its data directory is gone.
     drop(daemon);
     std::fs::remove_dir_all(web.path("data")).unwrap();
     voter.hivemind(&["evict", "web1"]).success();

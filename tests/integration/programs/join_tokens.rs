@@ -181,8 +181,8 @@ fn join_reports_the_addresses_that_do_not_answer() {
     let lines = BufReader::new(join.timed_stderr())
         .lines()
         .map(Result::unwrap);
-    // The first message names the addresses, and a second one follows after some seconds without an
-    // answer.
+    // The first message names the addresses, and a second one follows after some seconds without a
+    // response.
     assert_eq!(
         lines
             .filter(|line| line.contains("127.0.0.1:"))

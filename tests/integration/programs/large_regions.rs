@@ -24,7 +24,7 @@ fn fill(host: &Host, query: &str) {
 
 pub(crate) fn put_keys(host: &Host, count: usize, query: &str) {
     for key in 0..count {
-        // On a busy machine, the outcome may be unknown. A put can be repeated.
+        // On a busy machine, the outcome may be unknown. A put can be retried.
         let put = || {
             try_send(
                 &host.path("data/hivemind.sock"),

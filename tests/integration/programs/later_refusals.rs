@@ -28,14 +28,14 @@ const SETUP: &str = r#"kv set a 1, kv set a 2, stream create orders, consumer cr
     srv set dm one http=http://127.0.0.1:1/, hook create app/dm one http://127.0.0.1:1/, credential create shop --right read,
     service create web --port 80, token create, signing-key --signing-key-file key"#;
 
-/// Commands that repeat their change at once. Words in capitals stand for ids.
+/// Commands that retry their change at once. Words in capitals stand for ids.
 const REPEATED: &str = "kv set a 3, kv create b 1, kv delete a, kv delete --prefix a, kv rollback a, kv import keys.json,
     app set dm {}, app create new {}, app edit dm, app delete dm, srv set dm one http=http://127.0.0.1:2/, srv edit dm one,
     srv create dm two http=http://127.0.0.1:2/, srv delete dm one, hook create app/dm two http://127.0.0.1:2/, hook delete app/dm HOOK,
     hook resume app/dm HOOK, stream append orders a, stream protect orders, stream set kv --versions 3,
     run --on eu1 --signing-key-file key -- true";
 
-/// Commands that repeat their change for many seconds. The lock also makes a new request
+/// Commands that retry their change for many seconds. The lock also makes a new request
 /// afterwards.
 const PATIENT: &str = "stream append orders a --queue, lock backup --ttl 1h --wait 1h -- true";
 
@@ -81,7 +81,7 @@ fn all_refusals() -> Vec<String> {
         .collect()
 }
 
-/// A proxy that passes no change on. It closes the connection of the first one, and answers the
+/// A proxy that passes no change on. It closes the connection of the first one, and responds to the
 /// others with one refusal after another.
 struct LostChange {
     proxy: FaultyProxy,
@@ -259,7 +259,7 @@ async fn check_http_client(host: &Host) {
     );
 }
 
-/// An embedded node that loses the answer to its first change, and refuses all else.
+/// An embedded node that loses the response to its first change, and refuses all else.
 #[derive(Debug)]
 struct RefusingNode {
     has_lost: AtomicBool,

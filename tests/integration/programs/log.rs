@@ -79,7 +79,7 @@ fn read_private_keys(file: &Path) -> Vec<Vec<u8>> {
         .collect()
 }
 
-/// The private keys in a host's data folder: the node's key, and the CA key on a voter.
+/// The private keys in a host's data directory: the node's key, and the CA key on a voter.
 fn private_keys(host: &Host) -> Vec<Vec<u8>> {
     let mut keys = read_private_keys(&host.path("data/identity"));
     assert_eq!(keys.len(), 1, "a node has a key");

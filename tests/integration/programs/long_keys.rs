@@ -1,4 +1,4 @@
-//! Keys of 4 KiB, through the tool.
+//! Keys of 4 KiB, through the CLI.
 
 use hivemind_test_support::host::Host;
 use serde_json::{Value, json};

@@ -1,4 +1,4 @@
-//! Tests of the real programs `hivemind` and `hivemind-node`, over loopback.
+//! Tests of the real binaries `hivemind` and `hivemind-node`, over loopback.
 #![allow(clippy::unwrap_used, reason = "a test's helpers fail as tests do")]
 
 mod admitted_hosts;

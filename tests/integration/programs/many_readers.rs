@@ -1,4 +1,4 @@
-//! Many clients read at once. Equal reads share an answer, large ones take turns, and small ones
+//! Many clients read at once. Equal reads share a response, large ones take turns, and small ones
 //! pass them.
 
 use std::io::{Read as _, Write as _};
@@ -16,12 +16,12 @@ use tokio::task::JoinHandle;
 
 const LARGE: usize = 1 << 20;
 
-/// The number of the read that has produced an answer.
+/// The number of the read that has produced a response.
 type Reader = JoinHandle<Result<usize, ClientError>>;
 
-/// A region that answers small reads at once, and large ones when the test allows it.
+/// A region that responds to small reads at once, and large ones when the test allows it.
 struct Region {
-    /// An answer has its size, and the number of its read.
+    /// A response has its size, and the number of its read.
     reads: SharedReads<(usize, usize)>,
     started: AtomicUsize,
     /// Closed if there is no quorum.

@@ -60,7 +60,7 @@ fn a_write_counts_in_the_histograms_and_a_wait_does_not() {
 fn only_a_saved_backup_counts_and_its_time_survives_a_crash() {
     let (host, daemon) = Host::first_voter();
     let last = || value(&host, "hivemind_last_backup_timestamp_seconds");
-    // The tool notices this only after the download.
+    // The CLI notices this only after the download.
     std::fs::create_dir_all(host.path("folder/content")).unwrap();
     assert_ne!(
         host.hivemind(&["backup", "--force", host.path("folder").to_str().unwrap()])

@@ -1,4 +1,4 @@
-//! All readers of services answer for the site of their clients: two data centres, and two ships
+//! All readers of services respond for the site of their clients: two data centres, and two ships
 //! with the same private addresses.
 
 use std::fs;
@@ -121,7 +121,7 @@ fn each_site_gets_its_own_instances_and_no_private_address_of_another() {
         &["1 1 81 c0a80109.addr.hive."],
     );
 
-    // A member in another site answers for these hosts.
+    // A member in another site responds for these hosts.
     expect_template(&rome, "near: rome1, all: eu1 rome1, pump:.");
     expect_template(
         &boreas,

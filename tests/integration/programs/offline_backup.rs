@@ -1,4 +1,4 @@
-//! `hivemind backup --data-dir` saves what the data folder of a stopped node has.
+//! `hivemind backup --data-dir` saves what the data directory of a stopped node has.
 
 use std::collections::BTreeMap;
 use std::fs;
@@ -30,7 +30,7 @@ fn inventory(path: &Path) -> BTreeMap<PathBuf, (SystemTime, u64)> {
         .collect()
 }
 
-/// Creates the file `saved`, and checks that the data folder stays as it is.
+/// Creates the file `saved`, and checks that the data directory stays as it is.
 fn back_up(host: &Host, options: &str) -> CommandOutput {
     let before = inventory(&host.path("data"));
     let output = tool(
@@ -98,7 +98,7 @@ fn an_entry_that_panics_is_named_and_only_the_operator_can_leave_it_out() {
     for host in &hosts {
         tool(host, "kv show after").success();
     }
-    // A voter can answer before its own copy of an entry is durable.
+    // A voter can respond before its own copy of an entry is durable.
     for daemon in daemons {
         daemon.stop();
     }

@@ -1,4 +1,4 @@
-//! A purged value leaves the data folders, and is in no later backup.
+//! A purged value leaves the data directories, and is in no later backup.
 
 use std::fs;
 use std::path::{Path, PathBuf};

@@ -164,7 +164,7 @@ async fn ten_thousand_events_arrive_once_and_in_order_although_their_host_was_of
         ReadStart::After(Revision(last.revision))
     );
 
-    // As if all answers had been lost. The stream does not show any more what it has got.
+    // As if all responses had been lost. The stream does not show any more what it has got.
     run(&voter, "stream delete events --yes").success();
     let _daemon = restart(&host, daemon, || {
         fs::remove_dir_all(host.path(WAITING)).unwrap();
@@ -365,7 +365,7 @@ fn an_interrupted_retry_doubles_nothing_and_a_host_does_not_leave_with_events() 
 
     daemon.wait_for_log("removed with queued events");
     assert_eq!(daemon.wait(), Some(5));
-    // The tool accepts a folder with a queue, but the cluster admits no evicted key.
+    // The CLI accepts a directory with a queue, but the cluster admits no evicted key.
     let refused = host.hivemind(&["join", &voter.create_token(&[])]);
     assert!(
         refused.status == 1 && refused.stderr.contains("revoked"),
@@ -392,7 +392,7 @@ fn a_narrowed_grant_sets_only_the_other_subjects_aside_and_an_eviction_names_the
             .stderr
             .contains("read global/engine")
     );
-    // The tool sends an `Idempotency-Key`.
+    // The CLI sends an `Idempotency-Key`.
     voter
         .hivemind_with_input(
             &format!("stream append engine aurora.speed {sensor}")

@@ -1,4 +1,4 @@
-//! The tool saves, restores and recovers a region of either content. The voters of the cluster are
+//! The CLI saves, restores and recovers a region of either content. The voters of the cluster are
 //! daemons.
 
 use hivemind_test_support::content::Content;

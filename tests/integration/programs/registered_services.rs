@@ -1,4 +1,4 @@
-//! Services that programs register over HTTP, as clients of the cluster find them.
+//! Services that applications register over HTTP, as clients of the cluster find them.
 
 use hivemind_node::http::model::{Problems, ServiceInstance, Services};
 use hivemind_test_support::dns::addresses;

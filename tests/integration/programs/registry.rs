@@ -63,7 +63,7 @@ fn the_configuration_of_an_application_is_edited_without_losing_its_other_fields
     for error in [broken.stderr, outdated.stderr] {
         std::fs::remove_file(error.trim().rsplit(' ').next().unwrap()).unwrap();
     }
-    // The tool does not round numbers, neither those that it changes nor others.
+    // The CLI does not round numbers, neither those that it changes nor others.
     app(&["put", "dm", "12345678901234567890.10"]).success();
     edit("sed -i s/10/20/").success();
     assert_eq!(app(&["get", "dm"]).success(), "12345678901234567890.20\n");

@@ -1,4 +1,4 @@
-//! Another program removes what the daemon or the tool has created.
+//! Another program removes what the daemon or the CLI has created.
 
 use std::fs;
 use std::os::unix::net::UnixDatagram;

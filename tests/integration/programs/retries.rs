@@ -1,4 +1,4 @@
-//! Repeated writes on Consul's port, and across kills of the leader.
+//! Retried writes on Consul's port, and across kills of the leader.
 
 use std::io::Write as _;
 use std::net::SocketAddr;
@@ -159,7 +159,8 @@ fn exchange(socket: &Path, request: &str) -> Option<(u16, Value)> {
 }
 
 impl Bank {
-    /// Repeats a transaction until it has an outcome. Some answers get lost even without a failure.
+    /// Retries a transaction until it has an outcome. Some responses get lost even without a
+    /// failure.
     fn transact(&self, steps: Value) -> (u16, Value) {
         let key = self.requests.fetch_add(1, Ordering::Relaxed).to_string();
         let headers = [

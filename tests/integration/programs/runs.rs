@@ -69,7 +69,7 @@ impl Cluster {
         self.run_at(&self.voter, options, &["sh", "-c", script])
     }
 
-    /// A script in the folder of the voter, in which `$RUN` is `hivemind run --on web1`.
+    /// A script in the directory of the voter, in which `$RUN` is `hivemind run --on web1`.
     fn shell(&self, script: &str) -> Command {
         let mut shell = Command::new("sh");
         shell
@@ -628,7 +628,7 @@ fn input_that_is_not_sent_gets_a_warning_or_a_question_and_stays_unread() {
     assert_fails(&output, 0, "--stdin");
     assert!(!cluster.run("--on web1", "true").stderr.contains("--stdin"));
 
-    // Loops continue without a question, also on a terminal.
+    // Loops continue without a prompt, also on a terminal.
     let each_line = "while read line; do $RUN -- echo $line; done";
     for script in [
         format!("{each_line} < lines"),

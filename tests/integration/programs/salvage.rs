@@ -91,7 +91,7 @@ fn try_backup(host: &Host, name: &str) -> CommandOutput {
     ])
 }
 
-/// Repeats a backup until no repair prevents it.
+/// Retries a backup until no repair prevents it.
 pub(crate) fn back_up(host: &Host, name: &str) -> CommandOutput {
     until(
         || format!("{:?}", try_backup(host, name)),
@@ -327,7 +327,7 @@ fn a_key_is_given_up_only_after_every_voter_has_answered() {
 
     let _daemon = third.start_daemon();
     wait_for_loss(first, "kv");
-    // No copy is better than another one now.
+    // No replica is better than another one now.
     wait_for_three_voters(first);
     first.poll(&show, |shown: &WithProgress<RegionReport>| {
         shown

@@ -240,7 +240,7 @@ const READERS: [(&str, Reader); 7] = [
     }),
     ("the list", |site, _, name| {
         let output = run(&site.host, &format!("services {name}"));
-        // The tool refuses the name of a service without instances.
+        // The CLI refuses the name of a service without instances.
         let has_answered =
             output.status == 0 || (output.status == 1 && site.listed(name).is_empty());
         has_answered.then(|| {

@@ -1,4 +1,4 @@
-//! `hivemind service`: services that are registered, drained and checked by programs.
+//! `hivemind service`: services that are registered, drained and checked by applications.
 
 use std::fs;
 use std::os::unix::fs::PermissionsExt as _;
@@ -279,7 +279,7 @@ fn a_drain_with_wait_fails_if_it_may_have_missed_an_instance_of_the_registry() {
         .json();
     assert_eq!(by_id["incomplete"], Value::Null);
 
-    // The tool then skips its question to the proxies, which would fail too.
+    // The CLI then skips its request to the proxies, which would fail too.
     let proxy = FaultyProxy::start(&host, |head| {
         head.contains("/listeners")
             .then(|| problem(403, "forbidden"))

@@ -1,4 +1,4 @@
-//! The feature `sessions` through the tool: sessions, transactions, protected keys, and services
+//! The feature `sessions` through the CLI: sessions, transactions, protected keys, and services
 //! with an id.
 
 use std::fs;

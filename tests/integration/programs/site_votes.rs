@@ -9,7 +9,7 @@ use serde_json::Value;
 use crate::backup_files::tool;
 use crate::damaged_copies::wait_for_three_voters;
 
-/// Repeats a command until it prints this text, as a result or as an error.
+/// Retries a command until it prints this text, as a result or as an error.
 fn wait_for(host: &Host, line: &str, expected: &str) {
     let printed = || {
         let output = tool(host, line);

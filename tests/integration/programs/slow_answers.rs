@@ -1,4 +1,4 @@
-//! The client of the tool and of programs waits for a slow node, but not for a silent one.
+//! The client of the CLI and of applications waits for a slow node, but not for a silent one.
 
 use std::time::Duration;
 

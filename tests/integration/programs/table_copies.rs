@@ -1,4 +1,4 @@
-//! What the copies of tables leave on the disk of a host, and what they answer.
+//! What the table caches leave on the disk of a host, and what they return.
 
 use std::fs;
 use std::path::Path;
@@ -7,7 +7,7 @@ use hivemind_test_support::host::{Host, send, try_send};
 use hivemind_test_support::process::Process;
 use hivemind_test_support::wait::until;
 
-/// The bytes of all files in a folder. A file that disappears meanwhile is empty.
+/// The bytes of all files in a directory. A file that disappears meanwhile is empty.
 fn content_of(path: &Path) -> Vec<u8> {
     match fs::read_dir(path) {
         Ok(entries) => entries
@@ -31,7 +31,7 @@ fn wait_for_disk(host: &Host, present: &str, absent: &str) {
     );
 }
 
-/// A host that has saved its copy of the table `kv`.
+/// A host that has saved its cache of the table `kv`.
 fn host_with_copy(voter: &Host) -> (Host, Process) {
     let host = Host::new();
     host.join(&[&voter.create_token(&[])], "web1").success();

@@ -128,7 +128,7 @@ fn only_a_terminal_gets_colors_unless_no_color_is_set() {
     }
 }
 
-/// A server that answers only when the test asks it to.
+/// A server that responds only when the test asks it to.
 struct SlowServer(TcpListener);
 
 impl SlowServer {
@@ -148,7 +148,7 @@ impl SlowServer {
     }
 }
 
-/// Reads the request, and answers that `web1` has left.
+/// Reads the request, and responds that `web1` has left.
 fn respond(stream: TcpStream) {
     let body = r#"{"action":"leave","member":{"id":"1.2","name":"web1"},"outcome":"committed","position":"1.1-9"}"#;
     respond_with(stream, body);

@@ -11,7 +11,7 @@ use hivemind_test_support::time_limit::TimedCommand as _;
 use hivemind_test_support::wait::until;
 use serde_json::Value;
 
-/// A port that answers HTTP at 127.0.0.2, and refuses connections at 127.0.0.1.
+/// A port that serves HTTP at 127.0.0.2, and refuses connections at 127.0.0.1.
 fn start_application() -> u16 {
     let port = free_port();
     let listener = TcpListener::bind(("127.0.0.2", port)).unwrap();

@@ -9,7 +9,7 @@ use serde_json::Value;
 
 use crate::registered_services::wait_for_problem;
 
-/// Accepts one request, answers it with a status, and returns its body.
+/// Accepts one request, responds to it with a status, and returns its body.
 fn receive(listener: &TcpListener, status: &str) -> Value {
     listener.set_nonblocking(true).unwrap();
     let (mut stream, _) = wait::until(|| "a notification".to_owned(), || listener.accept().ok());

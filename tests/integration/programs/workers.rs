@@ -26,7 +26,7 @@ fn append(host: &Host, subject: &str, lines: impl AsRef<[u8]>) {
         .success();
 }
 
-/// A reader in the folder of the host.
+/// A reader in the directory of the host.
 fn reader(host: &Host, options: &[&str]) -> Command {
     let mut command = host.hivemind_command();
     command

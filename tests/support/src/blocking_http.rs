@@ -36,7 +36,7 @@ pub fn json<T: DeserializeOwned>(at: SocketAddr, path: &str) -> Option<T> {
         .then(|| serde_json::from_str(body).expect("the body has the expected type"))
 }
 
-/// Repeats a request until `is_expected` accepts the response.
+/// Retries a request until `is_expected` accepts the response.
 pub fn until<T: DeserializeOwned>(
     at: SocketAddr,
     path: &str,

@@ -78,7 +78,7 @@ pub fn sections(port: u16) -> Vec<Section> {
     ]
 }
 
-/// A credential for each right: secret and right.
+/// A credential for each permission: secret and permission.
 const CREDENTIALS: [(&str, Right); 3] = [
     ("reader", Right::Read),
     ("writer", Right::Write),
@@ -92,7 +92,7 @@ pub struct Cluster {
     pub voter: Node,
     pub http: HttpServer,
     pub at: SocketAddr,
-    /// The data folder of the first voter, if the cluster has enrollment.
+    /// The data directory of the first voter, if the cluster has enrollment.
     pub folder: TempDir,
 }
 
@@ -120,7 +120,7 @@ pub fn builder(authority: &Arc<CertificateAuthority>, node: &str) -> NodeBuilder
         .listen("127.0.0.1:0".parse().unwrap())
 }
 
-/// A node that has its data and its certificate in a folder.
+/// A node that has its data and its certificate in a directory.
 pub fn in_folder(folder: &Path, node: &str) -> NodeBuilder {
     Node::join(node, folder).listen("127.0.0.1:0".parse().unwrap())
 }
@@ -149,7 +149,7 @@ pub async fn wait_for_leader(node: &Node) {
     .unwrap();
 }
 
-/// Creates a credential for each right.
+/// Creates a credential for each permission.
 pub async fn with_credentials(voter: &Node) {
     for (number, (secret, right)) in (1..).zip(CREDENTIALS) {
         let credential = Credential {
@@ -195,7 +195,7 @@ impl Cluster {
         .await
     }
 
-    /// A cluster with a credential for each right.
+    /// A cluster with a credential for each permission.
     pub async fn with_credentials(http: HttpSettings) -> Self {
         let cluster = Cluster::bootstrap(http).await;
         with_credentials(&cluster.voter).await;

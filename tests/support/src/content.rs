@@ -163,7 +163,7 @@ impl Program {
     }
 }
 
-/// A host that takes part in the region. The tool works on it with either content.
+/// A host that takes part in the region. The CLI works on it with either content.
 pub struct RegionHost {
     daemon: Option<Process>,
     program: Option<Program>,

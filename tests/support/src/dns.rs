@@ -74,7 +74,7 @@ pub fn resolve(server: SocketAddr, query: &str) -> Vec<String> {
     })
 }
 
-/// Repeats a query until it has these answers.
+/// Retries a query until it has these answers.
 pub fn resolve_until(server: SocketAddr, query: &str, answers: &[&str]) {
     let description = || {
         format!(

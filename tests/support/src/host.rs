@@ -1,4 +1,4 @@
-//! A test host: a temporary folder with its own settings, data and daemon, on loopback or in a
+//! A test host: a temporary directory with its own settings, data and daemon, on loopback or in a
 //! virtual network.
 
 use std::fs;
@@ -20,12 +20,12 @@ use crate::process::Process;
 use crate::time_limit::{TimedChild as _, TimedCommand as _};
 use crate::wait::{TIMEOUT, until};
 
-/// A host with its own folder. The test is its service manager.
+/// A host with its own directory. The test is its service manager.
 #[derive(Debug)]
 pub struct Host {
     pub name: String,
     pub namespaces: Namespaces,
-    /// The folder with `hivemind` and `hivemind-node`.
+    /// The directory with `hivemind` and `hivemind-node`.
     pub programs: PathBuf,
     pub service_manager: UnixDatagram,
     address: IpAddr,
@@ -73,7 +73,7 @@ impl Host {
         host
     }
 
-    /// Another machine with a copy of this host's settings and data folder, like the clone of a
+    /// Another machine with a copy of this host's settings and data directory, like the clone of a
     /// virtual machine.
     pub fn cloned(&self, network: &VirtualNetwork, number: usize) -> Host {
         let family = if self.address.is_ipv4() {
@@ -136,7 +136,7 @@ impl Host {
     }
 
     /// A command that sets the host up, such as `hivemind init`, with its name, addresses and data
-    /// folder.
+    /// directory.
     pub fn set_up_command(&self, arguments: &[&str]) -> Command {
         let mut command = self.hivemind_command();
         command
@@ -400,12 +400,12 @@ pub fn wait_for_notification(
 }
 
 /// A port that is free for UDP and TCP. It is below the range that the system assigns
-/// automatically, and no test gets it again while this program runs. The first voter needs a fixed
-/// port, because other nodes connect to it again after a restart.
+/// automatically, and no test gets it again while this test binary runs. The first voter needs a
+/// fixed port, because other nodes connect to it again after a restart.
 pub fn free_port() -> u16 {
     const FIRST: u16 = 12_000;
     const COUNT: u16 = 10_000;
-    // A socket at the port `COUNT` above reserves a port against other test programs.
+    // A socket at the port `COUNT` above reserves a port against other test binaries.
     static RESERVATIONS: Mutex<Vec<UdpSocket>> = Mutex::new(Vec::new());
     let start = u16::try_from(std::process::id() % u32::from(COUNT)).expect("below COUNT");
     let reserve = |port: &u16| {

@@ -134,7 +134,7 @@ pub async fn get(at: SocketAddr, path: &str) -> HttpResponse {
     send_request(at, "GET", path, &[], "").await
 }
 
-/// Repeats a GET request until `found` accepts the response.
+/// Retries a GET request until `found` accepts the response.
 pub async fn get_until(
     at: SocketAddr,
     path: &str,

@@ -1,5 +1,5 @@
-//! What the programs in `tests/integration` and `tests/system` share. Every function panics if it
-//! fails.
+//! What the test binaries in `tests/integration` and `tests/system` share. Every function panics if
+//! it fails.
 #![allow(
     clippy::unwrap_used,
     clippy::new_without_default,

@@ -1,8 +1,8 @@
-//! Finds the files of the workspace and its programs.
+//! Finds the files of the workspace and its binaries.
 
 use std::path::{Path, PathBuf};
 
-/// A file or folder, by its path from the root of the workspace.
+/// A file or directory, by its path from the root of the workspace.
 pub fn workspace(path: &str) -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR"))
         .ancestors()
@@ -11,7 +11,7 @@ pub fn workspace(path: &str) -> PathBuf {
         .join(path)
 }
 
-/// The folder of the programs that were built with this one.
+/// The directory of the binaries that were built with this one.
 pub fn programs_folder() -> PathBuf {
     // A test runs as `target/PROFILE/deps/NAME`.
     std::env::current_exe()
@@ -23,7 +23,7 @@ pub fn programs_folder() -> PathBuf {
         .to_owned()
 }
 
-/// A program such as `hivemind` or `examples/custom_role`. Cargo builds those of a package before
+/// A binary such as `hivemind` or `examples/custom_role`. Cargo builds those of a package before
 /// its tests.
 pub fn program(name: &str) -> PathBuf {
     let path = programs_folder().join(name);

@@ -50,7 +50,7 @@ pub fn list(directory: &str, name: &str) -> BTreeSet<String> {
     lines
 }
 
-/// Repeats items in a module for each release. There, `commit!()` is the name of its folder.
+/// Repeats items in a module for each release. There, `commit!()` is the name of its directory.
 ///
 /// `in ["COMMIT", …]` before the items selects some releases. A new release needs a rule that names
 /// its module, and a place in the last rule and in [`COMMITS`].

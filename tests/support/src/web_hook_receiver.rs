@@ -1,4 +1,4 @@
-//! A receiver of web-hooks, and the changes that it is told about.
+//! A receiver of webhooks, and the changes that it is told about.
 
 use std::io::ErrorKind::WouldBlock;
 use std::net::{IpAddr, SocketAddr, UdpSocket};
@@ -38,12 +38,12 @@ impl Received {
     }
 }
 
-/// A receiver that answers with `answer(number)`, where the first request has the number 0. `None`:
-/// it does not answer.
+/// A receiver that responds with `answer(number)`, where the first request has the number 0.
+/// `None`: it does not respond.
 pub struct Receiver {
     pub at: SocketAddr,
     pub requests: mpsc::Receiver<Received>,
-    /// The connections that got no answer.
+    /// The connections that got no response.
     unanswered: Arc<Mutex<Vec<TcpStream>>>,
 }
 
@@ -78,8 +78,8 @@ impl Receiver {
         }
     }
 
-    /// Whether the sender of each request without an answer still waits for it, in the order of the
-    /// requests.
+    /// Whether the sender of each request without a response still waits for it, in the order of
+    /// the requests.
     pub fn still_waiting(&self) -> Vec<bool> {
         self.unanswered
             .lock()

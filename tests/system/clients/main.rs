@@ -1,4 +1,4 @@
-//! The daemon with programs that use it: age, curl, Python, Go, Node.js, Java, OpenSSL, nginx and
+//! The daemon with clients that use it: age, curl, Python, Go, Node.js, Java, OpenSSL, nginx and
 //! Prometheus.
 #![allow(clippy::unwrap_used, reason = "a test's helpers fail as tests do")]
 

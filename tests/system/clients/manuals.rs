@@ -30,7 +30,7 @@ fn inline_command<'a>(page: &'a str, start: &str) -> &'a str {
     page[index + 1..].split('`').next().unwrap()
 }
 
-/// Runs the examples in their order, in one folder.
+/// Runs the examples in their order, in one directory.
 #[test]
 fn the_examples_of_records_work_as_printed() {
     let host = Host::new();

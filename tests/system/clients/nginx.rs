@@ -12,7 +12,7 @@ use hivemind_test_support::wait;
 use hivemind_test_support::wait::TIMEOUT;
 use serde_json::Value;
 
-/// Answers each connection with a fixed text. Returns the port.
+/// Responds to each connection with a fixed text. Returns the port.
 fn start_backend(address: &str, body: &'static str) -> u16 {
     let listener = TcpListener::bind(address).unwrap();
     let port = listener.local_addr().unwrap().port();

@@ -1,4 +1,4 @@
-//! Web-hooks with receivers in Python, and on an address that is not loopback.
+//! Webhooks with receivers in Python, and on an address that is not loopback.
 
 use std::path::Path;
 use std::process::Stdio;
@@ -51,7 +51,7 @@ async fn the_reference_library_accepts_the_signatures() {
         .unwrap()
         .unwrap();
     assert_eq!(verified, format!("a {revision} http://localhost/app/dm"));
-    // No answer has the secrets.
+    // No response has the secrets.
     let stored = get(
         cluster.at,
         "/api/v1/kv?table=registry&prefix=app/dm/web-hooks",

@@ -52,7 +52,7 @@ fn a_dns_address_that_the_machine_lacks_is_a_problem_until_it_has_it() {
     host.namespaces.sh("ip addr add 10.9.9.9/32 dev lo");
     host.poll(&["status"], |status: &Status| !has_problem(status));
     assert!(answers("10.9.9.9"));
-    // keepalived lets programs bind addresses of other machines.
+    // keepalived lets applications bind addresses of other machines.
     host.namespaces
         .sh("echo 1 > /proc/sys/net/ipv4/ip_nonlocal_bind && ip addr del 10.9.9.9/32 dev lo");
     host.poll(&["status"], has_problem);
@@ -146,7 +146,7 @@ fn a_host_follows_the_address_of_its_machine() {
     replace_address(&behind_nat, "10.0.0.5", "10.0.0.15");
     network_daemon.stop();
     replace_address(&by_network, "10.0.0.3", "10.0.0.13");
-    // The role cannot start without its folder, so the host has only its stored config.
+    // The role cannot start without its directory, so the host has only its stored config.
     std::fs::remove_dir(by_network.path("hosts.d")).unwrap();
     let _network_daemon = by_network.spawn_daemon(&[]);
     routed_daemon.wait_for_log("10.0.2.15");

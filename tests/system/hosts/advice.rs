@@ -1,12 +1,13 @@
 //! Every command that a message, a help text or a manual recommends is in `advice.txt`, which runs
 //! on machines with the default paths.
 //!
-//! A line of that file is `MACHINE MODE COMMAND`. All commands run in the same folder. The modes:
+//! A line of that file is `MACHINE MODE COMMAND`. All commands run in the same directory. The
+//! modes:
 //!
 //! | mode | the command |
 //! |---|---|
 //! | `$` | succeeds |
-//! | `?` | is repeated until it succeeds |
+//! | `?` | is retried until it succeeds |
 //! | `&` | runs until the machine is stopped |
 //! | `kill`, `stop` | none: SIGKILL or SIGTERM for what runs on the machine |
 

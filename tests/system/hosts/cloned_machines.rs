@@ -1,4 +1,4 @@
-//! Machines that start with a copy of another one's data folder.
+//! Machines that start with a copy of another one's data directory.
 
 use hivemind_node::http::model::{Members, Problems, Status};
 use hivemind_test_support::network::Family;
@@ -69,7 +69,7 @@ fn a_clone_of_a_voter_is_refused_although_its_settings_have_the_address_of_the_o
         settings.replace("10.0.0.5", "10.0.0.2"),
     )
     .unwrap();
-    // keepalived lets programs bind addresses of other machines.
+    // keepalived lets applications bind addresses of other machines.
     for may_bind in [0, 1] {
         clone.namespaces.sh(&format!(
             "echo {may_bind} > /proc/sys/net/ipv4/ip_nonlocal_bind"

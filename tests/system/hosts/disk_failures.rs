@@ -15,7 +15,7 @@ use serde_json::Value;
 use crate::cluster::{Cluster, VOTERS};
 use crate::lost_write_check::{FENCE, under_load};
 
-/// Mounts a disk of this size at the data folder.
+/// Mounts a disk of this size at the data directory.
 pub(crate) fn mount_disk(host: &Host, size: &str) {
     host.namespaces.sh(&format!(
         "mount -t tmpfs -o mode=700,size={size} data {}",
@@ -68,8 +68,8 @@ pub(crate) fn free_disk(host: &Host) {
         .sh(&format!("rm {}/ballast", host.data_dir()));
 }
 
-/// Makes the data folder read-only for files that are opened from now on. The kernel does not allow
-/// it for files that are open already; the storage tests cover that case.
+/// Makes the data directory read-only for files that are opened from now on. The kernel does not
+/// allow it for files that are open already; the storage tests cover that case.
 fn make_read_only(host: &Host) {
     host.namespaces.sh(&format!(
         "mount --bind {0} {0}; mount --options-mode ignore -o remount,bind,ro {0}",
@@ -276,7 +276,7 @@ fn damage_that_a_backup_finds_is_a_problem() {
     let host = &cluster.hosts[0];
     let folder = cluster.hosts[0].data_dir();
     create_log(host);
-    // The node verifies the file with the lowest name by itself.
+    // The node verifies the file with the lowest name automatically.
     let second_file = || {
         append_large(host).success();
         let name = host.namespaces.sh(&format!(
@@ -332,7 +332,7 @@ fn acknowledged_records_survive_a_disk_that_fills_during_an_append() {
         append(number).success();
     }
     fill_disk(host);
-    // There is room for a part of the next record.
+    // There is disk space for a part of the next record.
     host.namespaces
         .sh(&format!("truncate -s -20K {}/ballast", host.data_dir()));
     let acknowledged = (3..100)

@@ -1,4 +1,4 @@
-//! What local programs and other machines get at each address of the HTTP API.
+//! What local clients and other machines get at each address of the HTTP API.
 
 use std::fs;
 

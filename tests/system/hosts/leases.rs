@@ -9,7 +9,7 @@ use hivemind_test_support::wait::until;
 
 use crate::cluster::{Cluster, VOTERS};
 
-/// Programs on all hosts that compete for a lock. The holder adds its token and the number of its
+/// Clients on all hosts that compete for a lock. The holder adds its token and the number of its
 /// host to a file, again and again.
 struct Contest<'a> {
     cluster: &'a Cluster,
@@ -32,7 +32,7 @@ impl<'a> Contest<'a> {
     }
 
     fn start_contender(&self, index: usize) -> Process {
-        // It also ends with the folder of the test.
+        // It also ends with the directory of the test.
         let work = format!(
             "while echo $HIVEMIND_LOCK_TOKEN {index} >> {}; do sleep 0.01; done",
             self.timeline.display()

@@ -1,5 +1,5 @@
-//! Clients use one key through all daemons, while these are killed or cut off, and while the region
-//! writes files and checkpoints.
+//! Clients use one key through all daemons, while these are killed or partitioned, and while the
+//! region writes files and checkpoints.
 
 #[path = "../../sim/tests/injected_bugs/key_model.rs"]
 #[expect(dead_code, reason = "these clients have no conditions")]
@@ -63,8 +63,8 @@ fn run(host: &Host, key: &str, (client, operation): (u64, Operation), history: &
     history.lock().unwrap().on_return(client, response).is_ok()
 }
 
-/// Runs the operations of a round. A client whose host is cut off also tries to read, and goes on
-/// under another number.
+/// Runs the operations of a round. A client whose host is partitioned also tries to read, and goes
+/// on under another number.
 fn run_client(host: &Host, key: &str, number: u64, history: &History, progress: &AtomicUsize) {
     let mut client = number;
     for step in 0..OPERATIONS {

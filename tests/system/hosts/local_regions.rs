@@ -1,4 +1,4 @@
-//! Regions whose voters are all in one site, while that site is cut off.
+//! Regions whose voters are all in one site, while that site is partitioned.
 
 use std::fs;
 
@@ -16,7 +16,7 @@ fn run(host: &Host, line: &str) -> CommandOutput {
     host.hivemind(&line.split_whitespace().collect::<Vec<_>>())
 }
 
-/// Repeats a command until it succeeds with an output that meets the condition.
+/// Retries a command until it succeeds with an output that meets the condition.
 fn poll(host: &Host, line: &str, condition: impl Fn(&str) -> bool) {
     let describe = || {
         format!(

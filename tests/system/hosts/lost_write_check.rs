@@ -104,7 +104,7 @@ impl Load<'_> {
                     ]);
                     match revoked.status {
                         0 => ledger.absent.insert(label),
-                        // 1: this voter does not know the credential yet. 3: no answer.
+                        // 1: this voter does not know the credential yet. 3: no response.
                         1 | 3 => ledger.existing.insert(label),
                         4 => ledger.unknown.insert(label),
                         other => panic!("{other}: {revoked:?}"),

@@ -1,7 +1,7 @@
-//! Tests of the real programs on hosts with their own addresses: network namespaces on one bridge.
+//! Tests of the real binaries on hosts with their own addresses: network namespaces on one bridge.
 //!
 //! They need `ip`, `nft`, `nsenter`, `unshare`, `setpriv`, libfaketime, and either root or user
-//! namespaces. Some need programs that use the DNS server or the HTTP API, such as HAProxy.
+//! namespaces. Some need clients that use the DNS server or the HTTP API, such as HAProxy.
 #![allow(clippy::unwrap_used, reason = "a test's helpers fail as tests do")]
 
 mod addresses;

@@ -152,7 +152,7 @@ fn a_host_with_a_wrong_address_is_a_problem_until_it_has_another() {
         std::fs::write(host.path("node.toml"), settings.replace(from, to)).unwrap();
     };
     change_address("10.0.0.2", "10.9.9.9");
-    // keepalived lets programs bind addresses of other machines.
+    // keepalived lets applications bind addresses of other machines.
     host.namespaces
         .sh("echo 1 > /proc/sys/net/ipv4/ip_nonlocal_bind");
     let daemon = host.start_daemon();

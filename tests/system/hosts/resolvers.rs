@@ -230,7 +230,7 @@ fn start_unbound(server: &Server) -> Process {
     server.start_client("unbound", &["-d", "-c", &config])
 }
 
-/// The program of systemd-resolved. If it is not installed, `./test full` unpacks it.
+/// The binary of systemd-resolved. If it is not installed, `./test full` unpacks it.
 fn resolved_program() -> PathBuf {
     let unpacked = Path::new(env!("CARGO_MANIFEST_DIR")).join("../target/systemd-resolved");
     let folders = [
@@ -288,7 +288,7 @@ fn check_spread(server: &Server, resolver: &str, question: &str, expected: &BTre
     );
 }
 
-/// Requires the first answer to be right: a repetition could outlast a wrong record in the cache.
+/// Requires the first answer to be right: a retry could outlast a wrong record in the cache.
 fn check_resolver(server: &Server, resolver: &str, cases: &[Case]) {
     server.wait_for_answer(resolver, "hidden1.example.org", &words("1.2.4.1"));
     for Case {
@@ -307,7 +307,7 @@ fn check_resolver(server: &Server, resolver: &str, cases: &[Case]) {
                 );
             }
         } else if question == "hidden.service.hive SRV" {
-            // If the DNS server is slow, unbound repeats its query for A records, and gets the
+            // If the DNS server is slow, unbound retries its query for A records, and gets the
             // alias.
             let ask = || server.dig(resolver, &question);
             until(

@@ -13,7 +13,7 @@ use hivemind_test_support::wait::{TIMEOUT, until};
 use rustix::process::{Pid, Signal, kill_process};
 
 /// A host with Debian's configuration of nginx and HAProxy in a private `/etc`. Two nginx servers
-/// answer on the ports 9001 and 9002.
+/// respond on the ports 9001 and 9002.
 struct Proxy {
     processes: Vec<Child>,
     _daemon: Process,
@@ -125,7 +125,7 @@ impl Proxy {
         );
     }
 
-    /// Waits until a proxy that listens on this socket gives an answer with this text.
+    /// Waits until a proxy that listens on this socket gives a response with this text.
     fn wait_for_answer(&self, socket: &str, expected: &str) {
         let answer = || {
             let mut stream = UnixStream::connect(self.host.path(socket)).ok()?;

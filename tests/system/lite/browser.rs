@@ -9,8 +9,8 @@ use hivemind_test_support::time_limit::{TimedChild as _, TimedReader};
 use hivemind_test_support::wait::TIMEOUT;
 use serde_json::{Value, json};
 
-/// Chromium reads requests from the file 3, and writes to the file 4. Its sandbox needs rights that
-/// a test may not have.
+/// Chromium reads requests from the file 3, and writes to the file 4. Its sandbox needs privileges
+/// that a test may not have.
 const START: &str = r#"exec timeout "$LIMIT" chromium --headless --no-sandbox --disable-gpu --no-proxy-server --disable-background-networking \
     --user-data-dir="$HOME/profile" --remote-debugging-pipe about:blank 3<&0 4>&1 </dev/null >&2"#;
 
@@ -22,7 +22,7 @@ pub(crate) struct Browser {
 }
 
 impl Browser {
-    /// `shell` is a command for `sh`, and `home` the folder for all files of the browser.
+    /// `shell` is a command for `sh`, and `home` the directory for all files of the browser.
     pub(crate) fn start(mut shell: Command, home: &Path) -> Self {
         shell
             .args(["-c", START])

@@ -45,7 +45,7 @@ impl Machine {
         shell
     }
 
-    /// Runs a `cargo run` command with the program that is built already.
+    /// Runs a `cargo run` command with the binary that is built already.
     fn start(&self, command: &str) -> Lite {
         let mut shell = self.shell();
         let arguments = command
@@ -57,7 +57,7 @@ impl Machine {
         Lite::spawn(shell)
     }
 
-    /// Repeats a command until its output has all these texts.
+    /// Retries a command until its output has all these texts.
     fn expect(&self, command: &str, texts: &[&str]) {
         let run =
             || CommandOutput::new(&self.shell().args(["-c", command]).timed_output().unwrap());

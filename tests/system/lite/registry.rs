@@ -1,4 +1,4 @@
-//! The registry of `hivemind-lite` with curl, and its web-hooks.
+//! The registry of `hivemind-lite` with curl, and its webhooks.
 
 use std::io::{BufRead as _, BufReader, Read as _, Write as _};
 use std::net::TcpListener;
@@ -11,7 +11,7 @@ use hivemind_test_support::time_limit::TimedCommand as _;
 use hivemind_test_support::wait::{TIMEOUT, until};
 use hivemind_test_support::web_hook_receiver::own_address;
 
-/// Replaces the values of `updated_at`, which have the same length in each answer.
+/// Replaces the values of `updated_at`, which have the same length in each response.
 fn without_times(text: &str) -> String {
     let mut rest = text;
     let mut found = String::new();
@@ -24,7 +24,7 @@ fn without_times(text: &str) -> String {
     found + rest
 }
 
-/// Receives web-hooks on a port of its own. Returns the port, and the path and body of each
+/// Receives webhooks on a port of its own. Returns the port, and the path and body of each
 /// request.
 fn receive_web_hooks() -> (u16, mpsc::Receiver<(String, String)>) {
     let listener = TcpListener::bind("127.0.0.1:0").unwrap();
@@ -67,8 +67,8 @@ fn answer_web_hooks(listener: TcpListener) -> mpsc::Receiver<(String, String)> {
     received
 }
 
-/// Commands with the answers that users expect. `...` stands for any lines, and a command without
-/// an answer can print anything. Lines after `# POST` are the body of the request that the web-hook
+/// Commands with the responses that users expect. `...` stands for any lines, and a command without
+/// a response can print anything. Lines after `# POST` are the body of the request that the webhook
 /// at this URL gets.
 #[test]
 fn the_registry_answers_curl_as_in_the_recorded_session() {
@@ -145,7 +145,7 @@ fn another_voter_delivers_web_hooks_while_voter1_is_killed() {
         || "the region has three voters".to_owned(),
         || has_three_voters().then_some(()),
     );
-    // Until voter1 is killed, its attempts get no answer.
+    // Until voter1 is killed, its attempts get no response.
     let listener = TcpListener::bind((address, 0)).unwrap();
     let endpoint = listener.local_addr().unwrap();
     let send = |method: &str, path: &str, body: &str| {

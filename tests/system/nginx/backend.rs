@@ -7,7 +7,7 @@ use std::sync::atomic::{AtomicU8, AtomicUsize, Ordering};
 
 use hivemind_test_support::wait::TIMEOUT;
 
-/// Answers each request with its name and the request. It closes the connection if the path is
+/// Responds to each request with its name and the request. It closes the connection if the path is
 /// `/crash`. It ends with the test.
 pub(crate) struct Backend {
     pub(crate) address: SocketAddr,
@@ -32,7 +32,7 @@ impl Backend {
     }
 }
 
-/// Answers the requests of one connection.
+/// Responds to the requests of one connection.
 fn answer(name: &str, mut stream: &TcpStream, crashes: &AtomicUsize) {
     let mut reader = BufReader::new(stream);
     for number in 1.. {

@@ -87,7 +87,8 @@ impl Site {
             .unwrap()
     }
 
-    /// The serial number of the certificate that clients get, if they get an answer of the service.
+    /// The serial number of the certificate that clients get, if they get a response from the
+    /// service.
     fn served(&self) -> Option<String> {
         assert_eq!(self.fixture.get("plain.org", "/").0, 200);
         let listen = self.listen_tls();

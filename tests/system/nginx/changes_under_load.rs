@@ -13,7 +13,7 @@ use hivemind_types::ids::NodeName;
 
 use crate::backend::Backend;
 
-/// A client that reuses its connection, and repeats a GET once if the reused connection was closed,
+/// A client that reuses its connection, and retries a GET once if the reused connection was closed,
 /// as browsers do.
 struct Client {
     address: SocketAddr,

@@ -61,7 +61,7 @@ impl Fixture {
         self.nginx.installer(Some(path))
     }
 
-    /// The address, as soon as only the last configuration answers there.
+    /// The address, as soon as only the last configuration responds there.
     /// For about 100 ms after a reload, the old workers accept connections too.
     fn address(&self) -> SocketAddr {
         let pid = fs::read_to_string(self.folder.path().join("nginx.pid")).unwrap();

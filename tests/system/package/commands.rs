@@ -1,4 +1,4 @@
-//! Commands with the installed package: the daemon has no rights, and the service
+//! Commands with the installed package: the daemon has no privileges, and the service
 //! `hivemind-commands` runs them as root.
 
 use crate::sandbox::Sandbox;
@@ -50,7 +50,7 @@ fn a_signed_command_runs_as_root_and_can_restart_the_daemon() {
         "| nobody700",
     );
     machine.sh("! ls /var/tmp/hivemind-*");
-    // A static program crashes if glibc asks this module for a user.
+    // A static binary crashes if glibc asks this module for a user.
     machine.sh("echo 'passwd: files systemd' > /etc/nsswitch.conf");
     assert_prints("--user unknown -- true", 1, "no user unknown");
     assert_prints(

@@ -92,7 +92,7 @@ fn an_upgrade_adds_the_settings_for_needrestart_once_and_keeps_those_of_the_admi
 
 /// Creates a cluster. DNS uses port 53, which needs a capability.
 const INIT: &str = "hivemind init --name eu1 --listen 127.0.0.1:6550 --roles observer,dns_processor --set dns_processor.listen=127.0.0.1:53";
-/// Lists files in the service's folders that do not belong to its user.
+/// Lists files in the service's directories that do not belong to its user.
 const FIND_FOREIGN_FILES: &str =
     "find /etc/hivemind /var/lib/hivemind ! -user hivemind -o ! -group hivemind";
 
@@ -103,7 +103,7 @@ struct Daemon<'a> {
 }
 
 impl<'a> Daemon<'a> {
-    /// Runs the command that `hivemind init` printed, with the program of the unit, and waits until
+    /// Runs the command that `hivemind init` printed, with the binary of the unit, and waits until
     /// the daemon is ready.
     fn start(sandbox: &'a Sandbox, start_command: &str) -> Self {
         let program =
@@ -121,7 +121,7 @@ impl<'a> Daemon<'a> {
         Daemon { sandbox, child }
     }
 
-    /// The id of the process that locks the data folder.
+    /// The id of the process that locks the data directory.
     fn pid(&self) -> String {
         self.sandbox
             .sh("cat /var/lib/hivemind/lock")

@@ -1,4 +1,4 @@
-//! Look-ups of host names. A static program crashes if glibc loads a module for them. `commands.rs`
+//! Look-ups of host names. A static binary crashes if glibc loads a module for them. `commands.rs`
 //! looks up users.
 
 use hivemind_test_support::wait::until;

@@ -1,4 +1,4 @@
-//! The role `nginx` of the installed package: the daemon has no rights, and the service
+//! The role `nginx` of the installed package: the daemon has no privileges, and the service
 //! `hivemind-nginx` reloads Debian's nginx.
 
 use crate::sandbox::Sandbox;

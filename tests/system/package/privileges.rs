@@ -2,7 +2,7 @@
 
 use crate::sandbox::Sandbox;
 
-/// Starts a voter in its own folder, and creates a token for `web1` in `/run/token`.
+/// Starts a voter in its own directory, and creates a token for `web1` in `/run/token`.
 const START_VOTER: &str = "
 hivemind init --name eu1 --config /srv/eu1/node.toml --data-dir /srv/eu1/data --listen 127.0.0.1:6660 --http-listen 127.0.0.1:0 >/dev/null
 setsid hivemind-node --config /srv/eu1/node.toml >/dev/null 2>&1 &

@@ -8,7 +8,7 @@ use hivemind_test_support::command_output::CommandOutput;
 use hivemind_test_support::paths::{program, programs_folder, workspace};
 use hivemind_test_support::time_limit::TimedCommand as _;
 
-/// The folder with the release, which is built once.
+/// The directory with the release, which is built once.
 pub(crate) fn folder() -> &'static Path {
     static PATH: OnceLock<PathBuf> = OnceLock::new();
     PATH.get_or_init(|| {

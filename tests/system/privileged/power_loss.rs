@@ -30,8 +30,8 @@ fn value(key: &str) -> String {
     format!("{key:>12}").repeat(5_000)
 }
 
-/// Starts the daemon with the disk as its data folder, in mounts of its own. Also returns the path
-/// of that folder.
+/// Starts the daemon with the disk as its data directory, in mounts of its own. Also returns the
+/// path of that directory.
 fn boot(host: &Host, disk: &Path) -> (Process, PathBuf) {
     let script = r#"mount -o loop "$0" "$1"; chmod 700 "$1"; shift; exec "$@""#;
     let mut command = Command::new("unshare");
@@ -81,7 +81,7 @@ fn the_only_voter_keeps_each_acknowledged_write_when_the_power_fails() {
                 });
             }
             until(|| host.log(), || (count() >= goal).then_some(()));
-            // Without power, it could not answer either.
+            // Without power, it could not respond either.
             daemon.signal(Signal::STOP);
             let _ = fs::remove_file(data.join("unsynced"));
             fs::write(data.join("unsynced"), [round as u8]).unwrap();

@@ -1,9 +1,9 @@
-//! A program with a state machine of its own: `ledger FOLDER [2]`. A release creates the data, and
-//! today's library opens it.
+//! An application with a state machine of its own: `ledger FOLDER [2]`. A release creates the data,
+//! and today's library opens it.
 //!
-//! The program is the only node of its cluster. For each line `ITEM COUNT` of its input, it adds to
-//! the stock of that item. At the end of its input, it prints the whole stock as JSON. Frozen
-//! scenarios depend on this interface, and frozen data on the types below.
+//! The application is the only node of its cluster. For each line `ITEM COUNT` of its input, it
+//! adds to the stock of that item. At the end of its input, it prints the whole stock as JSON.
+//! Frozen scenarios depend on this interface, and frozen data on the types below.
 //!
 //! With `2`, the state machine has a second version, which counts its upgrades as the item
 //! `upgrades`.
@@ -69,7 +69,7 @@ async fn run<const V: u32>(folder: PathBuf) -> Result<(), Error> {
         .state_machine(Ledger::<V>::default())
         .start()
         .await?;
-    // The tool takes a backup through this socket.
+    // The CLI takes a backup through this socket.
     let _server = HttpListener::bind(HttpSettings::default())?
         .with_socket(&folder.join("hivemind.sock"))?
         .serve(node.handle().clone());

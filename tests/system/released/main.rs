@@ -1,4 +1,4 @@
-//! What released versions stored still opens, and programs that were written against them still
+//! What released versions stored still opens, and applications that were written against them still
 //! work. The material is in `tests/released`, and `tests/support/freeze/README.md` describes it.
 //!
 //! The tests need `unshare`, `nsenter`, libfaketime, curl, dig, jq and Python, and either root or

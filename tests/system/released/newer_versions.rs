@@ -10,7 +10,7 @@ use crate::since_f1457315::MINUTE;
 
 /// The tests change bytes at the positions that the files of this release have.
 const RELEASE: Release = Release("f1457315");
-/// A version that no program will have soon.
+/// A version that no binary will have soon.
 const NEWER: u8 = 99;
 /// Positions in a file with a checksum.
 const VERSION: usize = 8;
@@ -26,7 +26,7 @@ fn edit(file: &Path, change: impl FnOnce(&mut Vec<u8>)) {
     fs::write(file, bytes).unwrap();
 }
 
-/// The names, permissions, times and contents of all files in a folder.
+/// The names, permissions, times and contents of all files in a directory.
 fn listing(machine: &Machine, folder: &str) -> String {
     machine
         .run(&format!(
@@ -37,7 +37,7 @@ fn listing(machine: &Machine, folder: &str) -> String {
 
 fn assert_refused(machine: &Machine, script: &str, folder: &str, file: &str) {
     let before = listing(machine, folder);
-    // A daemon that accepts the folder would not end.
+    // A daemon that accepts the directory would not end.
     let output = machine.run(&format!("timeout 60 {script}"));
     let text = format!("{}{}", output.stdout, output.stderr);
     assert!(
@@ -54,8 +54,8 @@ fn assert_refused(machine: &Machine, script: &str, folder: &str, file: &str) {
 }
 
 fn assert_all_programs_refuse(machine: &Machine, file: &str) {
-    // An interrupted setup is deleted otherwise, and an accepted folder gets a lock file and other
-    // permissions.
+    // An interrupted setup is deleted otherwise, and an accepted directory gets a lock file and
+    // other permissions.
     machine
         .run("touch eu1/data/unfinished; rm -f eu1/data/lock; chmod 750 eu1/data")
         .success();
@@ -105,7 +105,7 @@ fn no_program_touches_a_folder_with_a_newer_file() {
         assert_all_programs_refuse(&machine, file);
         fs::write(machine.path(file), original).unwrap();
     }
-    // The release has no set-aside copies.
+    // The release has no set-aside replicas.
     let copy = "eu1/data/set-aside/1";
     machine
         .run(&format!("install -D eu1/data/own {copy}"))

@@ -1,4 +1,4 @@
-//! `hivemind backup --data-dir` reads the data folders of all releases.
+//! `hivemind backup --data-dir` reads the data directories of all releases.
 
 use std::time::Duration;
 

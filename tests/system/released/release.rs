@@ -1,4 +1,4 @@
-//! The frozen material of a release, and a machine on which today's programs use it.
+//! The frozen material of a release, and a machine on which today's binaries use it.
 
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
@@ -14,7 +14,7 @@ use hivemind_test_support::wait::until;
 use serde_json::Value;
 use tempfile::TempDir;
 
-/// The folder `tests` of the workspace.
+/// The directory `tests` of the workspace.
 pub(crate) fn tests_folder() -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("../tests")
 }
@@ -133,7 +133,7 @@ impl Machine {
         command
     }
 
-    /// Runs a shell script. It finds today's programs, `interface.py`, and the scripts in the
+    /// Runs a shell script. It finds today's binaries, `interface.py`, and the scripts in the
     /// archive.
     pub(crate) fn run(&self, script: &str) -> CommandOutput {
         CommandOutput::new(&self.shell(script).timed_output().unwrap())
@@ -146,7 +146,7 @@ impl Machine {
         ));
     }
 
-    /// Repeats a script until it succeeds with this output.
+    /// Retries a script until it succeeds with this output.
     pub(crate) fn poll(&self, script: &str, expected: &Value) {
         until(
             || self.describe(script, &self.run(script), expected),

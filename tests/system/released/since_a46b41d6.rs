@@ -1,4 +1,4 @@
-//! The clusters with sites, and with the state machine of a program, that releases have stored
+//! The clusters with sites, and with the state machine of an application, that releases have stored
 //! since a46b41d6 continue.
 
 use hivemind_test_support::paths::program;
@@ -46,7 +46,7 @@ fn continue_program(folder: &'static str) {
     let mut machine = unpack_with_program(folder);
     machine.perform(&Release(folder).read("scenarios/cluster.jsonl"));
 
-    // The program runs until its input ends, so the feature makes a region of a running state
+    // The application runs until its input ends, so the feature makes a region of a running state
     // machine. After a46b41d6, it is one from the start.
     let adoption = "exec 3> >(as-host ledger /run/ledger1/data > stock)
         timeout 30 bash -c 'until on ledger1 features enable --all && on ledger1 region show ledger; do sleep 0.2; done'

@@ -28,8 +28,8 @@ fn address(view: &View, node: NodeId) -> Option<String> {
 
 fn leader_address(request: &Request<'_>, view: &View) -> String {
     let state = &view.cluster_state;
-    // A plain host hears that a leader works, but not which voter it is. Clients take an empty
-    // answer for an outage.
+    // A non-voter hears that a leader works, but not which voter it is. Clients take an empty
+    // response for an outage.
     let is_plain_host = !state.raft_members().contains_key(&view.node);
     let running_voter = || {
         state
@@ -170,8 +170,8 @@ pub(super) async fn own_host(request: &Request<'_>) -> Result<Host, Refusal> {
         None => CatalogHost::of(&view, view.node),
     };
     let mut host = Host::new(&view, view.node, catalog.as_ref()).ok_or_else(Refusal::no_leader)?;
-    // Without the right read, a client sees only what it may change, and the checks that count for
-    // that.
+    // Without the permission `read`, a client sees only what it may change, and the checks that
+    // count for that.
     if request.readable_view().is_err() {
         let grants = request.registration_grants()?.unwrap_or_default();
         host.instances

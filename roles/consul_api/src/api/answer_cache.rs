@@ -1,8 +1,8 @@
-//! Keeps the answer to each query about the directory, so that all its clients share the work, and
-//! wake only if its subject changes.
+//! Keeps the response to each query about the directory, so that all its clients share the work,
+//! and wake only if its subject changes.
 //!
 //! The cluster has no number that orders all configs. An index is the time at which this node has
-//! seen the last change. So it rises across restarts. A client with another index gets the answer
+//! seen the last change. So it rises across restarts. A client with another index gets the response
 //! at once.
 
 use std::collections::{BTreeMap, HashMap};
@@ -24,10 +24,10 @@ use super::reply::{Refusal, Reply, encoded_json};
 use super::request::{READY_TIMEOUT, Request};
 use crate::directory::{Host, Hosts};
 
-/// After new answers of this size, those are dropped that no client waits for.
+/// After new responses of this size, those are dropped that no client waits for.
 const MAX_NEW_BYTES: usize = 32 << 20;
 
-/// What an answer counts besides its body. Its query can be this large.
+/// What a response counts besides its body. Its query can be this large.
 const OVERHEAD: usize = 8 << 10;
 
 /// Lua prints numbers with 14 digits. With this many indexes in a millisecond, that is enough until
@@ -51,7 +51,7 @@ impl IndexClock {
         self.0.fetch_max(least, Ordering::Relaxed).max(least)
     }
 
-    /// Lets the next indexes differ from those of answers that were dropped.
+    /// Lets the next indexes differ from those of responses that were dropped.
     fn skip(&self) {
         self.0.fetch_add(1, Ordering::Relaxed);
     }
@@ -72,7 +72,7 @@ struct Answer {
     follower: tokio::sync::Mutex<()>,
 }
 
-/// The hosts that an answer reflects, and the [parts](Query::part) that are not empty.
+/// The hosts that a response reflects, and the [parts](Query::part) that are not empty.
 #[derive(Default)]
 struct Source {
     datacenters: Datacenters,
@@ -91,7 +91,7 @@ impl Answer {
         let directory = Arc::clone(&request.directory.borrow());
         let mut former = std::mem::replace(hosts, query.hosts(&directory));
         let mut has_changed = self.current.borrow().0 == 0;
-        // Then a host can enter or leave the answer without a change of its own.
+        // Then a host can enter or leave the response without a change of its own.
         if *datacenters != directory.datacenters {
             *datacenters = directory.datacenters.clone();
             former.clear();

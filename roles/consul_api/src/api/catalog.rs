@@ -1,4 +1,4 @@
-//! `/v1/catalog` and `/v1/health`: computes an answer from the directory.
+//! `/v1/catalog` and `/v1/health`: computes a response from the directory.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -40,7 +40,7 @@ impl List {
     }
 }
 
-/// All that decides an answer, besides the directory.
+/// All that decides a response, besides the directory.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub(super) struct Query {
     list: List,
@@ -57,7 +57,7 @@ pub(super) struct Query {
     near: Option<(NodeId, Option<String>)>,
 }
 
-/// The node to which the first hosts of an answer are nearest. A cluster with one datacenter keeps
+/// The node to which the first hosts of a response are nearest. A cluster with one datacenter keeps
 /// the order of the names.
 pub(super) fn near(request: &Request<'_>) -> Option<(NodeId, Option<String>)> {
     let name = request.text("near")?;
@@ -126,7 +126,7 @@ impl Query {
         }
     }
 
-    /// The hosts on which the answer depends.
+    /// The hosts on which the response depends.
     pub(super) fn hosts(&self, directory: &Directory) -> Hosts {
         match self.list {
             List::Names | List::Nodes | List::ChecksInState => directory.hosts.clone(),
@@ -141,7 +141,8 @@ impl Query {
         }
     }
 
-    /// Whether a change of one of these hosts raises the index, even if the answer stays the same.
+    /// Whether a change of one of these hosts raises the index, even if the response stays the
+    /// same.
     ///
     /// Proxies wait on one route, and then read others: the checks of an instance do not show its
     /// port. So as in Consul, an index covers the whole subject of its route, whatever the filters
@@ -287,8 +288,8 @@ impl Query {
         })
     }
 
-    /// What one host adds to the answer, as JSON. So a change of one host among thousands converts
-    /// only that one.
+    /// What one host adds to the response, as JSON. So a change of one host among thousands
+    /// converts only that one.
     pub(super) fn part(&self, host: &Host, own_datacenter: &str) -> String {
         let datacenter = self.datacenter.as_deref().unwrap_or(own_datacenter);
         let own = self.with_own_node(host);
@@ -323,7 +324,7 @@ impl Query {
         }
     }
 
-    /// The answer with these parts, none of which is empty.
+    /// The response with these parts, none of which is empty.
     pub(super) fn join(&self, parts: &[&str]) -> String {
         let array = format!("[{}]", parts.join(","));
         match self.list {

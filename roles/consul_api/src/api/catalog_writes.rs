@@ -367,7 +367,7 @@ pub(super) async fn register(request: &Request<'_>) -> Reply {
 }
 
 /// Consul would rename that node. If this registered a second one, the old address would stay in
-/// the answers.
+/// rotation.
 fn other_node_with_id(directory: &Directory, named: &OutsideNode, id: &str) -> Option<String> {
     let name = &named.name;
     let nodes = directory
@@ -403,7 +403,7 @@ pub(super) async fn deregister(request: &Request<'_>) -> Reply {
 }
 
 /// Changes the entries of a node: all of them or none. The instance `written` is written even if it
-/// is the same, which needs the right.
+/// is the same, which needs the permission.
 async fn change(
     request: &Request<'_>,
     named: &OutsideNode,
@@ -512,8 +512,8 @@ fn table() -> StreamName {
     StreamName::new(TABLE).expect("a valid name")
 }
 
-/// Reads with the rights of this host: the client needs a grant only for the entries that change.
-/// `None` if the table does not exist.
+/// Reads with the permissions of this host: the client needs a grant only for the entries that
+/// change. `None` if the table does not exist.
 async fn read_entries(
     request: &Request<'_>,
     named: &OutsideNode,
@@ -544,7 +544,7 @@ async fn read_entries(
             let Some(entry) = Entry::of(&record) else {
                 continue;
             };
-            // An entry that is not valid is a problem of the cluster, and no client gets it.
+            // No client gets an invalid entry; `hivemind problems` reports it.
             let Ok(Some(content)) = OutsideService::from_entry(&path, &entry) else {
                 continue;
             };

@@ -17,10 +17,10 @@ use tokio::time::{Instant, sleep, timeout_at};
 use super::reply::Refusal;
 use super::request::Request;
 
-/// The maximum size of the keys and values in one answer.
+/// The maximum size of the keys and values in one response.
 const MAX_BYTES: usize = 64 << 20;
 
-/// More than one, because changes in the same folder need not have the prefix.
+/// More than one, because changes in the same directory of keys need not have the prefix.
 const CHANGES_PER_READ: u32 = 64;
 
 /// The pause after a wait has failed. The next read reports a lasting error.
@@ -100,7 +100,7 @@ impl KeyReader {
         };
         loop {
             let mut found = read(consistency).await?;
-            // The voter that has answered may only be behind. The client must not go back to its
+            // The voter that has responded may only be behind. The client must not go back to its
             // older data.
             if consistency == Consistency::Stale
                 && blocking.is_some_and(|(index, _)| index > index_of(found.all.through))
@@ -163,7 +163,7 @@ impl KeyReader {
     }
 }
 
-/// Waits until the answer may differ from that at a revision.
+/// Waits until the response may differ from that at a revision.
 async fn change(keys: &KeyClient<'_>, query: &EntryQuery, after: Revision) {
     let filter = match query.is_prefix {
         true => RecordSelection::filter_for_prefix(&query.text),

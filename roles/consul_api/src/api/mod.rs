@@ -95,7 +95,7 @@ impl Api {
         Ok(response)
     }
 
-    /// Answers from the directory. `name` is the node, service or state in the path.
+    /// Responds from the directory. `name` is the node, service or state in the path.
     async fn list(&self, request: &Request<'_>, list: List, name: &str) -> Reply {
         self.answers
             .answer(request, Query::new(list, name, request)?)

@@ -54,7 +54,7 @@ pub(super) fn service(id: &str, instance: &ServiceEntry) -> Value {
     } else {
         address
     };
-    // Any host can publish these. A value of another type would make the whole answer unreadable
+    // Any host can publish these. A value of another type would make the whole response unreadable
     // for Go clients.
     let number = |name, default: u16| {
         extra

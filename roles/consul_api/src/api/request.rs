@@ -1,4 +1,4 @@
-//! A request with its parameters, and the rights of its client.
+//! A request with its parameters, and the permissions of its client.
 
 use std::borrow::Cow;
 use std::sync::Arc;
@@ -174,7 +174,7 @@ impl<'a> Request<'a> {
                 "the datacenter {name} has no keys, because none of its hosts has the role consul_api"
             )));
         }
-        // Its programs still use Consul, so a lock here would be a second one.
+        // Its applications still use Consul, so a lock here would be a second one.
         if let Some(switch) = self.head.extensions.get::<Arc<ConsulSwitch>>()
             && self
                 .datacenters()
@@ -252,7 +252,7 @@ impl<'a> Request<'a> {
         self.all(name).next().map(parse).transpose()
     }
 
-    /// When a blocking query gets an answer in any case.
+    /// When a blocking query gets a response in any case.
     pub(super) fn deadline(&self) -> Result<Instant, Refusal> {
         let wait = self
             .text("wait")
@@ -315,7 +315,7 @@ impl<'a> Request<'a> {
             .and_then(|_| self.view())
     }
 
-    /// The view for a route that Consul answers without a token. An import opens these.
+    /// The view for a route that Consul serves without a token. An import opens these.
     pub(super) fn status_view(&self) -> Result<Arc<View>, Refusal> {
         let is_open = |view: &Arc<View>| {
             view.cluster_state
@@ -394,7 +394,7 @@ impl<'a> Request<'a> {
         })
     }
 
-    /// The grants of a token decide later. Without one, the client needs this right.
+    /// The grants of a token decide later. Without one, the client needs this permission.
     fn admit(&self, right: Right) -> Result<Option<&str>, Refusal> {
         let denied = || {
             Refusal::denied(format!(
@@ -406,7 +406,7 @@ impl<'a> Request<'a> {
             .ok_or_else(denied)
     }
 
-    /// A client of a region with the rights of this request.
+    /// A client of a region with the permissions of this request.
     fn region_client(&self, name: &str, right: Right) -> Result<RegionClient, Refusal> {
         let region = self
             .node
@@ -444,8 +444,8 @@ impl<'a> Request<'a> {
     }
 
     /// A voter of the region, if that is in the site of this node, and a majority seems to run. The
-    /// site then works like a datacenter of Consul with servers of its own, also while it is cut
-    /// off.
+    /// site then works like a datacenter of Consul with servers of its own, also while it is
+    /// partitioned.
     pub(super) fn local_voter(&self, view: &View) -> Option<NodeId> {
         let voters = &view
             .cluster_state

@@ -10,7 +10,7 @@ use super::reply::Reply;
 use super::request::Request;
 use super::{Api, agent, agent_health, catalog_writes, keys, registration, sessions, transactions};
 
-/// Answers a request. The text is the parameter in its path, or empty.
+/// Responds to a request. The text is the parameter in its path, or empty.
 type Handler = for<'a> fn(&'a Api, &'a Request<'a>, &'a str) -> BoxFuture<'a, Reply>;
 
 /// A method and a path that the role serves.

@@ -144,7 +144,7 @@ pub(super) async fn list(
     let node = node.map(|node| {
         host_named(&view, node).map_or_else(|| node.to_lowercase(), |host| host.to_string())
     });
-    // A waiting request must not keep an old view in memory.
+    // A long poll must not keep an old view in memory.
     drop(view);
     let node = node.as_deref();
     let found = reader

@@ -20,8 +20,8 @@ pub(super) struct Query<'q> {
 /// The kind of a client, by the flags of its query.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum ClientKind {
-    /// A program, or a forwarder such as dnsmasq. It asks for recursion, and takes the answer as
-    /// final.
+    /// An application, or a forwarder such as dnsmasq. It asks for recursion, and takes the answer
+    /// as final.
     Stub,
     /// A resolver such as unbound, which follows CNAMEs itself and can use TCP. It asks for
     /// signatures, and not for recursion.

@@ -24,7 +24,7 @@ const MAX_WAIT: Duration = Duration::from_millis(800);
 /// Addresses stay this long while lookups fail (RFC 8767). A name without queries is forgotten
 /// after the same time.
 const RETENTION: Duration = Duration::from_secs(300);
-/// A name is a problem if its lookups have failed for this long.
+/// `hivemind problems` reports a name if its lookups have failed for this long.
 const PROBLEM_AFTER: Duration = Duration::from_secs(10);
 const MAX_NAMES: usize = 4096;
 const MAX_ADDRESSES_PER_NAME: usize = 256;

@@ -13,7 +13,7 @@ use crate::dns_name::DnsName;
 
 /// A proxy asks again within this time.
 const SOCKET_TTL: Duration = Duration::from_secs(60);
-/// A resolver repeats a failed query within this time.
+/// A resolver retries a failed query within this time.
 const DENIAL_TTL: Duration = Duration::from_millis(500);
 /// A [`RecentKeys`] keeps at least this many keys, and at most twice as many.
 const GENERATION_SIZE: usize = 2048;

@@ -32,7 +32,7 @@ pub(crate) struct HostContext {
     pub(crate) has_old_results: bool,
     /// Its ports that accept no connection, if it is suspected.
     pub(crate) dead_ports: BTreeSet<SocketAddr>,
-    /// The services that programs have registered for it.
+    /// The services that applications have registered for it.
     pub(crate) registered: Vec<ServiceEntry>,
     /// Its name and checks, if it is outside the cluster and has these.
     pub(crate) outside_node: Option<OutsideNode>,

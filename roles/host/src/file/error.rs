@@ -44,7 +44,7 @@ impl fmt::Display for HostFileError {
         let file = self.file.display();
         let separator = if self.key.is_empty() { "" } else { ": " };
         match self.problem {
-            // Folders have no lines.
+            // Directories have no lines.
             FileProblem::UnreadableFolder { .. } | FileProblem::NoHostFiles => {
                 Printable(format_args!("{file}: {}", self.problem)).fmt(f)
             }
@@ -77,13 +77,13 @@ pub enum FileProblem {
         "cannot read the file: {reason}; replace it with a regular file that this user can read, or remove it"
     )]
     Unreadable { reason: String },
-    /// The folder of host files could not be read. What was published stays.
+    /// The directory of host files could not be read. What was published stays.
     #[error(
         "cannot read the directory of host files: {reason}; create it again, or make it \
              readable"
     )]
     UnreadableFolder { reason: String },
-    /// The folder to check has no host files.
+    /// The directory to check has no host files.
     #[error(
         "no host files in this directory; their names end in `.toml` and do not start with `.` \
          or `#`"
@@ -99,7 +99,7 @@ pub enum FileProblem {
         "{other} already uses the host name `{name}`; choose another name, or remove one of the two files"
     )]
     DuplicateHostName { name: String, other: PathBuf },
-    /// The file names another host than the one that all files of its folder describe.
+    /// The file names another host than the one that all files of its directory describe.
     #[error(
         "this file is for the host `{name}`, but this directory is for `{expected}`; move the \
          file to that host, or remove its `name`"

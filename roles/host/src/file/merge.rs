@@ -24,8 +24,8 @@ use super::service_definitions::ServiceDefinitions;
 use super::services::repeated_id;
 use super::{EntryOffsets, HostDefinition, HostFile, MAX_ERRORS, ParsedHost, parse_host};
 
-/// The name of the host file in the data folder, which has the services that were registered with
-/// `hivemind service`.
+/// The name of the host file in the data directory, which has the services that were registered
+/// with `hivemind service`.
 pub const REGISTERED_SERVICES_FILE: &str = "host-services.toml";
 
 /// A valid file that describes the host or a part of it.

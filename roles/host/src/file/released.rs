@@ -78,7 +78,7 @@ pub struct HealthCheck {
     pub target: CheckTarget,
     /// The time between two checks.
     pub interval: Duration,
-    /// A check without an answer fails after this time.
+    /// A check without a response fails after this time.
     pub timeout: Duration,
     /// The service is failing after this number of failures in a row.
     pub failures: u32,
@@ -90,8 +90,8 @@ pub struct HealthCheck {
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[cfg_attr(feature = "io", derive(serde::Serialize, serde::Deserialize))]
 pub enum CheckTarget {
-    /// The answer to a request has a status from 200 to 399, and contains the expected text. Status
-    /// 429 is a warning.
+    /// The response to a request has a status from 200 to 399, and contains the expected text.
+    /// Status 429 is a warning.
     Http(HttpTarget),
     /// The connection is accepted. A gRPC check has this shape too, which says only a part of it.
     Tcp {
@@ -110,7 +110,7 @@ pub enum CheckTarget {
     },
 }
 
-/// The URL that a health check requests, and the answer that it expects.
+/// The URL that a health check requests, and the response that it expects.
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[cfg_attr(feature = "io", derive(serde::Serialize, serde::Deserialize))]
 pub struct HttpTarget {
@@ -121,7 +121,7 @@ pub struct HttpTarget {
     /// The path and query. With `check_method` or `check_headers`, further lines follow: the
     /// method, and one for each header.
     pub path: String,
-    /// A text that the body of the answer must contain.
+    /// A text that the body of the response must contain.
     pub body: Option<String>,
 }
 

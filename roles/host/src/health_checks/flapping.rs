@@ -29,8 +29,8 @@ const RESET_AFTER: Duration = Duration::from_mins(3);
 /// Both identities of all instances, and as many of removed ones.
 const MAX_HISTORIES: usize = 4 * MAX_INSTANCES;
 
-/// A program that registers again can have another id, or another port. So each instance has both
-/// identities.
+/// An application that registers again can have another id, or another port. So each instance has
+/// both identities.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 enum Identity {
     Key(ServiceKey),

@@ -356,7 +356,7 @@ mod tests {
 
     use super::*;
 
-    /// Reads a request, and answers it.
+    /// Reads a request, and responds to it.
     async fn answer(mut stream: impl AsyncRead + AsyncWrite + Unpin, answer: &str) {
         let mut request = [0; 1000];
         let length = stream.read(&mut request).await.unwrap_or(0);

@@ -15,7 +15,7 @@ use tokio::time::{Instant, timeout};
 const SHARE: u64 = 4;
 /// The pipes and handles of a program that runs.
 const FILES_OF_PROGRAM: u32 = 6;
-/// A longer wait for a permit is a problem.
+/// `hivemind problems` reports a longer wait for a permit.
 const LATE_AFTER: Duration = Duration::from_secs(10);
 
 /// Probes start at multiples of this time. Waking the daemon costs as much as a probe.

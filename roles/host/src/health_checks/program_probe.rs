@@ -30,7 +30,7 @@ pub(crate) async fn run(
     }
     let program = process.program.display().to_string();
     let words = command.to_vec();
-    // Whoever can change the program or a script could use the rights of the daemon.
+    // Whoever can change the program or a script could use the privileges of the daemon.
     match spawn_blocking(move || {
         programs(&words)
             .iter()

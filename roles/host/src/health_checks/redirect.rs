@@ -4,7 +4,7 @@ use std::fmt::Write as _;
 
 use crate::file::check_url::{CheckUrl, Scheme};
 
-/// Resolves the header `Location` of an answer from `base` (RFC 3986, section 5.2). `None` unless
+/// Resolves the header `Location` of a response from `base` (RFC 3986, section 5.2). `None` unless
 /// it leads to a valid URL of HTTP.
 pub(crate) fn target(base: &CheckUrl, location: &[u8]) -> Option<CheckUrl> {
     let location = percent_encoded(location);

@@ -196,7 +196,7 @@ impl Draft<'_> {
     }
 
     fn authorize(&self, source: Source, entry: &ServiceEntry) -> Result<(), ServiceRequestError> {
-        // An operator gives a service in a host file an id so that its program can name it.
+        // An operator gives a service in a host file an id so that its application can name it.
         let is_for_programs = source != Source::Registry && entry.id.is_some();
         if !is_for_programs && self.request.requester.is_limited {
             return Err(Forbidden(format!(
@@ -241,7 +241,7 @@ impl Draft<'_> {
 
     fn authorize_probe(&self, check: &CheckSpec) -> Result<(), ServiceRequestError> {
         let requester = &self.request.requester;
-        // Root and the daemon's user can run any program with the daemon's rights anyway.
+        // Root and the daemon's user can run any program with the daemon's privileges anyway.
         let is_trusted = |user: u32| user == 0 || user == rustix::process::geteuid().as_raw();
         let is_admin = !requester.is_limited && requester.grants.is_none();
         if !matches!(check.probe, Probe::Program(_))
@@ -301,8 +301,8 @@ impl Draft<'_> {
         Ok(())
     }
 
-    /// Programs register with an id, and their names and tags can be any texts. So only the checks
-    /// go through the parser of host files.
+    /// Applications register with an id, and their names and tags can be any texts. So only the
+    /// checks go through the parser of host files.
     fn define_with_id(&mut self, keys: Map<String, Value>) -> Result<(), ServiceRequestError> {
         let (of_checks, mut own): (Map<_, _>, Map<_, _>) = keys
             .into_iter()

@@ -40,7 +40,7 @@ fn parse(bytes: &[u8]) -> Result<Vec<Addition>, Box<dyn Error>> {
     let mut additions = Vec::new();
     let mut lines = bytes.split_inclusive(|byte| *byte == b'\n').peekable();
     while let Some(line) = lines.next() {
-        // A crash can cut the last line, or leave a hole in it. Its request has had no answer.
+        // A crash can cut the last line, or leave a hole in it. Its request has had no response.
         if lines.peek().is_none() && (!line.ends_with(b"\n") || line.contains(&0)) {
             break;
         }

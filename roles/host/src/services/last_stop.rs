@@ -85,7 +85,7 @@ fn boot_id() -> Option<String> {
     fs::read_to_string(BOOT_ID).ok().filter(|id| !id.is_empty())
 }
 
-/// Without a data folder, nothing is stored.
+/// Without a data directory, nothing is stored.
 pub(super) struct LastStopFile(Option<PathBuf>);
 
 impl LastStopFile {

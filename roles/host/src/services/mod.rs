@@ -89,7 +89,7 @@ pub(crate) struct OwnServices {
 }
 
 impl OwnServices {
-    /// Without a data folder, no requests may arrive.
+    /// Without a data directory, no requests may arrive.
     pub(crate) fn start(policy: Policy, data_dir: Option<&Path>, problems: ProblemSources) -> Self {
         let (mut store, registrations, reports) = data_dir.map(Store::open).unwrap_or_default();
         let (journal, additions) = match data_dir.map(Journal::open).transpose() {
@@ -448,7 +448,7 @@ impl OwnServices {
     ) -> Result<Option<ServiceTables>, ServiceRequestError> {
         let mut tables = None;
         let mut merged = None;
-        // After going back, version 0.1.2 would refuse the whole file.
+        // After a downgrade, version 0.1.2 would refuse the whole file.
         if !self.has_reserves
             && effects
                 .edits
@@ -477,7 +477,7 @@ impl OwnServices {
                 .map(|host| Arc::new(host.services));
         }
         let next = &effects.registrations;
-        // Programs often repeat their registrations.
+        // Applications often repeat their registrations.
         if !effects.grows || (tables.is_none() && *next == self.registrations) {
             return Ok(tables);
         }

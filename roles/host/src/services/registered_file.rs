@@ -1,5 +1,5 @@
 //! The services that clients have registered without an id. They are one more host file, which the
-//! daemon writes to its data folder.
+//! daemon writes to its data directory.
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
@@ -106,7 +106,7 @@ impl ServiceTables {
     }
 }
 
-/// The file in the data folder.
+/// The file in the data directory.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct RegisteredFile(pub(crate) PathBuf);
 

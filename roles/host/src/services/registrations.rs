@@ -22,7 +22,7 @@ pub(super) struct Registrations {
     pub(super) with_id: Arc<ServiceDefinitions>,
     /// The drained instances that the host publishes, with the reason.
     pub(super) drains: BTreeMap<ServiceKey, String>,
-    /// See [`HostServices::registry_drains`]. They outlast their entries, because a program
+    /// See [`HostServices::registry_drains`]. They outlast their entries, because an application
     /// registers again when it restarts.
     pub(super) registry_drains: BTreeMap<String, String>,
     pub(super) rollout_drains: RolloutDrains,

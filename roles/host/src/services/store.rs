@@ -1,5 +1,5 @@
-//! Keeps what clients have said about the services of this host in its data folder. Only this file
-//! knows the layout, which 0.1.1 can read.
+//! Keeps what clients have said about the services of this host in its data directory. Only this
+//! file knows the layout, which 0.1.1 can read.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::error::Error;
@@ -168,7 +168,7 @@ impl EncodedInstances {
 }
 
 /// Whether 0.1.1 can run these instances with an id. Others need the feature `services-2`, which
-/// raises the format of the data folder.
+/// raises the format of the data directory.
 pub(super) fn has_only_released_options(services: &ServiceDefinitions) -> bool {
     let mut services = services.clone();
     // 0.1.1 has accepted these options on Consul's port, so they must also work during an upgrade.
@@ -318,7 +318,7 @@ pub(crate) fn read_last_valid(folder: &Path) -> Option<HostDefinition> {
     })
 }
 
-/// The files in the data folder. Without a folder, nothing is stored.
+/// The files in the data directory. Without a directory, nothing is stored.
 #[derive(Default)]
 pub(super) struct Store {
     folder: Option<PathBuf>,

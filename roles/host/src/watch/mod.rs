@@ -1,10 +1,10 @@
-//! Watches a folder of host files and reports each change within a fraction of a second.
+//! Watches a directory of host files and reports each change within a fraction of a second.
 //!
 //! inotify reports that a file changed, but not its final state. So after each burst of events the
-//! folder is listed, and files that may have changed are read. This treats renames, editor backups
-//! and replaced symbolic links alike. The folders that symbolic links lead through are watched too.
-//! A periodic scan finds what inotify cannot report. If inotify is not available, because a limit
-//! of the system is reached, the scan runs more often and finds everything.
+//! directory is listed, and files that may have changed are read. This treats renames, editor
+//! backups and replaced symbolic links alike. The directories that symbolic links lead through are
+//! watched too. A periodic scan finds what inotify cannot report. If inotify is not available,
+//! because a limit of the system is reached, the scan runs more often and finds everything.
 
 mod pending_changes;
 pub(crate) mod scan;
@@ -38,40 +38,40 @@ const QUIET_TIME: Duration = Duration::from_millis(20);
 const QUIET_TIME_AFTER_SAVING: Duration = Duration::from_millis(4);
 /// … or after this time.
 const MAX_BURST: Duration = Duration::from_millis(100);
-/// How often the folder is scanned without an event.
+/// How often the directory is scanned without an event.
 const SCAN_INTERVAL: Duration = Duration::from_secs(5);
-/// How often the folder is scanned while inotify is not available.
+/// How often the directory is scanned while inotify is not available.
 const SCAN_INTERVAL_WITHOUT_INOTIFY: Duration = Duration::from_secs(1);
-/// Capacity of the channel for changes. If it is full, the folder is not scanned until the receiver
-/// catches up.
+/// Capacity of the channel for changes. If it is full, the directory is not scanned until the
+/// receiver catches up.
 const CHANGES_CAPACITY: usize = 16;
 
-/// Why a folder cannot be watched.
+/// Why a directory cannot be watched.
 #[derive(Debug, Error)]
 pub enum WatchError {
-    /// The folder cannot be listed.
+    /// The directory cannot be listed.
     #[error("cannot read the directory {}; create it, or make it readable", folder.display())]
     Folder {
-        /// The path of the folder.
+        /// The path of the directory.
         folder: PathBuf,
         /// The error of the operating system.
         source: io::Error,
     },
-    /// inotify is not available. The folder is scanned instead, so changes are noticed later.
+    /// inotify is not available. The directory is scanned instead, so changes are noticed later.
     #[error(
         "scanning the directory {} every second, because inotify is not available: {reason}; \
          raise the system's limits fs.inotify.max_user_instances and fs.inotify.max_user_watches",
         folder.display()
     )]
     NoInotify {
-        /// The path of the folder.
+        /// The path of the directory.
         folder: PathBuf,
         /// The error of the watcher.
         reason: String,
     },
 }
 
-/// A watched folder. Watching ends when this is dropped or [stopped](Self::stop).
+/// A watched directory. Watching ends when this is dropped or [stopped](Self::stop).
 #[derive(Debug)]
 pub struct FolderWatch {
     changes: mpsc::Receiver<FolderUpdate>,
@@ -90,13 +90,13 @@ struct HostCall {
 }
 
 impl FolderWatch {
-    /// Watches a folder in which each file describes one host. Also returns the hosts that are
+    /// Watches a directory in which each file describes one host. Also returns the hosts that are
     /// there now. Must be called in a tokio runtime with time enabled.
     ///
     /// An invalid file is not an error here: it is reported in [`FolderUpdate::errors`].
     ///
     /// # Errors
-    /// The folder cannot be read. Nothing was started.
+    /// The directory cannot be read. Nothing was started.
     pub async fn start(
         folder: &Path,
         rules: HostFileRules,
@@ -110,7 +110,7 @@ impl FolderWatch {
     /// [`next_update`](Self::next_update).
     ///
     /// # Errors
-    /// The folder cannot be read. Nothing was started.
+    /// The directory cannot be read. Nothing was started.
     pub async fn start_updates(
         folder: &Path,
         rules: HostFileRules,
@@ -121,7 +121,7 @@ impl FolderWatch {
     /// Like [`start`](Self::start), but all files together describe the one host `name`.
     ///
     /// # Errors
-    /// The folder cannot be read. Nothing was started.
+    /// The directory cannot be read. Nothing was started.
     pub async fn start_merged(
         folder: &Path,
         name: NodeName,
@@ -133,7 +133,7 @@ impl FolderWatch {
     }
 
     /// Like [`start_merged`](Self::start_merged), for a host that may have files outside the
-    /// folder.
+    /// directory.
     pub(crate) async fn start_host(
         folder: &Path,
         host: MergedHost,
@@ -150,7 +150,7 @@ impl FolderWatch {
             source,
         };
         let folder = std::path::absolute(folder).map_err(folder_error)?;
-        // One host keeps its last content until the folder exists again.
+        // One host keeps its last content until the directory exists again.
         let must_exist = matches!(hosts, Hosts::Separate(_));
         if must_exist {
             std::fs::read_dir(&folder).map_err(folder_error)?;
@@ -258,7 +258,7 @@ impl FolderWatch {
     }
 }
 
-/// The folder and its inotify watches.
+/// The directory and its inotify watches.
 struct WatchedFolder {
     path: PathBuf,
     pending: SharedPendingChanges,
@@ -270,13 +270,13 @@ struct WatchedFolder {
     is_unreadable: bool,
 }
 
-/// Scans the folder and updates the hosts. Each scan moves it to a blocking thread and back.
+/// Scans the directory and updates the hosts. Each scan moves it to a blocking thread and back.
 struct HostReader {
     scanner: Scanner,
     hosts: Hosts,
 }
 
-/// How the files of the folder relate to hosts.
+/// How the files of the directory relate to hosts.
 enum Hosts {
     /// Each file describes one host.
     Separate(HostSet),
@@ -339,7 +339,7 @@ async fn run(
             files,
             is_folder_replaced,
         } = watched.pending.take();
-        // The periodic scan renews the watch too. That costs one system call, and finds a folder
+        // The periodic scan renews the watch too. That costs one system call, and finds a directory
         // that was replaced without an event from its parent.
         if is_folder_replaced || is_periodic {
             watched.renew_watch();
@@ -383,7 +383,7 @@ impl WatchedFolder {
         }
     }
 
-    /// Starts or renews the watch of the folder. Logs when inotify becomes unavailable or
+    /// Starts or renews the watch of the directory. Logs when inotify becomes unavailable or
     /// available.
     fn renew_watch(&mut self) {
         match self.watch() {
@@ -392,7 +392,7 @@ impl WatchedFolder {
                     tracing::info!(folder = %self.path.display(), "inotify is available again");
                 }
             }
-            // The scan reports a folder that is missing.
+            // The scan reports a directory that is missing.
             Err(error)
                 if self.watcher.is_some() && !matches!(error.kind, ErrorKind::MaxFilesWatch) =>
             {
@@ -427,15 +427,15 @@ impl WatchedFolder {
         watch_folder(watcher, &self.path)
     }
 
-    /// Watches the folders that the symbolic links lead through now, and stops watching the
-    /// previous ones. With `renew_all`, it also renews existing watches: a folder that was created
-    /// again has lost its watch.
+    /// Watches the directories that the symbolic links lead through now, and stops watching the
+    /// previous ones. With `renew_all`, it also renews existing watches: a directory that was
+    /// created again has lost its watch.
     async fn watch_symlink_targets(&mut self, renew_all: bool) {
         let folder = self.path.clone();
         let symlinks = spawn_blocking(move || Symlinks::of(&folder))
             .await
             .expect("reading links does not panic and is never cancelled");
-        // If the folder cannot be listed, its hosts stay, and so do its links.
+        // If the directory cannot be listed, its hosts stay, and so do its links.
         let Ok(symlinks) = symlinks else { return };
         let before = self.pending.set_symlinks(symlinks.clone());
         let Some(watcher) = &mut self.watcher else {
@@ -461,7 +461,7 @@ impl WatchedFolder {
         }
     }
 
-    /// The change to send, if any. An unreadable folder is not an empty one: its hosts stay.
+    /// The change to send, if any. An unreadable directory is not an empty one: its hosts stay.
     fn change_to_send(&mut self, result: io::Result<FolderUpdate>) -> Option<FolderUpdate> {
         let was_unreadable = std::mem::replace(&mut self.is_unreadable, result.is_err());
         let change = match result {
@@ -494,7 +494,8 @@ fn create_watcher(
     notify::recommended_watcher(move |event| pending.add(event, &folder))
 }
 
-/// Watches the folder, and its parent if permitted. The parent reports when the folder is replaced.
+/// Watches the directory, and its parent if permitted. The parent reports when the directory is
+/// replaced.
 fn watch_folder(watcher: &mut RecommendedWatcher, folder: &Path) -> notify::Result<()> {
     if let Some(parent) = folder.parent()
         && let Err(error) = watcher.watch(parent, RecursiveMode::NonRecursive)

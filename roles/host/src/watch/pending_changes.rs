@@ -21,7 +21,7 @@ const MAX_FILES: usize = 1024;
 pub(super) struct PendingChanges {
     /// The files that may have changed.
     pub(super) files: FilesToRead,
-    /// Whether the folder itself was created, moved or removed. Its watch must be renewed.
+    /// Whether the directory itself was created, moved or removed. Its watch must be renewed.
     pub(super) is_folder_replaced: bool,
 }
 
@@ -79,7 +79,7 @@ impl SharedPendingChanges {
         std::mem::replace(&mut changes, PendingChanges::none())
     }
 
-    /// Replaces the symbolic links whose targets count as changes of the folder. Returns the
+    /// Replaces the symbolic links whose targets count as changes of the directory. Returns the
     /// previous ones.
     pub(super) fn set_symlinks(&self, symlinks: Symlinks) -> Symlinks {
         std::mem::replace(
@@ -88,7 +88,7 @@ impl SharedPendingChanges {
         )
     }
 
-    /// Adds an event of `folder`, its parent, or the target folder of a link.
+    /// Adds an event of `folder`, its parent, or the target directory of a link.
     pub(super) fn add(&self, event: notify::Result<Event>, folder: &Path) {
         let symlinks = self.symlinks.lock().unwrap_or_else(PoisonError::into_inner);
         let mut changes = self.changes.lock().unwrap_or_else(PoisonError::into_inner);
@@ -125,7 +125,7 @@ impl PendingChanges {
         true
     }
 
-    /// Adds a path that changed. Returns whether it concerns the folder or its links.
+    /// Adds a path that changed. Returns whether it concerns the directory or its links.
     fn add_path(&mut self, path: PathBuf, folder: &Path, symlinks: &Symlinks) -> bool {
         let linked_files: Vec<PathBuf> = symlinks.files_through(&path).cloned().collect();
         let concerns_links = !linked_files.is_empty() || symlinks.folders().contains(&path);

@@ -1,4 +1,4 @@
-//! Lists a folder of host files, and reads the files that may have changed.
+//! Lists a directory of host files, and reads the files that may have changed.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs::{self, File, Metadata};
@@ -35,7 +35,7 @@ pub(super) enum FilesToRead {
     All,
 }
 
-/// Remembers the files of a folder between scans.
+/// Remembers the files of a directory between scans.
 #[derive(Debug)]
 pub(super) struct Scanner {
     folder: PathBuf,
@@ -60,8 +60,8 @@ impl Scanner {
         }
     }
 
-    /// Lists the folder, following symbolic links, and reads the files that may have changed. An
-    /// error keeps all known files: a folder that cannot be listed is not an empty one.
+    /// Lists the directory, following symbolic links, and reads the files that may have changed. An
+    /// error keeps all known files: a directory that cannot be listed is not an empty one.
     pub(super) fn scan(&mut self, files: &FilesToRead) -> io::Result<Scan> {
         let mut scan = Scan::default();
         let mut present = BTreeSet::new();

@@ -9,17 +9,17 @@ use crate::file_content::is_host_file;
 
 /// Maximum number of links that are followed from one file, as in the kernel.
 const MAX_LINKS: usize = 40;
-/// Maximum number of folders that are watched because of links. The periodic scan covers the
+/// Maximum number of directories that are watched because of links. The periodic scan covers the
 /// others.
 const MAX_FOLDERS: usize = 64;
 
-/// The links and target files that determine the content of the linked host files of a folder.
+/// The links and target files that determine the content of the linked host files of a directory.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(super) struct Symlinks {
     /// Each link on the way and each target, with the host files that depend on it.
     dependents: BTreeMap<PathBuf, BTreeSet<PathBuf>>,
-    /// The folders that contain these links and targets, except the folder of host files and its
-    /// parent.
+    /// The directories that contain these links and targets, except the directory of host files and
+    /// its parent.
     folders: BTreeSet<PathBuf>,
 }
 
@@ -27,7 +27,7 @@ impl Symlinks {
     /// Follows the symbolic links among the host files of `folder`.
     ///
     /// # Errors
-    /// The folder cannot be listed.
+    /// The directory cannot be listed.
     pub(super) fn of(folder: &Path) -> io::Result<Symlinks> {
         let mut symlinks = Symlinks::default();
         let paths = FolderPaths {
@@ -64,7 +64,7 @@ impl Symlinks {
             .insert(file.to_owned());
     }
 
-    /// The folders to watch, besides the folder of host files.
+    /// The directories to watch, besides the directory of host files.
     pub(super) fn folders(&self) -> &BTreeSet<PathBuf> {
         &self.folders
     }
@@ -75,8 +75,8 @@ impl Symlinks {
     }
 }
 
-/// The two paths of the watched folder. Events use the path that the watch was created with, also
-/// if a link leads back into the folder by its real path.
+/// The two paths of the watched directory. Events use the path that the watch was created with,
+/// also if a link leads back into the directory by its real path.
 struct FolderPaths<'a> {
     watched: &'a Path,
     real: PathBuf,
@@ -127,7 +127,7 @@ fn follow(folder: &Path, name: OsString) -> Vec<PathBuf> {
                 }
                 prepend(&mut remaining, &target);
             }
-            // Not a link, but a folder on the way to the target.
+            // Not a link, but a directory on the way to the target.
             Err(_) if !remaining.is_empty() && next.is_dir() => current = next,
             Err(_) => {
                 paths.push(next);

@@ -164,7 +164,7 @@ impl<'a, 'b> LocationBuilder<'a, 'b> {
         Tls::Unusable(format!("the certificate `{name}` is not usable: {reason}"))
     }
 
-    /// Notes that clients get the status 503, which is a problem.
+    /// Notes that clients get the status 503, which `hivemind problems` reports.
     fn refuse(&mut self, claim: &Claim<'_>, reason: &str) {
         let problem = problem_of(claim, reason);
         self.set_unavailable(claim, reason, &problem);

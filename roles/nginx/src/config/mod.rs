@@ -42,7 +42,7 @@ pub struct ProxyConfig {
     resolver: Option<String>,
     max_upload: u32,
     idle_timeout: u64,
-    /// The folder with the files of ACME clients.
+    /// The directory with the files of ACME clients.
     webroot: PathBuf,
     /// With it, nginx responds to the challenges for automatic certificates.
     pub(crate) acme_thumbprint: Option<String>,
@@ -101,7 +101,7 @@ impl ProxyConfig {
     }
 
     /// Computes the configuration. Also returns the lasting problems that the hosts have to solve.
-    /// `webroot` is the folder with the files of ACME clients such as Certbot.
+    /// `webroot` is the directory with the files of ACME clients such as Certbot.
     pub fn new(
         data: &ProxyData,
         settings: &ConfigSettings,

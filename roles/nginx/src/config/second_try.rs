@@ -1,7 +1,7 @@
 //! Makes the second try of a request go to another host, because the instances of one host often
 //! fail together.
 //!
-//! nginx repeats a request at any other instance of the same upstream. The order of the instances
+//! nginx retries a request at any other instance of the same upstream. The order of the instances
 //! does not help: concurrent requests take their turns between the two tries. So the instances are
 //! divided into groups, in which no host occurs twice. Each group is an upstream, and gets a random
 //! share of the requests that matches its weights.

@@ -25,7 +25,8 @@ const EXPIRY_WARNING: i64 = 7 * 24 * 3600;
 /// The certificates of the operator, and the copies that nginx uses.
 #[derive(Debug)]
 pub(crate) struct Certificates {
-    /// The operator's files: `NAME.pem` and `NAME.key`, or the folder `NAME` as Certbot creates it.
+    /// The operator's files: `NAME.pem` and `NAME.key`, or the directory `NAME` as Certbot creates
+    /// it.
     folder: PathBuf,
     /// The copies. The name of each contains the hash of its content, so that the configuration
     /// changes when a certificate is renewed.

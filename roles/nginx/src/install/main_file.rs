@@ -67,7 +67,7 @@ impl MainFile {
     /// Returns the text of a copy that includes `candidate` instead of `file`. `None` if this file
     /// does not include `file`.
     ///
-    /// The copy must be in the same folder, because nginx resolves relative paths from there.
+    /// The copy must be in the same directory, because nginx resolves relative paths from there.
     pub(crate) fn with_candidate(
         &self,
         file: &Path,

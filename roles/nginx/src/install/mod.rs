@@ -54,15 +54,15 @@ const PRIVATE_MODE: u32 = 0o600;
 /// The paths of nginx and its files.
 #[derive(Clone, Debug)]
 pub struct InstallFiles {
-    /// The program nginx.
+    /// The nginx binary.
     pub program: PathBuf,
     /// The main configuration file, which includes `config`.
     pub main_file: PathBuf,
     /// The file that hivemind writes.
     pub config: PathBuf,
-    /// The operator's folder of certificates. nginx uses copies, in the folder of `config`.
+    /// The operator's directory of certificates. nginx uses copies, in the directory of `config`.
     pub certificates: PathBuf,
-    /// The folder from which nginx serves the files of ACME clients such as Certbot.
+    /// The directory from which nginx serves the files of ACME clients such as Certbot.
     pub webroot: PathBuf,
     /// The operator's template. `None`: the built-in one.
     pub template: Option<PathBuf>,

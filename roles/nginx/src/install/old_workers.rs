@@ -6,7 +6,7 @@ use std::num::NonZero;
 use std::path::Path;
 use std::thread::available_parallelism;
 
-/// The workers of this many reloads are a problem.
+/// `hivemind problems` reports it if old workers remain from this many reloads.
 const MANY_RELOADS: usize = 4;
 /// Fewer old workers are never a problem, because they need little memory.
 const MANY_WORKERS: usize = 16;

@@ -30,10 +30,10 @@ const GENERATION_POLL: Duration = Duration::from_millis(5);
 /// Why nginx cannot be used.
 #[derive(Debug, Error)]
 pub enum ProgramError {
-    /// The program does not start.
+    /// The binary does not start.
     #[error("cannot run {program}: {error}; install nginx")]
     Missing {
-        /// The program, as configured.
+        /// The binary, as configured.
         program: PathBuf,
         /// The error of the operating system.
         error: io::Error,
@@ -41,7 +41,7 @@ pub enum ProgramError {
     /// The version lacks directives that the template needs.
     #[error("{program} has version {version}; install nginx {}.{} or newer", MIN_VERSION[0], MIN_VERSION[1])]
     OldVersion {
-        /// The program, as configured.
+        /// The binary, as configured.
         program: PathBuf,
         /// Its version.
         version: String,
@@ -49,7 +49,7 @@ pub enum ProgramError {
     /// The test of a configuration did not end.
     #[error("{program} -t did not end within {} s; check whether it waits for a DNS server or a disk", TEST_TIMEOUT.as_secs())]
     TestTimeout {
-        /// The program, as configured.
+        /// The binary, as configured.
         program: PathBuf,
     },
     /// nginx does not run.
@@ -71,7 +71,7 @@ pub enum ProgramError {
     NotReloaded(Duration),
 }
 
-/// The installed program nginx.
+/// The installed nginx binary.
 #[derive(Clone, Debug)]
 pub(crate) struct Program {
     path: PathBuf,
@@ -82,7 +82,7 @@ pub(crate) struct Program {
 }
 
 impl Program {
-    /// Finds out whether the program is usable.
+    /// Finds out whether the binary is usable.
     pub(crate) fn find(path: &Path) -> Result<Self, ProgramError> {
         let missing = |error| ProgramError::Missing {
             program: path.to_owned(),

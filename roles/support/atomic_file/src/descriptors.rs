@@ -14,7 +14,7 @@ pub fn lacks_descriptor(error: &io::Error) -> bool {
     matches!(error.raw_os_error(), Some(ENFILE | EMFILE))
 }
 
-/// Repeats `open` while no descriptor is free, for at most 10 s.
+/// Retries `open` while no descriptor is free, for at most 10 s.
 #[doc(alias = "retry")]
 pub fn open_patiently<T>(mut open: impl FnMut() -> io::Result<T>) -> io::Result<T> {
     for _ in 1..ATTEMPTS {

@@ -13,8 +13,8 @@ pub use replace::{
 };
 pub use rewrite::{Rewrite, follow_links, hidden_neighbor, rewrite, rewrite_advice};
 
-/// What only other crates of hivemind need. It is not offered to programs, and may change with any
-/// version.
+/// What only other crates of hivemind need. It is not offered to applications, and may change with
+/// any version.
 #[doc(hidden)]
 pub mod internal {
     pub use crate::descriptors::{lacks_descriptor, open_patiently};

@@ -1,8 +1,8 @@
 //! Replaces and removes files durably. A crash leaves either the old or the new content of a file,
 //! never a mix.
 //!
-//! The new content is written to a temporary file in the same folder. That file is synced and
-//! renamed, and then the folder is synced. Only one thread may change a path at a time.
+//! The new content is written to a temporary file in the same directory. That file is synced and
+//! renamed, and then the directory is synced. Only one thread may change a path at a time.
 
 use std::fs::{self, File, OpenOptions, Permissions};
 use std::io::{self, Write as _};
@@ -48,8 +48,9 @@ impl Replacement {
         Replacement::begin_at(path, Path::new(&temporary))
     }
 
-    /// Like [`begin`](Self::begin), with another temporary file in the same folder. Fails if that
-    /// is a symbolic link: another user may have created it to choose the file that is written.
+    /// Like [`begin`](Self::begin), with another temporary file in the same directory. Fails if
+    /// that is a symbolic link: another user may have created it to choose the file that is
+    /// written.
     pub fn begin_at(path: &Path, temporary: &Path) -> io::Result<Self> {
         match fs::symlink_metadata(temporary) {
             Ok(leftover) if leftover.is_file() => fs::remove_file(temporary)?,

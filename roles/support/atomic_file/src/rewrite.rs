@@ -20,7 +20,7 @@ const DEFAULT_MODE: u32 = 0o644;
 const MAX_LINKS: usize = 40;
 /// The maximum size of an extended attribute, and of the list of their names, in bytes.
 const MAX_ATTRIBUTE_BYTES: usize = 64 << 10;
-/// The attribute with the ACL. A new file inherits one from its folder.
+/// The attribute with the ACL. A new file inherits one from its directory.
 const ACL: &[u8] = b"system.posix_acl_access";
 /// The kernel computes these attributes from the content.
 const CONTENT_HASHES: [&[u8]; 2] = [b"security.ima", b"security.evm"];
@@ -144,8 +144,8 @@ fn copy_properties(old: &File, new: &File, mode: Option<u32>) -> io::Result<()> 
 
 /// The file that a path names.
 ///
-/// In a folder that all users can write to, such as `/tmp`, another user could create a link, and
-/// choose the file that is replaced. So only links of root and of this user are followed.
+/// In a directory that all users can write to, such as `/tmp`, another user could create a link,
+/// and choose the file that is replaced. So only links of root and of this user are followed.
 pub fn follow_links(path: &Path) -> io::Result<PathBuf> {
     let mut path = path.to_owned();
     for _ in 0..MAX_LINKS {
@@ -166,7 +166,7 @@ pub fn follow_links(path: &Path) -> io::Result<PathBuf> {
     Err(Errno::LOOP.into())
 }
 
-/// A hidden file in the same folder. Programs that read all files of a folder skip it.
+/// A hidden file in the same directory. Programs that read all files of a directory skip it.
 pub fn hidden_neighbor(path: &Path, suffix: &str) -> PathBuf {
     let name = path.file_name().unwrap_or_default().to_string_lossy();
     // A name has at most 255 bytes.

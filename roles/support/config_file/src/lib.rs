@@ -57,7 +57,7 @@ pub enum InstallError {
         /// The error of the operating system.
         source: Arc<io::Error>,
     },
-    /// The path leads to a folder, device or pipe.
+    /// The path leads to a directory, device or pipe.
     #[error("{path} is not a regular file; choose another path")]
     NotAFile {
         /// The path.

@@ -35,8 +35,8 @@ impl RepairedFile {
         }
     }
 
-    /// Starts to look at the file. A failed repair is a problem of the role. Returns the reporter
-    /// for the role's other problems.
+    /// Starts to look at the file. `hivemind problems` reports a failed repair. Returns the
+    /// reporter for the role's other problems.
     pub fn start(&mut self, problems: ProblemReporter) -> ProblemReporter {
         let sources = ProblemSources::new(problems);
         let state = Arc::clone(&self.state);

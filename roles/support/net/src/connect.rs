@@ -1,4 +1,4 @@
-//! Opens TCP connections to other programs: health checks, web-hooks, syslog servers, and the API
+//! Opens TCP connections to other programs: health checks, webhooks, syslog servers, and the API
 //! of a node.
 
 use std::io;
@@ -16,7 +16,7 @@ use crate::local_address::is_address_unavailable;
 /// The next address is tried after this time, while the attempts for the earlier ones go on (RFC
 /// 8305, section 5).
 const ATTEMPT_DELAY: Duration = Duration::from_millis(250);
-/// An idle connection probes its peer after 15 s, and ends after three probes without an answer.
+/// An idle connection probes its peer after 15 s, and ends after three probes without a response.
 const KEEPALIVE: TcpKeepalive = TcpKeepalive::new()
     .with_time(Duration::from_secs(15))
     .with_interval(Duration::from_secs(5))
@@ -48,7 +48,7 @@ pub async fn connect_to(server: &str) -> io::Result<TcpStream> {
     }
 }
 
-/// Connects to the first of these addresses that answers, without a time limit. The connection
+/// Connects to the first of these addresses that responds, without a time limit. The connection
 /// notices if its peer vanishes.
 pub async fn connect(addresses: &[SocketAddr]) -> io::Result<TcpStream> {
     let mut untried = alternating(addresses).into_iter();

@@ -13,9 +13,9 @@ use tokio::task::JoinSet;
 
 use crate::http::HttpSender;
 
-/// The media type of calls and answers. A suffix such as `+proto` may follow it.
+/// The media type of calls and responses. A suffix such as `+proto` may follow it.
 const GRPC_TYPE: &str = "application/grpc";
-/// The maximum size of an answer, in bytes. A valid one has 7.
+/// The maximum size of a response, in bytes. A valid one has 7.
 const MAX_ANSWER: usize = 4 << 10;
 /// The maximum size of its headers, in bytes.
 const MAX_HEADERS: u32 = 64 << 10;
@@ -39,13 +39,13 @@ pub enum HealthError {
     /// The connection ended, or the server does not speak HTTP/2.
     #[error("no answer in HTTP/2: {0}")]
     Http2(#[from] h2::Error),
-    /// The server, or a proxy before it, has answered with another HTTP status than 200.
+    /// The server, or a proxy before it, has responded with another HTTP status than 200.
     #[error("the HTTP status is {0}")]
     HttpStatus(StatusCode),
     /// The call has ended with this gRPC status code.
     #[error("{}", describe_code(*.0))]
     Call(u32),
-    /// The answer is not a `HealthCheckResponse`.
+    /// The response is not a `HealthCheckResponse`.
     #[error("the answer is not that of a gRPC health check")]
     Malformed,
     /// The server has reported another status than `SERVING`.
@@ -141,7 +141,7 @@ impl HealthCall {
         tasks.spawn(async { drop(connection.await) });
         let mut client = client.ready().await?;
         let (response, mut request_body) = client.send_request(self.request, false)?;
-        // A server may answer before it has the message. Then the response has the reason.
+        // A server may respond before it has the message. Then the response has the reason.
         drop(request_body.send_data(self.message, true));
         let (head, mut body) = response.await?.into_parts();
         if head.status != StatusCode::OK {

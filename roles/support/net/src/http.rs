@@ -1,4 +1,4 @@
-//! Sends HTTP/1.1 requests to another program: a health check, a web-hook, or a probe of a proxy.
+//! Sends HTTP/1.1 requests to another program: a health check, a webhook, or a probe of a proxy.
 
 use std::io;
 use std::pin::Pin;
@@ -24,7 +24,7 @@ use tokio_rustls::client::TlsStream;
 
 use crate::tls;
 
-/// How much of the body of an answer is read, in bytes.
+/// How much of the body of a response is read, in bytes.
 const MAX_BODY: usize = 64 << 10;
 
 /// A TCP connection, with or without TLS, or a tunnel.
@@ -43,14 +43,14 @@ pub fn request(method: Method, host: &str, path: &str) -> Builder {
         .header("user-agent", "hivemind")
 }
 
-/// Why a request got no answer.
+/// Why a request got no response.
 #[derive(Debug, Error)]
 pub enum SendError {
     /// TLS could not be set up. The kind is `NotFound` if the system does not trust the
     /// certificate.
     #[error(transparent)]
     Tls(io::Error),
-    /// The connection ended, or the answer is not HTTP.
+    /// The connection ended, or the response is not HTTP.
     #[error(transparent)]
     Http(#[from] hyper::Error),
 }
@@ -81,7 +81,7 @@ impl HttpSender {
         })
     }
 
-    /// Refuses answers whose headers have more than `bytes`, which must be at least 8 KiB. The
+    /// Refuses responses whose headers have more than `bytes`, which must be at least 8 KiB. The
     /// default is about 400 KiB.
     pub fn with_max_header_bytes(self, bytes: usize) -> Self {
         HttpSender {
@@ -169,7 +169,7 @@ pub struct Connection {
 }
 
 impl Connection {
-    /// Sends a request, and waits for the headers of the answer without a time limit.
+    /// Sends a request, and waits for the headers of the response without a time limit.
     pub async fn send(&mut self, request: Request<String>) -> Result<Answer, SendError> {
         self.idle_timer.take().inspect(|timer| timer.abort());
         while self.tasks.try_join_next().is_some() {}
@@ -196,7 +196,7 @@ impl Connection {
     }
 }
 
-/// The answer to a request. Its body can be read while the connection is open.
+/// The response to a request. Its body can be read while the connection is open.
 #[derive(Debug)]
 pub struct Answer {
     /// The status code.

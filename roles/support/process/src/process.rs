@@ -56,7 +56,7 @@ const LEFTOVER_TIMEOUT: Duration = Duration::from_secs(1);
 /// The maximum size of one chunk of streamed output, in bytes.
 const CHUNK_BYTES: usize = 64 << 10;
 
-/// How long to wait for the end of killed processes. Only a disk that does not answer delays it.
+/// How long to wait for the end of killed processes. Only a disk that does not respond delays it.
 const REAP_TIMEOUT: Duration = Duration::from_secs(60);
 /// The pause between two attempts.
 const REAP_POLL: Duration = Duration::from_millis(20);
@@ -84,9 +84,9 @@ pub struct Process {
     pub program: PathBuf,
     /// Its arguments. No shell interprets them.
     pub arguments: Vec<OsString>,
-    /// The folder in which it runs. Default: `/`.
+    /// The directory in which it runs. Default: `/`.
     pub folder: PathBuf,
-    /// Its environment variables. Default: only `PATH`, with the usual folders.
+    /// Its environment variables. Default: only `PATH`, with the usual directories.
     pub environment: BTreeMap<OsString, OsString>,
     /// The program is killed if it runs for longer. Default: 10 s.
     pub deadline: Duration,
@@ -244,8 +244,8 @@ impl Process {
         let (writer, reader) = pipe::pipe()?;
         let writer = writer.into_blocking_fd()?;
         if self.user.is_some() {
-            // Opening `/dev/stdout` needs the right to write to the pipe. Only a process that has
-            // the pipe can reach it.
+            // Opening `/dev/stdout` needs the permission to write to the pipe. Only a process that
+            // has the pipe can reach it.
             fchmod(&writer, Mode::from_raw_mode(0o666)).map_err(io::Error::from)?;
         }
         let (mut child, group, launcher) = match input {

@@ -12,30 +12,31 @@ use thiserror::Error;
 /// Maximum number of symbolic links that are followed, as in the kernel.
 const MAX_LINKS: usize = 40;
 const WRITABLE_BY_OTHERS: u32 = 0o022;
-/// In a folder with this bit, only the owner of a file can replace it.
+/// In a directory with this bit, only the owner of a file can replace it.
 const STICKY: u32 = 0o1000;
 
 /// Why a path is not protected from other users.
 #[derive(Debug, Error)]
 pub enum Unprotected {
-    /// Another user owns a file or folder.
+    /// Another user owns a file or directory.
     #[error("user {owner} owns {}; change its owner to root", path.display())]
     Owner {
-        /// The file or folder: the path itself, a folder above it, or a symbolic link on the way.
+        /// The file or directory: the path itself, a directory above it, or a symbolic link on the
+        /// way.
         path: PathBuf,
         /// The id of the user.
         owner: u32,
     },
-    /// Other users can write to a file or folder.
+    /// Other users can write to a file or directory.
     #[error("other users can write to {}; run `chmod go-w {}`", path.display(), path.display())]
     Writable {
-        /// The file or folder.
+        /// The file or directory.
         path: PathBuf,
     },
     /// The path could not be checked.
     #[error("cannot read {}: {source}", path.display())]
     System {
-        /// The file or folder.
+        /// The file or directory.
         path: PathBuf,
         /// The error of the operating system.
         source: io::Error,
@@ -43,10 +44,10 @@ pub enum Unprotected {
 }
 
 /// Checks that only root and the user of this process can change or replace a file. No other user
-/// may own or write to the file, the folders above it, and the symbolic links on the way.
+/// may own or write to the file, the directories above it, and the symbolic links on the way.
 ///
 /// # Errors
-/// The first file or folder that is not protected.
+/// The first file or directory that is not protected.
 pub fn check_protected(path: &Path) -> Result<(), Unprotected> {
     let own_user = getuid().as_raw();
     let mut current = PathBuf::from("/");
@@ -93,7 +94,7 @@ fn components(path: &Path) -> impl DoubleEndedIterator<Item = OsString> {
     })
 }
 
-/// Checks one file, folder or link. Returns whether it is a link.
+/// Checks one file, directory or link. Returns whether it is a link.
 fn check(path: &Path, own_user: u32) -> Result<bool, Unprotected> {
     let metadata = fs::symlink_metadata(path).map_err(|source| Unprotected::System {
         path: path.to_owned(),

@@ -181,7 +181,7 @@ async fn a_program_cannot_start_more_processes_than_its_limit() {
     assert_eq!(start(1_000).await, ProcessEnd::Exited(0));
 }
 
-/// This test starts its own program again, and kills it.
+/// This test starts its own binary again, and kills it.
 #[tokio::test]
 async fn a_program_ends_with_the_process_that_runs_it_even_if_that_is_killed() {
     if let Some(file) = std::env::var_os("PID_FILE") {

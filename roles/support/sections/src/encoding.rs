@@ -132,7 +132,7 @@ impl PlainSection {
     }
 
     fn parse(bytes: &[u8]) -> Result<Self, SectionError> {
-        // A program that publishes only `services` may use the names of the other fields for
+        // An application that publishes only `services` may use the names of the other fields for
         // something else.
         from_json(bytes).or_else(|_| {
             from_json(bytes).map(|ServiceSection { services }| PlainSection {
@@ -287,7 +287,7 @@ impl HostServices {
     }
 
     fn add_workers(&mut self, workers: Vec<ServiceEntry>) {
-        // Whatever another program has published here, readers must find nothing to connect to.
+        // Whatever another application has published here, readers must find nothing to connect to.
         let as_worker = |entry| ServiceEntry {
             is_worker: true,
             port: 0,

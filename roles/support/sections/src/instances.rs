@@ -1,5 +1,5 @@
 //! Decides which instances of a service clients should use. All roles that send clients to services
-//! share these rules, so that DNS servers, reverse proxies and programs always agree.
+//! share these rules, so that DNS servers, reverse proxies and applications always agree.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::{IpAddr, SocketAddr};

@@ -1,5 +1,5 @@
-//! What only other crates of hivemind need. It is not offered to programs, and may change with any
-//! version.
+//! What only other crates of hivemind need. It is not offered to applications, and may change with
+//! any version.
 
 use std::collections::BTreeSet;
 use std::net::{IpAddr, SocketAddr};

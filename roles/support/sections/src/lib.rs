@@ -235,7 +235,7 @@ pub struct Service {
     /// Whether clients may get this instance when the checks of all instances fail.
     #[serde(default, skip_serializing_if = "WhenAllFail::is_default")]
     pub when_all_fail: WhenAllFail,
-    /// Whether an operator took the instance out of all answers.
+    /// Whether an operator took the instance out of rotation.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub drained: bool,
     /// Why they did that, if they said so.

@@ -135,7 +135,7 @@ pub enum SectionError {
         "the path `{path}` has an invalid escape; write `%` and two hexadecimal digits, but no control character, `..`, \", \\ or $ in this way"
     )]
     InvalidEscape { path: String },
-    /// The name of a certificate could name a file outside its folder.
+    /// The name of a certificate could name a file outside its directory.
     #[error(
         "the certificate `{name}` is not valid; write the name of a file without its ending: letters, digits and -._"
     )]

@@ -2,8 +2,8 @@
 //! without a memory of their own.
 //!
 //! The node adds the field `history` to each section `http` that it publishes, and takes the
-//! earlier entries from its stored config. So they last as long as its data folder. Version 0.1.2
-//! ignores the field, and its routes count as old as their host.
+//! earlier entries from its stored config. So they last as long as its data directory. Version
+//! 0.1.2 ignores the field, and its routes count as old as their host.
 //!
 //! Dates are not enough once the first host of a name has left, or has missed a change. So a proxy
 //! also tells each host which of its routes are in use, and the host keeps that as a [`UseRecord`].

@@ -1,5 +1,5 @@
-//! How programs change the services of a node's own host, without knowing the role that publishes
-//! them.
+//! How applications change the services of a node's own host, without knowing the role that
+//! publishes them.
 
 use std::fmt;
 use std::pin::Pin;
@@ -60,7 +60,7 @@ impl ServiceRegistry {
         if self.published.load(Ordering::SeqCst) >= deferred {
             return;
         }
-        // The host publishes before it answers any other request.
+        // The host publishes before it responds to any other request.
         let Ok(response) = self.change(ChangeRequest::default()).await else {
             return;
         };

@@ -1,4 +1,4 @@
-//! The form in which the URL of a health check or a web-hook is shown.
+//! The form in which the URL of a health check or a webhook is shown.
 
 use std::fmt;
 

@@ -1,4 +1,4 @@
-//! The parser for the URLs of nodes, health checks, web-hooks and registered endpoints.
+//! The parser for the URLs of nodes, health checks, webhooks and registered endpoints.
 
 use std::num::ParseIntError;
 

@@ -56,7 +56,7 @@ impl Supervisor {
     }
 
     /// Runs the task until it returns or panics. Returns `true` after a delay if it must run again.
-    /// It is a problem from its failure until it has run for ten seconds.
+    /// `hivemind problems` reports it from its failure until it has run for ten seconds.
     ///
     /// `stopped` is ready when the task is not needed any more. It is first polled after the task
     /// has ended, so the task must notice a stop itself.

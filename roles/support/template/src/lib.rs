@@ -1,6 +1,6 @@
 //! Templates for the configuration files of other programs, in the syntax of Jinja.
 //!
-//! The role `nginx` and the `watch` command of the tool render with the same rules:
+//! The role `nginx` and the `watch` command of the CLI render with the same rules:
 //!
 //! - An unknown variable is an error, so that a typing error never becomes an empty setting.
 //! - A line with only a block, such as `{% for %}`, leaves no empty line.

@@ -75,8 +75,8 @@ pub fn syntax_message(text: &str, offset: usize, message: &str) -> String {
     lookalike_advice(line).unwrap_or_else(|| message.to_owned())
 }
 
-/// Whether a file in a folder of TOML files is one of them: `*.toml` in any letter case, unless it
-/// is hidden, as the files of editors are.
+/// Whether a file in a directory of TOML files is one of them: `*.toml` in any letter case, unless
+/// it is hidden, as the files of editors are.
 pub fn is_toml_file(path: &Path) -> bool {
     let is_hidden = path
         .file_name()

@@ -16,7 +16,7 @@ fn refused_connections(node: &Node) -> u64 {
     count(ConnectionRefusal::OtherCa) + count(ConnectionRefusal::NoCertificate)
 }
 
-/// Returns the issuer name of the certificate in a data folder.
+/// Returns the issuer name of the certificate in a data directory.
 fn certificate_issuer(folder: &Path) -> Vec<u8> {
     let certificate = CertificateDer::from_pem_file(folder.join("certificate.pem")).unwrap();
     webpki::EndEntityCert::try_from(&certificate)

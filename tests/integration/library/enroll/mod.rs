@@ -422,7 +422,7 @@ async fn a_new_voter_gets_the_ca_key_and_can_replace_the_first_voter() {
     }
 }
 
-/// Returns whether the certificate in a data folder is valid for a DNS name or an IP address.
+/// Returns whether the certificate in a data directory is valid for a DNS name or an IP address.
 fn is_valid_for(folder: &Path, subject: &str) -> bool {
     let certificate = CertificateDer::from_pem_file(folder.join("certificate.pem")).unwrap();
     let parsed = webpki::EndEntityCert::try_from(&certificate).unwrap();

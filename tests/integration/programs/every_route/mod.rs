@@ -123,14 +123,14 @@ impl Site {
         }
     }
 
-    /// Runs the tool, which must succeed.
+    /// Runs the CLI, which must succeed.
     fn tool(&self, line: &str) -> String {
         self.host
             .hivemind(&line.split(' ').collect::<Vec<_>>())
             .success()
     }
 
-    /// Creates the application and the service `dm`, each with a web-hook to this URL.
+    /// Creates the application and the service `dm`, each with a webhook to this URL.
     fn fill_registry(&mut self, url: &str) {
         self.tool("app set dm {}");
         self.tool("srv set dm web-1 http=http://localhost:1/");

@@ -86,7 +86,7 @@ async fn every_route_of_consul_answers_on_a_plain_host_as_on_a_voter() {
                 "{} {path}: {statuses:?}",
                 route.method()
             );
-            // The other routes of the agent describe the host that answers.
+            // The other routes of the agent describe the host that responds.
             if route.method() == "GET"
                 && (!path.starts_with("/v1/agent/") || path.starts_with("/v1/agent/members"))
             {

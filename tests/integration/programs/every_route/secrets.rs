@@ -1,4 +1,4 @@
-//! No password or query in the URL of a check or a web-hook reaches a reader or the log.
+//! No password or query in the URL of a check or a webhook reaches a reader or the log.
 
 use std::fs;
 

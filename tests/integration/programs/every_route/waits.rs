@@ -121,7 +121,7 @@ fn a_host_whose_copy_is_behind_the_client_returns_nothing_older() {
     };
     voter.hivemind(&["app", "set", "dm", "1"]).success();
     for _ in 0..20 {
-        // A change of another table does not wake the copy of the registry.
+        // A change of another table does not wake the cache of the registry.
         let known = revision(send(&voter, "PUT", "/api/v1/kv/other", "1"));
         assert!(
             revision(send(

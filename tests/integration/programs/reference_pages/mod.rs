@@ -80,7 +80,7 @@ fn the_reference_of_metrics_is_up_to_date() {
     host.hivemind(&["stream", "create", "orders"]).success();
     host.hivemind(&["consumer", "create", "orders", "billing"])
         .success();
-    // The DNS server then copies the table of the registry.
+    // The DNS server then caches the table of the registry.
     host.hivemind(&["app", "set", "shop", "{}"]).success();
     let web = Host::new();
     web.join(&[&host.create_token(&[]), "--site", "oslo"], "web1")

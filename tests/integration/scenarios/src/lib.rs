@@ -4,7 +4,7 @@
 //! | harness | what it runs |
 //! |---|---|
 //! | [`simulated_cluster`] | machines in virtual time (`hivemind_sim`), with all checkers; one seed gives one trace |
-//! | [`real_cluster`] | nodes of `hivemind_node` in real time: QUIC over loopback, folders on disk |
+//! | [`real_cluster`] | nodes of `hivemind_node` in real time: QUIC over loopback, directories on disk |
 //!
 //! A harness panics if an operation fails, because it is used only in tests. Nothing here sleeps: a
 //! scenario waits for a condition with one of the [`timeouts`].
@@ -81,7 +81,7 @@ pub trait ClusterHarness: Sized {
     /// Changes the region `global` at a node.
     fn change_region(&mut self, name: &str, command: RegionCommand) -> RegionResult;
 
-    /// Asks the region `global` at a node. The answer includes everything that was acknowledged
+    /// Asks the region `global` at a node. The response includes everything that was acknowledged
     /// before.
     fn ask_region(&mut self, name: &str, query: RegionQuery) -> RegionAnswer;
 

@@ -25,7 +25,7 @@ use crate::{ClusterHarness, NodeKind, NodeSpec, ViewsByName, scenarios};
 /// Extra time for every timeout, because the machine may be busy with other tests.
 const BUSY_MACHINE_ALLOWANCE: Duration = Duration::from_secs(60);
 
-/// A cluster of nodes in this process. Dropping it kills all nodes and deletes their folders.
+/// A cluster of nodes in this process. Dropping it kills all nodes and deletes their directories.
 pub struct RealCluster {
     // The fields are dropped in this order.
     cluster: TestCluster,

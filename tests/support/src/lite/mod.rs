@@ -23,7 +23,7 @@ use crate::wait::{TIMEOUT, until};
 pub fn binary() -> Command {
     give_children_default_signals();
     let mut command = Command::new(program("hivemind-lite"));
-    // Otherwise, the tool of another test, or of the user, would find this lite.
+    // Otherwise, the CLI of another test, or of the user, would find this lite.
     let private = std::env::temp_dir().join(format!(
         "hivemind-tests-{}",
         rustix::process::geteuid().as_raw()
@@ -39,7 +39,7 @@ pub fn binary() -> Command {
     command
 }
 
-/// Runs the program without input until it ends.
+/// Runs the binary without input until it ends.
 pub fn run(arguments: &[&str]) -> Output {
     binary()
         .args(arguments)
@@ -52,12 +52,12 @@ pub fn text(octets: &[u8]) -> String {
     String::from_utf8(octets.to_vec()).expect("UTF-8")
 }
 
-/// The folder of example host files.
+/// The directory of example host files.
 pub fn examples() -> PathBuf {
     workspace("examples/hosts.d")
 }
 
-/// A folder of host files.
+/// A directory of host files.
 pub struct Hosts(TempDir);
 
 impl Hosts {
@@ -196,7 +196,7 @@ impl Lite {
     }
 
     /// Starts a cluster at a pseudoterminal, and waits until it is ready. Also returns the end of
-    /// the terminal that the program uses.
+    /// the terminal that the process uses.
     pub fn start_at_terminal(arguments: &[&str]) -> (Self, OwnedFd) {
         let flags = OpenptFlags::RDWR | OpenptFlags::NOCTTY;
         let test_end = openpt(flags).expect("a pseudoterminal");
@@ -364,7 +364,7 @@ impl Lite {
         })
     }
 
-    /// Repeats a command until `find` returns something for its output.
+    /// Retries a command until `find` returns something for its output.
     pub fn wait_for_output<T>(&mut self, command: &str, find: impl Fn(&str) -> Option<T>) -> T {
         let output = std::cell::RefCell::new(String::new());
         let description = || format!("`{command}` still prints:\n{}", output.borrow());
@@ -386,7 +386,7 @@ impl Lite {
             .collect()
     }
 
-    /// Closes the input. The program continues.
+    /// Closes the input. The process continues.
     pub fn end_input(&mut self) {
         self.input = None;
     }

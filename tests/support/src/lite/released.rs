@@ -12,7 +12,7 @@ fn path(commit: &str, name: &str) -> PathBuf {
     workspace("tests/released").join(commit).join(name)
 }
 
-/// A folder with `data`, `hosts.d`, and the name and public key of each member in `keys.txt`.
+/// A directory with `data`, `hosts.d`, and the name and public key of each member in `keys.txt`.
 pub fn unpack(commit: &str) -> TempDir {
     let folder = tempfile::tempdir().expect("a temporary folder");
     let output = Command::new("tar")
@@ -29,7 +29,7 @@ pub fn unpack(commit: &str) -> TempDir {
     folder
 }
 
-/// The output of a shell script that runs in a folder.
+/// The output of a shell script that runs in a directory.
 pub fn sh(folder: &Path, script: &str) -> String {
     let output = Command::new("sh")
         .args(["-ec", script])

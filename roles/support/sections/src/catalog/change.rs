@@ -69,7 +69,7 @@ pub enum Change {
 pub enum RolloutStage {
     /// This run needs the service drained.
     Running(RunId),
-    /// This run has left it drained, which is a problem.
+    /// This run has left it drained, which `hivemind problems` reports.
     Failed(RunId),
     /// This run has succeeded, but the service stays drained for the next rollout.
     Held(RunId),
@@ -124,8 +124,8 @@ pub struct ChangeRequest {
     /// Probes start again in any case. Without changes, the request says that about the resume of
     /// the whole host that follows it.
     pub keeps_reports: bool,
-    /// Whether the host may answer this registration when it is durable, and publish it with the
-    /// next ones.
+    /// Whether the host may respond to this registration when it is durable, and publish it with
+    /// the next ones.
     #[doc(hidden)]
     pub may_defer: bool,
     /// Whether this read is for a rollout. If the check of a drained instance is redirected to
@@ -186,7 +186,7 @@ pub enum ServiceRequestError {
     /// The request contradicts the host files.
     #[error("{0}")]
     Conflict(String),
-    /// The node has stopped, or cannot write to its data folder.
+    /// The node has stopped, or cannot write to its data directory.
     #[error("{0}")]
     Unavailable(String),
 }

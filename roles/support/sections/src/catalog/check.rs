@@ -22,7 +22,7 @@ pub struct CheckSpec {
     /// The time between two probes, at least a second. For [`Probe::Report`], the longest time
     /// between two reports.
     pub interval: Duration,
-    /// A probe without an answer fails after this time.
+    /// A probe without a response fails after this time.
     pub timeout: Duration,
     /// The number of failures in a row after which it fails.
     pub failures: u32,
@@ -63,7 +63,7 @@ pub struct UrlProbe {
     pub method: Option<String>,
     /// The headers of the request.
     pub headers: BTreeMap<String, String>,
-    /// A text that the body of the answer must contain.
+    /// A text that the body of the response must contain.
     pub body: Option<String>,
     /// Whether it accepts any certificate.
     pub accepts_any_certificate: bool,
@@ -72,7 +72,7 @@ pub struct UrlProbe {
     pub server_name: Option<String>,
     /// The body of the request.
     pub request_body: String,
-    /// What an answer with a status from 300 to 399 means.
+    /// What a response with a status from 300 to 399 means.
     pub redirects: Redirects,
     /// Whether the first address that the host publishes replaces the host in `url`. A check that
     /// is written as a path has this.
@@ -87,7 +87,7 @@ pub enum Redirects {
     /// The check passes.
     #[default]
     Pass,
-    /// The check follows it, and the last answer decides.
+    /// The check follows it, and the last response decides.
     Follow,
     /// The check fails.
     Fail,

@@ -1,4 +1,4 @@
-//! Chooses among the instances of a service. DNS, nginx, lists, templates and programs all ask
+//! Chooses among the instances of a service. DNS, nginx, lists, templates and applications all ask
 //! [`Tally::serves`].
 
 use hivemind_types::view::Availability;

@@ -81,8 +81,8 @@ impl HostServices {
             .chain(&self.host_checks)
     }
 
-    /// The checks that count for an instance. A program can add a check of the whole host, which
-    /// must not stop the plain services of its operator.
+    /// The checks that count for an instance. An application can add a check of the whole host,
+    /// which must not stop the plain services of its operator.
     pub fn checks_of<'a>(
         &'a self,
         entry: &'a ServiceEntry,

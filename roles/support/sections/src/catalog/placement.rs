@@ -38,7 +38,7 @@ pub fn nearest<T>(
     served
 }
 
-/// A view, and the site of the clients for which a reader answers. A view alone converts to the
+/// A view, and the site of the clients for which a reader responds. A view alone converts to the
 /// viewpoint of its node.
 #[derive(Clone, Copy, Debug)]
 pub struct Viewpoint<'a> {
@@ -141,8 +141,8 @@ pub fn is_site_local(address: IpAddr) -> bool {
     }
 }
 
-/// Whether a host is listed as down. A host that is only cut off from the voters is not down in its
-/// own site.
+/// Whether a host is listed as down. A host that is only partitioned from the voters is not down in
+/// its own site.
 pub fn is_absent(view: &View, node: NodeId) -> bool {
     view.cluster_state.absent_by_id().contains_key(&node)
         && (view.has_failed(node) || !view.cluster_state.may_run_in_its_site(node))

@@ -38,7 +38,7 @@ pub struct PlannedHost {
     pub is_suspect: bool,
     /// The ports to probe.
     pub ports: BTreeSet<SocketAddr>,
-    /// The ports that count as closed without a probe, because another machine may answer there.
+    /// The ports that count as closed without a probe, because another machine may respond there.
     pub lost_ports: BTreeSet<SocketAddr>,
 }
 

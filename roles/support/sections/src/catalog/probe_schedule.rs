@@ -15,7 +15,7 @@ use super::probe_plan::{PlannedHost, ProbePlan};
 const MAX_PER_ROUND: usize = 25;
 /// The maximum number of sockets. It allows the full rate for the first probes of dead machines.
 const MAX_RUNNING: usize = 400;
-/// The kernel repeats a lost SYN after a second, so one lost packet closes no open port.
+/// The kernel retransmits a lost SYN after a second, so one lost packet closes no open port.
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(2);
 /// A port without a result counts as open for this time. With the rounds before and after it, that
 /// is less than a second.

@@ -77,8 +77,8 @@ impl SilentHost {
         let results = probes.hosts.get(&self.last_heard.name);
         let has_just_stopped =
             results.map_or(self.is_restarting, |results| results.has_just_stopped);
-        // The instance worked a moment ago. Waiting for the first result would take it out of the
-        // answers meanwhile.
+        // The instance worked a moment ago. Waiting for the first result would take it out of
+        // rotation meanwhile.
         let untried = if probes.is_starting && !has_just_stopped {
             PortState::Unknown
         } else {

@@ -1,4 +1,4 @@
-//! How programs change the [`InstanceList`] of a node's own host.
+//! How applications change the [`InstanceList`] of a node's own host.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -39,12 +39,12 @@ pub struct CheckDefinition {
     pub notes: String,
     /// The id of its instance. Empty: it counts for all.
     pub instance: String,
-    /// With `http://`, `https://` or `tcp://`. Empty: a program reports the result.
+    /// With `http://`, `https://` or `tcp://`. Empty: an application reports the result.
     pub url: String,
     /// The time between two probes, at least a second. Without a URL: the longest time between two
     /// reports. At most a year.
     pub interval: Duration,
-    /// The longest time for an answer. Default: 10 s.
+    /// The longest time for a response. Default: 10 s.
     pub timeout: Option<Duration>,
     /// The method of the request. Default: GET.
     pub method: Option<String>,

@@ -1,6 +1,6 @@
 //! The shapes of services that 0.1.1 has released, and their conversions to and from the
 //! [catalog](crate::catalog). They cannot grow. Only codecs and released functions use them, so a
-//! reader can skip this folder.
+//! reader can skip this directory.
 
 mod convert;
 mod instance_change;

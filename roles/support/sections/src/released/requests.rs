@@ -1,5 +1,5 @@
-//! The released methods of [`ServiceRegistry`]: for programs that send released requests, and for
-//! roles that handle only those.
+//! The released methods of [`ServiceRegistry`]: for applications that send released requests, and
+//! for roles that handle only those.
 
 use std::sync::Arc;
 use std::time::Duration;

@@ -1,4 +1,4 @@
-//! How programs change services by their names.
+//! How applications change services by their names.
 
 use hivemind_types::wire::access::Label;
 use serde_json::{Map, Value};
@@ -26,9 +26,9 @@ pub enum ServiceChange {
     Add(Map<String, Value>),
     /// Removes registered services.
     Remove(ServiceSelector),
-    /// Takes services out of all answers, perhaps for a reason that other operators see.
+    /// Takes services out of rotation, perhaps for a reason that other operators see.
     Drain(ServiceSelector, Option<Label>),
-    /// Puts drained services back into the answers.
+    /// Puts drained services back into rotation.
     Resume(ServiceSelector),
     /// Reports the health of services that have no other check.
     Report(ServiceSelector, Health),

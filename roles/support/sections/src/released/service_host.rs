@@ -9,8 +9,8 @@ use serde::{Deserialize, Serialize};
 use crate::catalog::{CatalogHost, Readiness, Registration, ServiceEntry};
 use crate::{Service, ServiceSection};
 
-/// What programs have registered for one host. A node computes it from the registry of the cluster,
-/// and roles find it in their view.
+/// What applications have registered for one host. A node computes it from the registry of the
+/// cluster, and roles find it in their view.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct RegisteredHost {
     /// The address of a host outside the cluster. `None`: a member.
@@ -21,7 +21,7 @@ pub struct RegisteredHost {
     pub services: Vec<RegisteredService>,
 }
 
-/// A service that a program has registered.
+/// A service that an application has registered.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct RegisteredService {
     /// The service as clients see it, like one in a host file.
