@@ -1,7 +1,6 @@
 //! A part of `hivemind-node`, which chooses what is public: depend on that crate, not on this one.
 //!
-//! The command-line tool `hivemind`: manages a cluster over a node's HTTP API, and creates new
-//! nodes.
+//! The CLI `hivemind`: manages a cluster over a node's HTTP API, and creates new nodes.
 
 mod args;
 mod client_path;
@@ -9,6 +8,7 @@ mod cluster;
 mod command_tips;
 mod connection;
 mod data;
+mod dns_client;
 mod ensure;
 mod error;
 mod help;
@@ -48,7 +48,7 @@ use self::services::{configs, explain, own_services, watch};
 use self::setup::{check, doctor, init, install_nginx, join, settings};
 use self::terminal::printer::{self, Printer};
 
-/// What `hivemind-lite` needs so that the tool finds it.
+/// What `hivemind-lite` needs so that the CLI finds it.
 pub mod lite {
     pub use crate::connection::lite::{SIGNING_KEY_FILE, VARIABLE, is_private, user_folder};
     pub use hivemind_daemon::settings_file::SOCKET_FILE;
@@ -56,8 +56,8 @@ pub mod lite {
 
 #[doc(hidden)]
 pub mod internal {
-    //! What only other crates of the workspace need. It is not offered to programs, and can change
-    //! in any release.
+    //! What only other crates of the workspace need. It is not offered to applications, and can
+    //! change in any release.
 
     pub use crate::command_tips::tip_for;
 }

@@ -4,7 +4,7 @@
 //! It connects only to that resolver, and to addresses that it has from the cluster. It never
 //! follows an answer of DNS, or a redirect.
 
-mod dns_query;
+mod dns_records;
 mod name_steps;
 mod port_steps;
 mod resolver;

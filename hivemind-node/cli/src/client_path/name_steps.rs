@@ -8,7 +8,7 @@ use domain::base::Rtype;
 use hivemind_daemon::roles::DNS_ROLE;
 use hivemind_sections::dns_names::is_in_zone;
 
-use super::dns_query::{self, Records};
+use super::dns_records::{self, Records};
 use super::port_steps::PROXY_ROLE;
 use super::resolver::{Resolver, VARIABLE};
 use super::servers::Servers;
@@ -209,7 +209,7 @@ async fn ask_dns_servers(question: &Question, servers: &Servers) -> Vec<Step> {
             Ok(address) => {
                 let question = question.clone();
                 let probe = async move {
-                    question.judge(&dns_query::ask(address, &question.name, question.rtype).await)
+                    question.judge(&dns_records::ask(address, &question.name, question.rtype).await)
                 };
                 probes.start(format!("{}, {address}", server.host), probe);
             }

@@ -237,7 +237,7 @@ async fn try_port(address: SocketAddr, needs_tcp: bool, if_open: Observation) ->
     }
 }
 
-/// Sends an empty packet. A closed port causes an error, and an open one usually does not answer.
+/// Sends an empty packet. A closed port causes an error, and an open one usually does not respond.
 async fn try_udp(address: SocketAddr) -> io::Result<()> {
     let any = if address.is_ipv4() {
         IpAddr::V4(Ipv4Addr::UNSPECIFIED)

@@ -1,4 +1,4 @@
-//! The resolver that the programs of this machine use.
+//! The resolver that the applications of this machine use.
 
 use std::collections::BTreeSet;
 use std::net::{IpAddr, SocketAddr, ToSocketAddrs as _};
@@ -8,7 +8,7 @@ use hivemind_core::role::parse_address;
 use tokio::sync::oneshot;
 use tokio::time::timeout;
 
-use super::dns_query::{self, Records};
+use super::dns_records::{self, Records};
 use super::step::{TIMEOUT, no_answer};
 use crate::error::CliError;
 
@@ -46,12 +46,12 @@ impl Resolver {
     pub(super) async fn ask(self, name: &str, rtype: Rtype) -> Option<Result<Records, String>> {
         match self {
             Resolver::System if rtype == Rtype::A => Some(look_up(name.to_owned()).await),
-            // The C library looks up only addresses. For other types, programs read resolv.conf
+            // The C library looks up only addresses. For other types, applications read resolv.conf
             // themselves.
             Resolver::System => {
-                Some(dns_query::ask((first_name_server(), PORT).into(), name, rtype).await)
+                Some(dns_records::ask((first_name_server(), PORT).into(), name, rtype).await)
             }
-            Resolver::At(address) => Some(dns_query::ask(address, name, rtype).await),
+            Resolver::At(address) => Some(dns_records::ask(address, name, rtype).await),
             Resolver::Off => None,
         }
     }
@@ -60,7 +60,8 @@ impl Resolver {
 /// Asks the C library, so /etc/hosts and the search domains count.
 async fn look_up(name: String) -> Result<Records, String> {
     let (sender, found) = oneshot::channel();
-    // Not supervised: a lookup cannot be cancelled, and the runtime would wait for a thread of its own before the program ends.
+    // Not supervised: a lookup cannot be cancelled, and the runtime would wait for a thread of its
+    // own before the process ends.
     std::thread::spawn(move || drop(sender.send((name, 0).to_socket_addrs())));
     let Ok(Ok(found)) = timeout(TIMEOUT, found).await else {
         return Err(no_answer());

@@ -48,7 +48,7 @@ pub(crate) enum Outcome {
 /// An outcome, and what was seen.
 pub(super) type Observation = (Outcome, String);
 
-/// What one server or port has answered.
+/// The response of one server or port.
 #[derive(Clone, Debug, Serialize)]
 pub(super) struct Step {
     step: Stage,

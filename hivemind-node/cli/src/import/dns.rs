@@ -14,7 +14,7 @@ use super::cluster::Cluster;
 use super::consul::catalog::{Instance, Node};
 use super::consul::policy::Access;
 use super::consul::site::{Agent, Site};
-use super::dns_client::{self, Answer, DnsClient, answer_text};
+use super::dns_answers::{self, Answer, DnsServer, answer_text};
 use super::gaps::Gaps;
 use super::outside::origin_of;
 use super::plan::{Kind, Plan, Verdict};
@@ -143,13 +143,13 @@ impl Forecast {
     fn add_target(&mut self, target: &str) {
         let address = target.parse::<IpAddr>().map(|address| address.to_string());
         self.answer
-            .insert(address.unwrap_or_else(|_| dns_client::alias(target)));
+            .insert(address.unwrap_or_else(|_| dns_answers::alias(target)));
     }
 
     fn add_instance(&mut self, instance: &Served) {
         for target in &instance.targets {
             self.answer
-                .insert(dns_client::service(target, instance.port, instance.weight));
+                .insert(dns_answers::service(target, instance.port, instance.weight));
             if self.types == OF_SERVICE {
                 self.add_target(target);
             }
@@ -379,7 +379,7 @@ pub(super) async fn plan(
     site: &Site,
     cluster: &Cluster,
     gaps: &Gaps,
-    consul: &mut DnsClient,
+    consul: &mut DnsServer,
     plan: &mut Plan,
 ) -> Result<(), CliError> {
     let forecasts = forecasts(site, cluster, gaps);

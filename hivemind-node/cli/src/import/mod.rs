@@ -10,7 +10,7 @@ mod cluster;
 mod consul;
 mod datacenter;
 mod dns;
-mod dns_client;
+mod dns_answers;
 mod endpoints;
 mod gaps;
 mod host_files;
@@ -40,7 +40,7 @@ use self::consul::agent_files::AgentFiles;
 use self::consul::connection::{ConnectionArgs, Consul};
 use self::consul::site::Site;
 use self::datacenter::Datacenters;
-use self::dns_client::DnsClient;
+use self::dns_answers::DnsServer;
 use self::endpoints::{Endpoints, tcp_addresses};
 use self::gaps::Gaps;
 use self::host_files::HostFiles;
@@ -183,7 +183,7 @@ pub(crate) async fn run(
         .consul_dns
         .map(|address| address.to_string())
         .or_else(|| dns_of_agent(&site, &consul));
-    let consul_dns = consul_dns.map(|address| DnsClient::new(address, "--consul-dns"));
+    let consul_dns = consul_dns.map(|address| DnsServer::new(address, "--consul-dns"));
     if args.verify {
         plan.keep_only_decisions();
         import
@@ -343,7 +343,7 @@ impl<'a> Import<'a> {
     /// counts as shared.
     async fn forecast(
         &self,
-        consul_dns: Option<DnsClient>,
+        consul_dns: Option<DnsServer>,
         plan: &mut Plan,
     ) -> Result<(), CliError> {
         let Some(shared) = &self.shared else {
@@ -381,7 +381,7 @@ impl<'a> Import<'a> {
 
     async fn verify(
         &self,
-        consul_dns: Option<DnsClient>,
+        consul_dns: Option<DnsServer>,
         own_dns: Option<SocketAddr>,
         plan: &mut Plan,
         printer: &Printer,
@@ -423,7 +423,7 @@ impl<'a> Import<'a> {
         shared.keys.verify(plan);
         match (consul_dns, own_dns.or_else(|| dns_of_host(site, cluster))) {
             (Some(mut consul_dns), Some(own_dns)) => {
-                let mut own_dns = DnsClient::new(own_dns.to_string(), "--dns");
+                let mut own_dns = DnsServer::new(own_dns.to_string(), "--dns");
                 verify::dns(site, cluster, gaps, &mut consul_dns, &mut own_dns, plan).await?;
             }
             (None, _) => {

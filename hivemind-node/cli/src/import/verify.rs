@@ -12,7 +12,7 @@ use super::cluster::Cluster;
 use super::consul::catalog::{Instance, Node};
 use super::consul::site::Site;
 use super::dns;
-use super::dns_client::DnsClient;
+use super::dns_answers::DnsServer;
 use super::gaps::Gaps;
 use super::outside::origin_of;
 use super::plan::{Kind, Plan, Verdict};
@@ -105,8 +105,8 @@ pub(super) async fn dns(
     site: &Site,
     cluster: &Cluster,
     gaps: &Gaps,
-    consul: &mut DnsClient,
-    own: &mut DnsClient,
+    consul: &mut DnsServer,
+    own: &mut DnsServer,
     plan: &mut Plan,
 ) -> Result<(), CliError> {
     let forecasts = dns::forecasts(site, cluster, gaps);

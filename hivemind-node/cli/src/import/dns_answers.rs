@@ -1,22 +1,18 @@
-//! Asks a DNS server, and reduces its answers to what clients use. It asks over TCP, because UDP
-//! has only some of the records.
+//! Reduces the answers of a DNS server to what clients use, so that two servers can be compared.
 
 use std::collections::BTreeSet;
-use std::error::Error;
 use std::time::Duration;
 
+use domain::base::Rtype;
 use domain::base::iana::Rcode;
-use domain::base::{Message, MessageBuilder, Name, Rtype};
 use domain::rdata::AllRecordData;
-use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
-use tokio::net::TcpStream;
-use tokio::time::timeout;
 
+use crate::dns_client::{DnsClient, QueryError};
 use crate::error::CliError;
 
 const TIMEOUT: Duration = Duration::from_secs(20);
 
-/// The records of a name, without their order and lifetimes.
+/// The records of a name, without their order and TTLs.
 pub(super) type Answer = BTreeSet<String>;
 
 /// How an answer has a CNAME.
@@ -41,12 +37,13 @@ pub(super) fn answer_text(answer: &Answer) -> String {
     }
 }
 
-pub(super) struct DnsClient {
+/// The DNS server of Consul or of hivemind.
+pub(super) struct DnsServer {
     /// `HOST:PORT`.
     address: String,
     /// The option that names another address.
     option: &'static str,
-    connection: Option<TcpStream>,
+    client: DnsClient,
 }
 
 /// A record: its owner, and its data.
@@ -62,12 +59,12 @@ enum Data {
     },
 }
 
-impl DnsClient {
+impl DnsServer {
     pub(super) fn new(address: String, option: &'static str) -> Self {
-        DnsClient {
+        DnsServer {
+            client: DnsClient::tcp(address.clone(), TIMEOUT),
             address,
             option,
-            connection: None,
         }
     }
 
@@ -75,7 +72,7 @@ impl DnsClient {
         let mut answer = Answer::new();
         for rtype in types {
             let (records, additional) = self.query(name, *rtype).await.map_err(|error| {
-                let DnsClient {
+                let DnsServer {
                     address, option, ..
                 } = self;
                 CliError::NoAnswer(format!(
@@ -110,16 +107,8 @@ impl DnsClient {
         &mut self,
         name: &str,
         rtype: Rtype,
-    ) -> Result<(Vec<Record>, Vec<Record>), Box<dyn Error>> {
-        let mut question = MessageBuilder::new_vec().question();
-        question.push((Name::vec_from_str(name)?, rtype))?;
-        let question = question.finish();
-        let response = match timeout(TIMEOUT, self.exchange(&question)).await? {
-            // A server closes a connection after some queries.
-            Err(_) => timeout(TIMEOUT, self.exchange(&question)).await??,
-            Ok(response) => response,
-        };
-        let message = Message::from_octets(response)?;
+    ) -> Result<(Vec<Record>, Vec<Record>), QueryError> {
+        let message = self.client.query(name, rtype).await?;
         if message.header().rcode() == Rcode::SERVFAIL {
             return Err("it answers SERVFAIL".into());
         }
@@ -145,21 +134,6 @@ impl DnsClient {
             }
         }
         Ok(sections.into())
-    }
-
-    async fn exchange(&mut self, question: &[u8]) -> std::io::Result<Vec<u8>> {
-        let mut stream = match self.connection.take() {
-            Some(stream) => stream,
-            None => hivemind_net::connect_to(&self.address).await?,
-        };
-        let length = u16::try_from(question.len()).expect("a name has at most 255 bytes");
-        stream
-            .write_all(&[&length.to_be_bytes(), question].concat())
-            .await?;
-        let mut response = vec![0; stream.read_u16().await?.into()];
-        stream.read_exact(&mut response).await?;
-        self.connection = Some(stream);
-        Ok(response)
     }
 }
 

@@ -1,20 +1,15 @@
-//! Asks a DNS server over UDP, as clients do.
+//! The records that a client gets from a DNS server over UDP.
 
 use std::collections::BTreeSet;
-use std::error::Error;
 use std::net::{IpAddr, SocketAddr};
 
+use domain::base::Rtype;
 use domain::base::iana::Rcode;
-use domain::base::{Message, MessageBuilder, Name, Rtype};
 use domain::rdata::AllRecordData;
-use tokio::net::UdpSocket;
-use tokio::time::timeout;
 
-use super::step::{TIMEOUT, no_answer};
-use crate::connection::client::random_id;
+use super::step::TIMEOUT;
+use crate::dns_client::{DnsClient, QueryError};
 
-/// A datagram can get lost.
-const ATTEMPTS: u32 = 3;
 /// The number of records that a text shows.
 const MAX_SHOWN: usize = 4;
 
@@ -65,21 +60,13 @@ pub(super) async fn ask(server: SocketAddr, name: &str, rtype: Rtype) -> Result<
     Ok(records)
 }
 
-type QueryError = Box<dyn Error + Send + Sync>;
-
 async fn query(
     server: SocketAddr,
     name: &str,
     rtype: Rtype,
     records: &mut Records,
 ) -> Result<(), QueryError> {
-    let mut question = MessageBuilder::new_vec().question();
-    question
-        .header_mut()
-        .set_id(random_id().unwrap_or_default() as u16);
-    question.header_mut().set_rd(true);
-    question.push((Name::vec_from_str(name)?, rtype))?;
-    let response = exchange(server, &question.into_message()).await?;
+    let response = DnsClient::udp(server, TIMEOUT).query(name, rtype).await?;
     match response.header().rcode() {
         Rcode::NOERROR => {}
         Rcode::NXDOMAIN => return Err("answers NXDOMAIN: it does not know the name".into()),
@@ -99,30 +86,4 @@ async fn query(
             .insert("more than fits into a datagram".to_owned());
     }
     Ok(())
-}
-
-async fn exchange(
-    server: SocketAddr,
-    question: &Message<Vec<u8>>,
-) -> Result<Message<Vec<u8>>, QueryError> {
-    let any: SocketAddr = if server.is_ipv4() {
-        ([0; 4], 0).into()
-    } else {
-        ([0; 8], 0).into()
-    };
-    let socket = UdpSocket::bind(any).await?;
-    socket.connect(server).await?;
-    for _ in 0..ATTEMPTS {
-        socket.send(question.as_slice()).await?;
-        let mut bytes = vec![0; 4096];
-        let Ok(length) = timeout(TIMEOUT / ATTEMPTS, socket.recv(&mut bytes)).await else {
-            continue;
-        };
-        bytes.truncate(length?);
-        let response = Message::from_octets(bytes)
-            .ok()
-            .filter(|response| response.header().id() == question.header().id());
-        return Ok(response.ok_or("its answer does not belong to the query")?);
-    }
-    Err(no_answer().into())
 }
