@@ -3,6 +3,7 @@
 
 use hivemind_api::DURATION_PATTERN;
 use hivemind_core::wire::region::RegionName;
+use serde::Serialize;
 use serde_json::{Value, json};
 
 use Rule::{Choices, DefaultText, Flag, MaxLength, MinLength, Number, Pattern};
@@ -20,10 +21,18 @@ const TAGS_PATTERN: &str =
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Parameter {
     pub(crate) name: &'static str,
-    /// Its location in OpenAPI: `query`, `header` or `path`.
-    location: &'static str,
+    location: Location,
     description: &'static str,
     rules: &'static [Rule],
+}
+
+/// The part of a request that has a parameter. It is serialized as OpenAPI names it.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
+#[serde(rename_all = "lowercase")]
+enum Location {
+    Query,
+    Header,
+    Path,
 }
 
 /// A fact about the values of a parameter. They are text, unless a rule says otherwise.
@@ -51,7 +60,7 @@ const fn header(
 ) -> Parameter {
     Parameter {
         name,
-        location: "header",
+        location: Location::Header,
         description,
         rules,
     }
@@ -66,7 +75,7 @@ impl Parameter {
     ) -> Self {
         Parameter {
             name,
-            location: "path",
+            location: Location::Path,
             description,
             rules,
         }
@@ -79,14 +88,14 @@ impl Parameter {
     ) -> Self {
         Parameter {
             name,
-            location: "query",
+            location: Location::Query,
             description,
             rules,
         }
     }
 
     pub(crate) fn is_in_query(&self) -> bool {
-        self.location == "query"
+        self.location == Location::Query
     }
 
     /// The parameter object of OpenAPI.
@@ -111,7 +120,7 @@ impl Parameter {
                 Flag => schema = json!({ "type": "boolean", "default": false }),
             }
         }
-        json!({ "name": name, "in": location, "required": location == "path", "description": description, "schema": schema })
+        json!({ "name": name, "in": location, "required": location == Location::Path, "description": description, "schema": schema })
     }
 }
 

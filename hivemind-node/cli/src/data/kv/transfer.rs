@@ -1,5 +1,5 @@
 //! `hivemind kv export` and `hivemind kv import`. They use the format of `consul kv export`, with
-//! lifetimes, and with a mark for each protected path.
+//! TTLs, and with a mark for each protected path.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io::Read as _;
@@ -31,19 +31,19 @@ use crate::terminal::printer::{Printer, counted, json_text};
 const MAX_FILE_BYTES: u64 = 1 << 30;
 /// The maximum number of keys in one request, and the size after which it gets no further one.
 const BATCH: (usize, usize) = (1_000, 256 << 10);
-/// The longest lifetime in seconds: 100 years.
+/// The longest TTL in seconds: 100 years.
 const MAX_TTL_S: u64 = 100 * 365 * 86_400;
 
 #[derive(Serialize, Deserialize)]
 struct Entry {
     key: String,
-    /// A number that only programs interpret. Without it, a key keeps its flags.
+    /// A number that only applications interpret. Without it, a key keeps its flags.
     #[serde(default)]
     flags: Option<u64>,
     /// In Base64. `null` is an empty value, but the field must be there.
     #[serde(deserialize_with = "Option::deserialize")]
     value: Option<String>,
-    /// The rest of the lifetime in seconds.
+    /// The remaining TTL in seconds.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     ttl_s: Option<u64>,
     #[serde(flatten)]
@@ -204,7 +204,7 @@ fn in_batches(keys: Vec<ImportedKey>) -> Vec<Vec<ImportedKey>> {
 impl Table {
     /// The route that lists keys with their flags. Without the feature `sessions`, keys have none.
     ///
-    /// It fails if no voter answers, because the copy of a host has no flags.
+    /// It fails if no voter responds, because the cache of a host has no flags.
     pub(super) async fn keys_with_flags(&self) -> Result<Route, CliError> {
         match self
             .client
@@ -291,7 +291,7 @@ impl Table {
         prefix: &str,
         printer: &Printer,
     ) -> Result<(), CliError> {
-        let mut separator = "[\n";
+        let mut is_empty = true;
         let prefix = self.checked_prefix(prefix, printer).await;
         // The marks are outside most prefixes, but belong to their keys.
         let protected = self.protected_paths(&prefix).await?;
@@ -306,10 +306,11 @@ impl Table {
                 .iter()
                 .filter(|entry| !is_listed(&entry.record.subject));
             for entry in marks.by_ref().chain(keys.map(Entry::of)) {
-                text += std::mem::replace(&mut separator, ",\n");
+                text += if is_empty { "[\n" } else { ",\n" };
+                is_empty = false;
                 text += &json_text(&entry?)?;
             }
-            let end = if separator == "[\n" { "[]\n" } else { "\n]\n" };
+            let end = if is_empty { "[]\n" } else { "\n]\n" };
             Ok(if page.next.is_none() {
                 text + end
             } else {
@@ -382,7 +383,7 @@ impl Table {
         printer: &Printer,
     ) -> Result<usize, CliError> {
         let path_of = |key: &ImportedKey| marked_path(&key.record.subject).map(str::to_owned);
-        // Writing a protection again would need the right to end it.
+        // Writing a protection again would need the permission to end it.
         let known = self.protected_paths("").await?;
         keys.retain(|key| path_of(key).is_none_or(|path| !known.contains(&path)));
         let paths: Vec<String> = keys.iter().filter_map(path_of).collect();
@@ -402,7 +403,7 @@ impl Table {
         Ok(keys.partition_point(|key| path_of(key).is_some() || is_protected(key)))
     }
 
-    /// Only a transaction sets flags, and only a plain write sets a lifetime.
+    /// Only a transaction sets flags, and only a plain write sets a TTL.
     pub(super) async fn write_batch(&self, batch: Vec<ImportedKey>) -> Result<(), CliError> {
         let step = |ImportedKey { record, flags }: ImportedKey| {
             let value = Some(Content::Bytes {

@@ -4,7 +4,7 @@ use hivemind_api::model::{DownHost, FormerHost, MemberProblem};
 use hivemind_api::text_table::table;
 use serde::Serialize;
 
-use super::published::Published;
+use super::published::{Published, Source};
 use crate::client_path::{Outcome, PathReport, Stage};
 use crate::system_clock::format_time;
 
@@ -33,7 +33,7 @@ impl Explanation {
         let row = |published: &Published| {
             vec![
                 published.host.clone(),
-                published.source.to_owned(),
+                published.source.name().to_owned(),
                 published.data.clone(),
                 self.answer(published),
             ]
@@ -51,7 +51,7 @@ impl Explanation {
             );
             vec![
                 former.host.clone(),
-                "service".to_owned(),
+                Source::Service.name().to_owned(),
                 "-".to_owned(),
                 answer,
             ]

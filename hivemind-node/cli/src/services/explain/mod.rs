@@ -19,7 +19,7 @@ use hivemind_sections::{DnsSection, HttpSection, Section, Url, dns_names};
 
 use self::explanation::Explanation;
 use self::published::{
-    Published, address_type, follow_proxy, mark_private_addresses, names_in, of_config,
+    Published, Source, address_type, follow_proxy, mark_private_addresses, names_in, of_config,
     of_instance, pointer_to, prefer_datacenter, prefer_exact_names, prefer_nearest_site,
     prefer_own_records, prefer_running_hosts, verdicts_of_proxies,
 };
@@ -227,7 +227,7 @@ async fn mark_left_out(
     }
     if published
         .iter()
-        .any(|one| matches!(one.source, "host" | "dns"))
+        .any(|one| matches!(one.source, Source::Host | Source::Dns))
     {
         let members = fetch_members(client).await?.members;
         prefer_running_hosts(published, &members);
@@ -253,6 +253,7 @@ async fn related_problems(
         |MemberProblem { problem, .. }: &MemberProblem| match problem.kind.as_str() {
             _ if !published.is_empty() => false,
             "absent_host" => true,
+            // All problems of roles have one kind, and other members send the rest only as text.
             kind => kind == "role" && problem.message.contains("host files"),
         };
     problems.retain(|problem| {
@@ -415,13 +416,13 @@ async fn follow_client(
 }
 
 fn question_for(name: &str, published: &[Published]) -> Question {
-    let records = published.iter().filter(|one| one.source == "dns");
+    let records = published.iter().filter(|one| one.source == Source::Dns);
     let types: Vec<Rtype> = records
         .filter_map(|one| one.data.split(' ').next()?.parse().ok())
         .collect();
     let has_addresses = published
         .iter()
-        .any(|one| one.source != "dns" || address_type(one).is_some())
+        .any(|one| one.source != Source::Dns || address_type(one).is_some())
         || types.contains(&Rtype::CNAME);
     let rtype = match types.first() {
         _ if reversed_address(name).is_some() => Rtype::PTR,
@@ -436,10 +437,9 @@ fn question_for(name: &str, published: &[Published]) -> Question {
         .map(str::to_owned);
     question.is_only_routed =
         !published.is_empty() && published.iter().all(|one| one.route.is_some());
-    for one in published
-        .iter()
-        .filter(|one| matches!(one.source, "host" | "service") || address_type(one).is_some())
-    {
+    for one in published.iter().filter(|one| {
+        matches!(one.source, Source::Host | Source::Service) || address_type(one).is_some()
+    }) {
         let addresses = if one.left_out.is_none() {
             &mut question.served
         } else {

@@ -14,12 +14,32 @@ use hivemind_sections::internal::is_server_name_of;
 use hivemind_sections::{DnsSection, HostSection, HttpRoutes, Section};
 use serde::Serialize;
 
+/// What publishes something at a name. The variants are named after the tables in host files.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
+#[serde(rename_all = "snake_case")]
+pub(super) enum Source {
+    Host,
+    Service,
+    Dns,
+    Http,
+}
+
+impl Source {
+    pub(super) fn name(self) -> &'static str {
+        match self {
+            Source::Host => "host",
+            Source::Service => "service",
+            Source::Dns => "dns",
+            Source::Http => "http",
+        }
+    }
+}
+
 /// What one host publishes at a name.
 #[derive(Debug, PartialEq, Eq, Serialize)]
 pub(super) struct Published {
     pub(super) host: String,
-    /// What publishes it: `host`, `service`, `dns` or `http`, like the tables in host files.
-    pub(super) source: &'static str,
+    pub(super) source: Source,
     pub(super) data: String,
     /// Why clients do not get it. `None` if they do, unless a problem says otherwise.
     pub(super) left_out: Option<String>,
@@ -34,7 +54,7 @@ pub(super) struct Published {
 }
 
 impl Published {
-    fn new(host: &str, source: &'static str, data: String) -> Self {
+    fn new(host: &str, source: Source, data: String) -> Self {
         Published {
             host: host.to_owned(),
             source,
@@ -68,7 +88,13 @@ pub(super) fn pointer_to(config: &ConfigDetail, ip: IpAddr) -> Option<Published>
     let host = config.config.host.clone();
     let has_address =
         section::<HostSection>(config).is_some_and(|section| section.addresses.contains(&ip));
-    has_address.then(|| Published::new(&host, "host", format!("PTR to the node name of {host}")))
+    has_address.then(|| {
+        Published::new(
+            &host,
+            Source::Host,
+            format!("PTR to the node name of {host}"),
+        )
+    })
 }
 
 pub(super) fn of_instance(listed: &ListedInstance) -> Published {
@@ -94,7 +120,7 @@ pub(super) fn of_instance(listed: &ListedInstance) -> Published {
         left_out,
         doubt: listed.doubt(),
         only_aboard,
-        ..Published::new(&instance.host, "service", data)
+        ..Published::new(&instance.host, Source::Service, data)
     }
 }
 
@@ -158,8 +184,11 @@ pub(super) fn prefer_datacenter(
 
 /// The records of a host file hide the instances at a name below `near`.
 pub(super) fn prefer_own_records(published: &mut [Published]) {
-    if published.iter().any(|one| one.source == "dns") {
-        for one in published.iter_mut().filter(|one| one.source == "service") {
+    if published.iter().any(|one| one.source == Source::Dns) {
+        for one in published
+            .iter_mut()
+            .filter(|one| one.source == Source::Service)
+        {
             one.left_out = Some("a host file has records at this name".to_owned());
         }
     }
@@ -171,7 +200,10 @@ pub(super) fn mark_private_addresses(
     members: &[Member],
     reversed: Option<IpAddr>,
 ) {
-    for one in published.iter_mut().filter(|one| one.source != "service") {
+    for one in published
+        .iter_mut()
+        .filter(|one| one.source != Source::Service)
+    {
         let address = reversed.or_else(|| one.data.rsplit(' ').next()?.parse().ok());
         // Behind NAT, only a host with a site has addresses for its peers.
         let is_aboard = members.iter().any(|member| {
@@ -201,7 +233,7 @@ pub(super) fn of_config(
     let records = records.iter().filter(|record| record.name == name);
     let records = records.map(|record| {
         published(
-            "dns",
+            Source::Dns,
             format!("{} {}", record.data.type_name(), record.data),
         )
     });
@@ -232,12 +264,12 @@ pub(super) fn of_config(
         Published {
             left_out,
             route: Some((path.clone(), service.to_owned())),
-            ..published("http", data)
+            ..published(Source::Http, data)
         }
     });
     addresses
         .into_iter()
-        .map(|address| published("host", address))
+        .map(|address| published(Source::Host, address))
         .chain(records)
         .chain(routes)
         .collect()
@@ -247,14 +279,17 @@ pub(super) fn of_config(
 /// hosts that are down.
 pub(super) fn follow_proxy(published: &mut Vec<Published>, answer: ProxyRoutes) {
     let Some(proxy) = answer.proxy else { return };
-    for one in published.iter_mut().filter(|one| one.source == "http") {
+    for one in published
+        .iter_mut()
+        .filter(|one| one.source == Source::Http)
+    {
         one.left_out = Some(format!("the proxy {proxy} does not have this route"));
     }
     for route in answer.routes {
         let data = format!("{}{} to {}", route.server_name, route.path, route.service);
         // The options follow after a comma.
         let is_same = |one: &&mut Published| {
-            one.source == "http"
+            one.source == Source::Http
                 && one.host == route.host
                 && (one.data == data || one.data.starts_with(&format!("{data},")))
         };
@@ -263,7 +298,7 @@ pub(super) fn follow_proxy(published: &mut Vec<Published>, answer: ProxyRoutes) 
             None => published.push(Published {
                 left_out: route.left_out,
                 route: Some((route.path, route.service)),
-                ..Published::new(&route.host, "http", data)
+                ..Published::new(&route.host, Source::Http, data)
             }),
         }
     }
@@ -286,9 +321,9 @@ pub(super) fn verdicts_of_proxies(
 
 /// `A` or `AAAA`, if this is such a record of a host file.
 pub(super) fn address_type(published: &Published) -> Option<&'static str> {
-    ["A", "AAAA"]
-        .into_iter()
-        .find(|rtype| published.source == "dns" && published.data.split(' ').next() == Some(rtype))
+    ["A", "AAAA"].into_iter().find(|rtype| {
+        published.source == Source::Dns && published.data.split(' ').next() == Some(rtype)
+    })
 }
 
 /// Of the addresses that several hosts publish at one name, clients get only those of the hosts
@@ -322,11 +357,11 @@ pub(super) fn prefer_exact_names(published: &mut [Published]) {
     let is_wildcard = |one: &Published| one.data.starts_with('*');
     if published
         .iter()
-        .any(|one| one.source == "http" && !is_wildcard(one))
+        .any(|one| one.source == Source::Http && !is_wildcard(one))
     {
         for one in published
             .iter_mut()
-            .filter(|one| one.source == "http" && is_wildcard(one))
+            .filter(|one| one.source == Source::Http && is_wildcard(one))
         {
             one.left_out = Some("the exact name has routes".to_owned());
         }

@@ -1,4 +1,4 @@
-//! When the copies of the Raft groups on this node were last found equal.
+//! When the replicas of the Raft groups on this node were last found equal.
 
 use hivemind_core::ids::GroupId;
 use hivemind_core::internal::comparison;

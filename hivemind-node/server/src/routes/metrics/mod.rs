@@ -34,7 +34,7 @@ use crate::request::response;
 use crate::state::{AppState, member_metrics};
 use regions::RegionList;
 use sources::{ClusterMetrics, MACHINE_TIMEOUT};
-use text::{MetricsText, labels};
+use text::{MetricType, MetricsText, labels};
 
 const METRICS_TYPE: &str = "text/plain; version=0.0.4; charset=utf-8";
 
@@ -92,7 +92,7 @@ async fn metrics(request: &RequestContext) -> Result<Response, ApiError> {
     let mut text = MetricsText::default();
     text.single(
         "hivemind_build_info",
-        "gauge",
+        MetricType::Gauge,
         "The version of hivemind.",
         &format!("{{version=\"{VERSION}\"}}"),
         1,
@@ -130,9 +130,9 @@ async fn metrics(request: &RequestContext) -> Result<Response, ApiError> {
         text.single(
             name,
             if name.ends_with("_total") {
-                "counter"
+                MetricType::Counter
             } else {
-                "gauge"
+                MetricType::Gauge
             },
             help,
             "",
@@ -142,7 +142,7 @@ async fn metrics(request: &RequestContext) -> Result<Response, ApiError> {
     Ok(response::text(METRICS_TYPE, text.0))
 }
 
-/// A voter describes the whole cluster. Another node has only its disk and its copies of regions.
+/// A voter describes the whole cluster. Another node has only its disk and its replicas of regions.
 async fn cluster_or_own_part(text: &mut MetricsText, app: &Arc<AppState>, host: &str) {
     // Only one node of `hivemind-lite` can be scraped, and it may lose its vote.
     let view = app
@@ -269,7 +269,7 @@ fn problem_counts(text: &mut MetricsText, status: &NodeStatus) {
     let machine = &status.machine;
     text.head(
         "hivemind_problems",
-        "gauge",
+        MetricType::Gauge,
         "Lasting problems of the node by kind.",
     );
     for kind in ProblemKind::ALL {
@@ -324,7 +324,7 @@ async fn expiries(text: &mut MetricsText, app: &AppState) {
     let metric = "hivemind_expiry_timestamp_seconds";
     text.head(
         metric,
-        "gauge",
+        MetricType::Gauge,
         "When a credential, token or certificate expires. Only voters have those of the whole cluster.",
     );
     for kind in Kind::ALL {
@@ -357,7 +357,7 @@ fn members(text: &mut MetricsText, handle: &NodeHandle) {
     }
     text.head(
         "hivemind_known_members",
-        "gauge",
+        MetricType::Gauge,
         "Members that the node has details of, by state.",
     );
     for (_, name, count) in counters {
@@ -418,7 +418,7 @@ fn transport(text: &mut MetricsText, stats: &TransportStats) {
             |flow| flow.bytes,
         ),
     ] {
-        text.head(name, "counter", help);
+        text.head(name, MetricType::Counter, help);
         for (labels, value) in flows(flow).into_iter().flatten() {
             text.sample(name, &labels, value);
         }
@@ -450,7 +450,7 @@ fn transport(text: &mut MetricsText, stats: &TransportStats) {
     );
     text.head(
         "hivemind_transport_discarded_frames_total",
-        "counter",
+        MetricType::Counter,
         "Dropped frames by reason.",
     );
     for reason in DiscardReason::ALL {
@@ -463,7 +463,7 @@ fn transport(text: &mut MetricsText, stats: &TransportStats) {
     }
     text.head(
         "hivemind_transport_refused_connections_total",
-        "counter",
+        MetricType::Counter,
         "Refused connections by reason.",
     );
     for reason in ConnectionRefusal::ALL {
@@ -483,22 +483,22 @@ fn roles(text: &mut MetricsText, roles: &[RoleReport]) {
     if roles.is_empty() {
         return;
     }
-    let metrics: [(&str, &str, &str, RoleMetric); 3] = [
+    let metrics: [(&str, MetricType, &str, RoleMetric); 3] = [
         (
             "hivemind_role_applies_total",
-            "counter",
+            MetricType::Counter,
             "How often a role has applied its desired state.",
             |role| role.apply.as_ref().map_or(0, |apply| apply.applied),
         ),
         (
             "hivemind_role_apply_failures_total",
-            "counter",
+            MetricType::Counter,
             "How often applying it failed.",
             |role| role.apply.as_ref().map_or(0, |apply| apply.failures),
         ),
         (
             "hivemind_role_failing",
-            "gauge",
+            MetricType::Gauge,
             "1 if the last attempt of a role failed.",
             |role| {
                 u64::from(
@@ -532,7 +532,7 @@ fn web_hooks(text: &mut MetricsText, deliveries: &WebHookDeliveries) {
     let name = "hivemind_web_hook_attempts_total";
     text.head(
         name,
-        "counter",
+        MetricType::Counter,
         "Requests to the receivers of webhooks, by result.",
     );
     let (delivered, failed) = deliveries.attempts();
@@ -544,7 +544,7 @@ fn web_hooks(text: &mut MetricsText, deliveries: &WebHookDeliveries) {
 fn http(text: &mut MetricsText, app: &AppState) {
     text.head(
         "hivemind_http_responses_total",
-        "counter",
+        MetricType::Counter,
         "HTTP responses by class of status.",
     );
     for (class, count) in app.counters.responses() {
@@ -562,7 +562,7 @@ fn http(text: &mut MetricsText, app: &AppState) {
     if app.settings.tls.is_some() {
         text.head(
             "hivemind_http_rejected_connections_total",
-            "counter",
+            MetricType::Counter,
             "Connections that were rejected before the first request, by reason.",
         );
         for (reason, count) in app.counters.rejections() {

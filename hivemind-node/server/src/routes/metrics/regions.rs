@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use hivemind_core::machine::Machine;
 use hivemind_runtime::CopyStatus;
 
-use super::text::{MetricsText, labels};
+use super::text::{MetricType, MetricsText, labels};
 use crate::state::member_metrics::{ConsumerMetrics, Limited, RegionMetrics, StreamMetrics};
 
 type CopyMetric = fn(&CopyStatus) -> u64;
@@ -143,38 +143,39 @@ impl<'a> RegionList<'a> {
         };
         metric(
             "hivemind_consumer_lag",
-            "gauge",
+            MetricType::Gauge,
             "Records that a consumer has not looked at.",
             |one| one.lag,
         );
         metric(
             "hivemind_consumer_pending",
-            "gauge",
+            MetricType::Gauge,
             "Records that its readers have not settled.",
             |one| one.pending,
         );
         metric(
             "hivemind_consumer_revision",
-            "gauge",
+            MetricType::Gauge,
             "Its readers have settled all records up to this revision.",
             |one| one.revision,
         );
         metric(
             "hivemind_consumer_failed_records",
-            "gauge",
+            MetricType::Gauge,
             "Records that its readers could not process.",
             |one| one.failed,
         );
         metric(
             "hivemind_consumer_gaps_total",
-            "counter",
+            MetricType::Counter,
             "How often records were removed before they were processed.",
             |one| one.gaps,
         );
     }
 }
 
-/// The name and the term of each region of which the node has a copy, and 1 if the node leads it.
+/// The name and the term of each region of which the node has a replica, and 1 if the node leads
+/// it.
 pub(super) fn terms(machine: &Machine) -> Vec<(String, [u64; 2])> {
     let own = Some(machine.status().node);
     machine
@@ -206,14 +207,14 @@ pub(super) fn write_terms(text: &mut MetricsText, terms: &[(String, [u64; 2])]) 
         ),
     ];
     for (at, (name, help)) in gauges.into_iter().enumerate() {
-        text.head(name, "gauge", help);
+        text.head(name, MetricType::Gauge, help);
         terms.iter().for_each(|(region, values)| {
             text.sample(name, &format!("{{region=\"{region}\"}}"), values[at])
         });
     }
 }
 
-/// The copies of tables on a node that is not a voter of their region.
+/// The caches of tables on a node that is not a voter of their region.
 pub(super) fn write_copies(text: &mut MetricsText, copies: &[CopyStatus]) {
     if copies.is_empty() {
         return;
@@ -231,7 +232,7 @@ pub(super) fn write_copies(text: &mut MetricsText, copies: &[CopyStatus]) {
         ),
     ];
     for (name, help, value) in metrics {
-        text.head(name, "gauge", help);
+        text.head(name, MetricType::Gauge, help);
         for copy in copies {
             text.sample(
                 name,

@@ -92,13 +92,13 @@ pub(super) fn region_voters(view: &View) -> BTreeMap<&str, Vec<NodeId>> {
         .collect()
 }
 
-/// What a voter has found out. `None` stands for no answer.
+/// What a voter has found out. `None` stands for no response.
 pub(super) struct ClusterMetrics {
     pub(super) view: Arc<View>,
     pub(super) ephemeral_hosts: Option<OrdMap<PublicKey, Duration>>,
     pub(super) groups: Option<Arc<GroupMetrics>>,
     pub(super) problems: Option<Arc<ProblemList>>,
-    /// This node, and then the members that have answered.
+    /// This node, and then the members that have responded.
     pub(super) members: Vec<(NodeId, Arc<MemberMetrics>)>,
 }
 
@@ -158,7 +158,7 @@ impl ClusterMetrics {
             .next()
     }
 
-    /// The own copy of each region, or else the newest one among its voters.
+    /// The own replica of each region, or else the newest one among its voters.
     pub(super) fn regions(&self) -> BTreeMap<&str, &RegionMetrics> {
         let (_, own) = &self.members[0];
         let mut regions: BTreeMap<_, _> = own

@@ -34,8 +34,7 @@ pub(super) fn write_disks(text: &mut MetricsText, disks: &[(&str, DiskSpace)]) {
     );
 }
 
-/// The kernel answers these reads from memory. Without /proc, only the limit of open files is
-/// known.
+/// The kernel serves these reads from memory. Without /proc, only the limit of open files is known.
 pub(super) fn write_process(text: &mut MetricsText) {
     let read = |path| fs::read_to_string(path).unwrap_or_default();
     let stat = read("/proc/self/stat");
@@ -92,7 +91,7 @@ pub(super) fn write_process(text: &mut MetricsText) {
 }
 
 fn stat_field(stat: &str, number: usize) -> Option<u64> {
-    // The name of the program is in parentheses, and may contain anything.
+    // The name of the process is in parentheses, and may contain anything.
     let (_, fields) = stat.rsplit_once(')')?;
     fields
         .split_whitespace()

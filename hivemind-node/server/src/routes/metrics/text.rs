@@ -4,11 +4,30 @@ use std::fmt::{Display, Write as _};
 
 use hivemind_runtime::measurements::Histogram;
 
+/// The type of a metric, as its line `# TYPE` states it.
+#[derive(Clone, Copy)]
+pub(super) enum MetricType {
+    Counter,
+    Gauge,
+    Histogram,
+}
+
+impl MetricType {
+    fn name(self) -> &'static str {
+        match self {
+            MetricType::Counter => "counter",
+            MetricType::Gauge => "gauge",
+            MetricType::Histogram => "histogram",
+        }
+    }
+}
+
 #[derive(Default)]
 pub(super) struct MetricsText(pub(super) String);
 
 impl MetricsText {
-    pub(super) fn head(&mut self, name: &str, kind: &str, help: &str) {
+    pub(super) fn head(&mut self, name: &str, kind: MetricType, help: &str) {
+        let kind = kind.name();
         // Writing to a string cannot fail.
         let _ = writeln!(self.0, "# HELP {name} {help}\n# TYPE {name} {kind}");
     }
@@ -20,7 +39,7 @@ impl MetricsText {
     pub(super) fn single(
         &mut self,
         name: &str,
-        kind: &str,
+        kind: MetricType,
         help: &str,
         labels: &str,
         value: impl Display,
@@ -30,18 +49,18 @@ impl MetricsText {
     }
 
     pub(super) fn gauge(&mut self, name: &str, help: &str, value: impl Display) {
-        self.single(name, "gauge", help, "", value);
+        self.single(name, MetricType::Gauge, help, "", value);
     }
 
     pub(super) fn counter(&mut self, name: &str, help: &str, value: impl Display) {
-        self.single(name, "counter", help, "", value);
+        self.single(name, MetricType::Counter, help, "", value);
     }
 
     /// A metric with the [`labels`] and the value of each series. Writes nothing if there is none.
     pub(super) fn family(
         &mut self,
         name: &str,
-        kind: &str,
+        kind: MetricType,
         help: &str,
         samples: impl IntoIterator<Item = (String, impl Display)>,
     ) {
@@ -60,7 +79,7 @@ impl MetricsText {
         help: &str,
         samples: impl IntoIterator<Item = (String, impl Display)>,
     ) {
-        self.family(name, "gauge", help, samples);
+        self.family(name, MetricType::Gauge, help, samples);
     }
 
     /// Histograms in seconds, one for each value of a label.
@@ -71,7 +90,7 @@ impl MetricsText {
         label: &str,
         histograms: &[(&str, &Histogram)],
     ) {
-        self.head(name, "histogram", help);
+        self.head(name, MetricType::Histogram, help);
         for (value, histogram) in histograms {
             let mut total = 0;
             for (bound, count) in histogram.buckets() {

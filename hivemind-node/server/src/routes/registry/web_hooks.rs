@@ -1,4 +1,4 @@
-//! The web-hooks of applications and services, and those for problems.
+//! The webhooks of applications and services, and those for problems.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -28,7 +28,8 @@ use crate::request::context::{RequestContext, bad_body};
 use crate::request::response;
 use crate::routes::records::api_error;
 
-/// The maximum time to look up the host of a new web-hook. If it takes longer, only the deliveries check the addresses.
+/// The maximum time to look up the host of a new webhook. If it takes longer, only the deliveries
+/// check the addresses.
 const LOOKUP_TIMEOUT: Duration = Duration::from_secs(3);
 /// The maximum time of a test. The client must get its result before it gives up.
 const TEST_TIMEOUT: Duration = Duration::from_secs(8);
@@ -39,7 +40,7 @@ const HOOK: Parameter = Parameter::in_path(
     &[Rule::Pattern("^[0-9a-f]{16}$")],
 );
 
-/// A request that registers a web-hook or changes it.
+/// A request that registers a webhook or changes it.
 const fn write_hook(
     method: Method,
     path: &'static str,
@@ -73,7 +74,7 @@ pub(crate) const ROUTES: &[Route] = &[
         "The webhooks of an application, by their ids",
     )
     .path_parameters(&[APPLICATION])
-    .handled_by(|request| Box::pin(list(request, "app"))),
+    .handled_by(|request| Box::pin(list(request, HookOwner::Application))),
     write_hook(
         Method::Post,
         "/app/{application}/web-hooks",
@@ -81,14 +82,14 @@ pub(crate) const ROUTES: &[Route] = &[
         "Send an HTTP request to a URL after each change of an application",
     )
     .path_parameters(&[APPLICATION])
-    .handled_by(|request| Box::pin(create(request, "app"))),
+    .handled_by(|request| Box::pin(create(request, HookOwner::Application))),
     read_entry::<model::WebHook>(
         "/app/{application}/web-hooks/{hook}",
         "getApplicationWebHook",
         "One webhook of an application",
     )
     .path_parameters(&[APPLICATION, HOOK])
-    .handled_by(|request| Box::pin(get(request, "app"))),
+    .handled_by(|request| Box::pin(get(request, HookOwner::Application))),
     write_hook(
         Method::Put,
         "/app/{application}/web-hooks/{hook}",
@@ -97,21 +98,21 @@ pub(crate) const ROUTES: &[Route] = &[
     )
     .path_parameters(&[APPLICATION, HOOK])
     .parameters(&[DRY_RUN, IF_MATCH, IF_NONE_MATCH])
-    .handled_by(|request| Box::pin(put(request, "app"))),
+    .handled_by(|request| Box::pin(put(request, HookOwner::Application))),
     delete_entry(
         "/app/{application}/web-hooks/{hook}",
         "deleteApplicationWebHook",
         "Delete a webhook of an application",
     )
     .path_parameters(&[APPLICATION, HOOK])
-    .handled_by(|request| Box::pin(delete(request, "app"))),
+    .handled_by(|request| Box::pin(delete(request, HookOwner::Application))),
     read_entry::<BTreeMap<String, model::WebHook>>(
         "/srv/{registered}/web-hooks",
         "listServiceWebHooks",
         "The webhooks of a service, by their ids",
     )
     .path_parameters(&[SERVICE])
-    .handled_by(|request| Box::pin(list(request, "srv"))),
+    .handled_by(|request| Box::pin(list(request, HookOwner::Service))),
     write_hook(
         Method::Post,
         "/srv/{registered}/web-hooks",
@@ -119,14 +120,14 @@ pub(crate) const ROUTES: &[Route] = &[
         "Send an HTTP request to a URL after each change of a service and its hosts",
     )
     .path_parameters(&[SERVICE])
-    .handled_by(|request| Box::pin(create(request, "srv"))),
+    .handled_by(|request| Box::pin(create(request, HookOwner::Service))),
     read_entry::<model::WebHook>(
         "/srv/{registered}/web-hooks/{hook}",
         "getServiceWebHook",
         "One webhook of a service",
     )
     .path_parameters(&[SERVICE, HOOK])
-    .handled_by(|request| Box::pin(get(request, "srv"))),
+    .handled_by(|request| Box::pin(get(request, HookOwner::Service))),
     write_hook(
         Method::Put,
         "/srv/{registered}/web-hooks/{hook}",
@@ -135,21 +136,21 @@ pub(crate) const ROUTES: &[Route] = &[
     )
     .path_parameters(&[SERVICE, HOOK])
     .parameters(&[DRY_RUN, IF_MATCH, IF_NONE_MATCH])
-    .handled_by(|request| Box::pin(put(request, "srv"))),
+    .handled_by(|request| Box::pin(put(request, HookOwner::Service))),
     delete_entry(
         "/srv/{registered}/web-hooks/{hook}",
         "deleteServiceWebHook",
         "Delete a webhook of a service",
     )
     .path_parameters(&[SERVICE, HOOK])
-    .handled_by(|request| Box::pin(delete(request, "srv"))),
+    .handled_by(|request| Box::pin(delete(request, HookOwner::Service))),
     read_entry::<BTreeMap<String, ProblemHook>>(
         "/problems/web-hooks",
         "listProblemWebHooks",
         "The webhooks for problems, by their ids",
     )
     .right(Right::Admin)
-    .handled_by(|request| Box::pin(list(request, WebHook::PROBLEMS))),
+    .handled_by(|request| Box::pin(list(request, HookOwner::Problems))),
     write_entry::<ProblemHook>(
         Method::Post,
         "/problems/web-hooks",
@@ -157,7 +158,7 @@ pub(crate) const ROUTES: &[Route] = &[
         "Send an HTTP request to a URL when problems begin and end",
     )
     .right(Right::Admin)
-    .handled_by(|request| Box::pin(create(request, WebHook::PROBLEMS))),
+    .handled_by(|request| Box::pin(create(request, HookOwner::Problems))),
     read_entry::<ProblemHook>(
         "/problems/web-hooks/{hook}",
         "getProblemWebHook",
@@ -165,7 +166,7 @@ pub(crate) const ROUTES: &[Route] = &[
     )
     .right(Right::Admin)
     .path_parameters(&[HOOK])
-    .handled_by(|request| Box::pin(get(request, WebHook::PROBLEMS))),
+    .handled_by(|request| Box::pin(get(request, HookOwner::Problems))),
     write_entry::<ProblemHook>(
         Method::Put,
         "/problems/web-hooks/{hook}",
@@ -175,7 +176,7 @@ pub(crate) const ROUTES: &[Route] = &[
     .right(Right::Admin)
     .path_parameters(&[HOOK])
     .parameters(&[DRY_RUN, IF_MATCH, IF_NONE_MATCH])
-    .handled_by(|request| Box::pin(put(request, WebHook::PROBLEMS))),
+    .handled_by(|request| Box::pin(put(request, HookOwner::Problems))),
     delete_entry(
         "/problems/web-hooks/{hook}",
         "deleteProblemWebHook",
@@ -183,7 +184,7 @@ pub(crate) const ROUTES: &[Route] = &[
     )
     .right(Right::Admin)
     .path_parameters(&[HOOK])
-    .handled_by(|request| Box::pin(delete(request, WebHook::PROBLEMS))),
+    .handled_by(|request| Box::pin(delete(request, HookOwner::Problems))),
     Operation::voter_change::<ProblemHook>(
         "/problems/web-hooks/{hook}/test",
         "testProblemWebHook",
@@ -193,34 +194,67 @@ pub(crate) const ROUTES: &[Route] = &[
     .handled_by(|request| Box::pin(test(request))),
 ];
 
-/// The resource in the path, such as `app/dm`, if the client may use its hooks. `tree` is the first part of the path.
-fn resource(request: &RequestContext, tree: &str) -> Result<String, ApiError> {
-    if tree != WebHook::PROBLEMS {
-        return Ok(format!("{tree}/{}", name(request, 0)?));
+/// What a webhook reports on. It is the first part of the path.
+#[derive(Clone, Copy)]
+enum HookOwner {
+    Application,
+    Service,
+    Problems,
+}
+
+impl HookOwner {
+    /// The position of `{hook}` among the parameters of the path.
+    fn hook_parameter_index(self) -> usize {
+        match self {
+            HookOwner::Application | HookOwner::Service => 1,
+            HookOwner::Problems => 0,
+        }
     }
+}
+
+/// The resource in the path, such as `app/dm`, if the client may use its hooks.
+fn resource(request: &RequestContext, owner: HookOwner) -> Result<String, ApiError> {
+    match owner {
+        HookOwner::Application => Ok(format!("app/{}", name(request, 0)?)),
+        HookOwner::Service => Ok(format!("srv/{}", name(request, 0)?)),
+        HookOwner::Problems => {
+            check_problem_hooks(request)?;
+            Ok(WebHook::PROBLEMS.to_owned())
+        }
+    }
+}
+
+/// Checks that the client may use the webhooks for problems, and that the cluster supports them.
+fn check_problem_hooks(request: &RequestContext) -> Result<(), ApiError> {
     // The region checks only grants, and these can be switched off.
     if let Some(credential) = &request.credential {
         credential.check_cluster_right(&request.app.handle, Right::Admin)?;
-    } else if RegistryAccess::new(request).may_deliver(tree).is_err() {
+    } else if RegistryAccess::new(request)
+        .may_deliver(WebHook::PROBLEMS)
+        .is_err()
+    {
         let detail = "webhooks for problems need the `admin` permission; run the command on a voter, or use a credential with that permission";
         return Err(ApiError::new(ApiErrorKind::Forbidden, detail));
     }
     // A voter of version 0.1.2 would delete the secrets of such a hook, and would report nothing as
     // its sender.
     request.require_feature(V0_1_3, "a webhook for problems")?;
-    Ok(tree.to_owned())
+    Ok(())
 }
 
-fn key(request: &RequestContext, tree: &str) -> Result<Subject, ApiError> {
-    let position = if tree == WebHook::PROBLEMS { 0 } else { 1 };
-    let key = WebHook::key_of(&resource(request, tree)?, name(request, position)?.as_str());
+fn key(request: &RequestContext, owner: HookOwner) -> Result<Subject, ApiError> {
+    let position = owner.hook_parameter_index();
+    let key = WebHook::key_of(
+        &resource(request, owner)?,
+        name(request, position)?.as_str(),
+    );
     Subject::new(&key).map_err(bad_path)
 }
 
-async fn list(request: &RequestContext, tree: &str) -> Result<Response, ApiError> {
+async fn list(request: &RequestContext, owner: HookOwner) -> Result<Response, ApiError> {
     let registry = RegistryAccess::new(request);
     let list = registry
-        .list(WebHook::all(Some(&resource(request, tree)?)).as_str())
+        .list(WebHook::all(Some(&resource(request, owner)?)).as_str())
         .await?;
     let mut hooks = JsonObject::default();
     for hook in list.records.iter().filter_map(|record| WebHook::of(record)) {
@@ -229,8 +263,8 @@ async fn list(request: &RequestContext, tree: &str) -> Result<Response, ApiError
     Ok(request.unless_known(respond(&hooks, list.through)))
 }
 
-async fn get(request: &RequestContext, tree: &str) -> Result<Response, ApiError> {
-    let key = key(request, tree)?;
+async fn get(request: &RequestContext, owner: HookOwner) -> Result<Response, ApiError> {
+    let key = key(request, owner)?;
     let registry = RegistryAccess::new(request);
     let record = registry.record(&key).await?;
     let hook = record
@@ -240,11 +274,11 @@ async fn get(request: &RequestContext, tree: &str) -> Result<Response, ApiError>
     Ok(request.unless_known(respond(&registry.hook_answer(&hook).await, hook.revision)))
 }
 
-async fn create(request: &RequestContext, tree: &str) -> Result<Response, ApiError> {
+async fn create(request: &RequestContext, owner: HookOwner) -> Result<Response, ApiError> {
     let registry = RegistryAccess::new(request);
-    let (mut hook, secrets) = registry.sent_hook(&resource(request, tree)?, None)?;
+    let (mut hook, secrets) = registry.sent_hook(&resource(request, owner)?, None)?;
     registry.check_receiver(&hook).await?;
-    // A program can register again at each start.
+    // An application can register again at each start.
     let former = registry.hook(&hook.key()).await?;
     let answer = written_answer(&hook);
     let revision = registry
@@ -259,9 +293,9 @@ async fn create(request: &RequestContext, tree: &str) -> Result<Response, ApiErr
 }
 
 /// Continues a parked hook.
-async fn put(request: &RequestContext, tree: &str) -> Result<Response, ApiError> {
+async fn put(request: &RequestContext, owner: HookOwner) -> Result<Response, ApiError> {
     let registry = RegistryAccess::new(request);
-    let key = key(request, tree)?;
+    let key = key(request, owner)?;
     let former = registry.hook(&key).await?.ok_or_else(|| not_found(&key))?;
     let former_secrets = registry.secrets(&former).await?;
     let former = former.with_query(&former_secrets);
@@ -288,9 +322,9 @@ async fn put(request: &RequestContext, tree: &str) -> Result<Response, ApiError>
     Ok(respond(&answer, revision))
 }
 
-async fn delete(request: &RequestContext, tree: &str) -> Result<Response, ApiError> {
+async fn delete(request: &RequestContext, owner: HookOwner) -> Result<Response, ApiError> {
     let registry = RegistryAccess::new(request);
-    let key = key(request, tree)?;
+    let key = key(request, owner)?;
     let mut records = Vec::from_iter(WebHook::dependent_key(&key).map(NewRecord::deletion));
     records.push(NewRecord {
         expected: request.expected,
@@ -325,7 +359,7 @@ async fn delete(request: &RequestContext, tree: &str) -> Result<Response, ApiErr
     }))
 }
 
-/// Sends a test from this node, and waits for the answer of the receiver.
+/// Sends a test from this node, and waits for the response of the receiver.
 async fn test(request: &RequestContext) -> Result<Response, ApiError> {
     let registry = RegistryAccess::new(request);
     let key = Subject::new(&WebHook::key_of(
@@ -377,7 +411,7 @@ fn written_answer(hook: &WebHook) -> JsonObject {
 }
 
 impl RegistryAccess<'_> {
-    /// The web-hook that the client has sent.
+    /// The webhook that the client has sent.
     fn sent_hook(
         &self,
         resource: &str,
@@ -506,7 +540,7 @@ impl RegistryAccess<'_> {
     ) -> Result<Revision, ApiError> {
         let expected = self.request.expected;
         // The record has the time of the request, so only what the client has sent identifies a
-        // repetition.
+        // retry.
         let sent = NewRecord {
             expected,
             ..NewRecord::new(hook.key(), self.request.body.clone().into())
