@@ -1,4 +1,4 @@
-//! The rights of clients without a credential.
+//! The permissions of clients without a credential.
 
 use hivemind_types::wire::access::Right;
 
@@ -15,7 +15,7 @@ pub enum Anonymous {
 }
 
 impl Anonymous {
-    /// The highest right of such a client.
+    /// The highest permission of such a client.
     pub fn right(self) -> Option<Right> {
         match self {
             Anonymous::None => None,

@@ -14,7 +14,7 @@ pub const CONSUL_INDEX_PATH: &str = "kv/?keys&separator=/&stale";
 pub struct ConsulSwitch {
     /// The hosts without a site have the empty name.
     sites: BTreeSet<String>,
-    /// What going back compares with, by `DATACENTER/REGION`.
+    /// What a rollback compares with, by `DATACENTER/REGION`.
     pub keys: BTreeMap<String, KeysAtSwitch>,
 }
 

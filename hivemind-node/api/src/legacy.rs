@@ -47,7 +47,8 @@ const FIELDS: &[(&str, &str, Option<&str>)] = &[
     ("voting_status", "part", None),
 ];
 
-/// Values: the field, today's value, and the former one. Events and history entries have no room for both.
+/// Values: the field, today's value, and the former one. Events and history entries have no space
+/// for both.
 const VALUES: &[(&str, &str, &str)] = &[
     ("kind", "failure_reported", "accused"),
     ("reason", "requested", "asked"),

@@ -18,8 +18,8 @@ pub use time_text::rfc3339;
 
 #[doc(hidden)]
 pub mod internal {
-    //! What only other crates of the workspace need. It is not offered to programs, and can change
-    //! in any release.
+    //! What only other crates of the workspace need. It is not offered to applications, and can
+    //! change in any release.
 
     pub use crate::consul_switch::{
         CONSUL_INDEX_PATH, ConsulHost, ConsulHosts, ConsulSwitch, KeysAtSwitch, PortOwner,
@@ -35,9 +35,11 @@ pub mod internal {
 /// The default port of the HTTP API.
 pub const DEFAULT_HTTP_PORT: u16 = 6553;
 
-/// The header with the time of the data, if it is from the node's copy of a table because no voter answers.
+/// The header with the time of the data, if it is from the node's cache of a table because no voter
+/// responds.
 pub const STALE_SINCE: &str = "hivemind-stale-since";
-/// With this request header, a read of keys fails as soon as the node knows that it is offline. The client can then read the node's copy.
+/// With this request header, a read of keys fails as soon as the node knows that it is offline. The
+/// client can then read the node's cache.
 pub const FAIL_FAST: &str = "hivemind-fail-fast";
 /// The response of `/healthz` has this header if each write of records obeys `Idempotency-Key`. Otherwise, only plain writes do.
 pub const REPEATS_WRITES: &str = "hivemind-repeats-writes";

@@ -48,7 +48,7 @@ impl LockName {
         {
             return Err(LockNameError::Character(found));
         }
-        // Clients remove such dots from a URL, and the key would be among those of web-hooks.
+        // Clients remove such dots from a URL, and the key would be among those of webhooks.
         if name.bytes().all(|byte| byte == b'.') || name.split('/').any(|part| part == "web-hooks")
         {
             return Err(LockNameError::Reserved);

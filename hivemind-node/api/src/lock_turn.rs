@@ -1,4 +1,4 @@
-//! The answer to a client that stands in the line for a lock.
+//! The response to a client that stands in the line for a lock.
 
 use serde::{Deserialize, Serialize};
 

@@ -1,5 +1,4 @@
-//! Tells which web page has made a request. The server and the proxy of the tool apply the same
-//! rules.
+//! Tells which web page has made a request. The server and the CLI's proxy apply the same rules.
 
 use hivemind_sections::Url;
 use http::{HeaderMap, header};

@@ -1,4 +1,4 @@
-//! Formats lists as tables for a terminal. The tool and the console of `hivemind-lite` share it.
+//! Formats lists as tables for a terminal. The CLI and the console of `hivemind-lite` share it.
 
 /// Formats a table whose columns are as wide as their widest cell. Color codes have no width.
 pub fn table(headers: &[&str], rows: impl IntoIterator<Item = Vec<String>>) -> String {

@@ -185,8 +185,8 @@ const GUESSES: &[(&str, &str)] = &[
     ),
 ];
 
-/// The tip for a command line of the tool that has failed or found nothing. The words begin with
-/// the command.
+/// The tip for a command line of the CLI that has failed or found nothing. The words begin with the
+/// command.
 pub fn tip_for(words: &[&str]) -> Option<&'static str> {
     GUESSES
         .iter()
@@ -209,7 +209,7 @@ fn is_match(pattern: &str, words: &[&str]) -> bool {
         })
 }
 
-/// Like [`tip_for`], with all arguments of the program.
+/// Like [`tip_for`], with all arguments of the CLI.
 pub(crate) fn tip_for_arguments(tool: &Command, arguments: &[OsString]) -> Option<&'static str> {
     let mut words = Vec::new();
     let mut rest = arguments

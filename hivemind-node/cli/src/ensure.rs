@@ -290,7 +290,7 @@ impl EnsureArgs {
     }
 }
 
-/// Names the voters that may still decide by former rights.
+/// Names the voters that may still decide by former permissions.
 pub(crate) fn unconfirmed_note(voters: &[String]) -> Option<String> {
     (!voters.is_empty()).then(|| {
         format!(

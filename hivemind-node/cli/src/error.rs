@@ -22,7 +22,7 @@ pub(crate) enum CliError {
     AlreadyReported,
     /// The arguments or settings are invalid.
     Usage(String),
-    /// No node answered or could read the records, and nothing was changed.
+    /// No node responded or could read the records, and nothing was changed.
     NoAnswer(String),
     /// The response was lost. The change may have been made.
     ResultUnknown(String),

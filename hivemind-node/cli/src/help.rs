@@ -130,7 +130,7 @@ fn lookalike_tip(error: &Error, arguments: &[OsString]) -> Option<String> {
         .find_map(|argument| hivemind_core::text_file::lookalike_advice(argument.to_str()?))
 }
 
-/// Whether the tool has a command with this name.
+/// Whether the CLI has a command with this name.
 pub fn is_command(name: &str) -> bool {
     Cli::command().find_subcommand(name).is_some()
 }

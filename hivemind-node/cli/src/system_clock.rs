@@ -7,7 +7,7 @@ use hivemind_core::time::Timestamp;
 
 use crate::error::CliError;
 
-/// The start of 2026, in milliseconds since 1970. This program is newer.
+/// The start of 2026, in milliseconds since 1970. This binary is newer.
 const START_OF_2026: Timestamp = Timestamp(1_767_225_600_000);
 
 #[expect(
@@ -21,8 +21,8 @@ pub(crate) fn wall_time() -> Timestamp {
     Timestamp(u64::try_from(since_1970.as_millis()).unwrap_or(u64::MAX))
 }
 
-/// Whether the clock is earlier than this program, as on a machine without a battery before NTP
-/// sets the time.
+/// Whether the clock is earlier than this binary, as on a machine without a battery before NTP sets
+/// the time.
 pub(crate) fn is_clock_unset() -> bool {
     wall_time() < START_OF_2026
 }

@@ -48,7 +48,7 @@ async fn measure<T, E>(
     result
 }
 
-/// Reads pages for the copy of a table. On a ship, a page is as large as one chunk, and a larger
+/// Reads pages for the cache of a table. On a ship, a page is as large as one chunk, and a larger
 /// record takes several.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct PageReader {

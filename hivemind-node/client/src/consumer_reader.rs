@@ -165,8 +165,8 @@ impl ConsumerReader {
             stream: self.stream.clone(),
             revisions,
         };
-        // The nearest voter usually has them. Records never change, so its copy is as good as the
-        // leader's.
+        // The nearest voter usually has them. Records never change, so its replica is as good as
+        // the leader's.
         let mut found = self.client.page(&query, Consistency::Stale).await;
         if found
             .as_ref()
@@ -211,7 +211,8 @@ impl ConsumerReader {
         for delivery in deliveries {
             match found.next_if(|record| record.revision == delivery.revision) {
                 Some(record) => records.push((delivery, record)),
-                // It did not fit in the answer, or the limits of the stream have removed it since.
+                // It did not fit in the response, or the limits of the stream have removed it
+                // since.
                 None => self.settle(delivery.revision, Settlement::Returned),
             }
         }
@@ -292,7 +293,7 @@ impl ConsumerReader {
             if start.elapsed() < WAIT {
                 return Ok(());
             }
-            // A node that is cut off has no news either. There, this read fails, and the client
+            // A node that is partitioned has no news either. There, this read fails, and the client
             // goes to the next node.
             self.client
                 .read(
@@ -370,7 +371,7 @@ impl ReaderTurns {
                 self.0.go_to_end();
                 Ok(true)
             }
-            // A client without the right to fetch may still watch.
+            // A client without permission to fetch may still watch.
             Err(error)
                 if matches!(error, ClientError::Unsupported)
                     || error.kind() == ApiErrorKind::Forbidden =>
@@ -386,7 +387,7 @@ impl ReaderTurns {
 /// reader must not cause.
 ///
 /// # Errors
-/// [`ClientError`] if a request with an `Idempotency-Key` gets no answer from a quorum.
+/// [`ClientError`] if a request with an `Idempotency-Key` gets no response from a quorum.
 pub async fn is_fetch_useful(reader: &ConsumerReader, wait: Duration) -> Result<bool, ClientError> {
     let client = &reader.client;
     let mut query = requests::IsFetchUseful {
@@ -404,8 +405,8 @@ pub async fn is_fetch_useful(reader: &ConsumerReader, wait: Duration) -> Result<
             answer => Ok(answer.unwrap_or(true)),
         };
     }
-    // The wait queue is at the leader, so a short wait could end before each of its answers. The
-    // nearest copy is quicker.
+    // The wait queue is at the leader, so a short wait could end before each of its responses. The
+    // nearest replica is quicker.
     if wait < QUERY_WAIT && has_wait_queues(client) {
         return Ok(matches!(
             timeout(wait, client.read(query, Consistency::Stale)).await,

@@ -55,7 +55,7 @@ pub enum ClientError {
         /// The name that was requested.
         region: Arc<str>,
     },
-    /// A program's state machine has this name.
+    /// An application's state machine has this name.
     #[error(
         "{region} is the state machine of a program, and has no keys or streams; `hivemind region list` shows the regions"
     )]
@@ -77,7 +77,7 @@ pub enum ClientError {
          replica has failed; `hivemind status` shows more"
     )]
     Unavailable,
-    /// There was no answer in time. The change may have happened, or may still happen.
+    /// There was no response in time. The change may have happened, or may still happen.
     #[error(
         "the region did not answer in time, so the change may have happened or not; read the record before you try again"
     )]
@@ -93,12 +93,12 @@ pub enum ClientError {
         "the voters of the region run an older version of hivemind, which does not know this request"
     )]
     Unsupported,
-    /// Only for an [`HttpClient`](crate::HttpClient): no node answers. Nothing was changed.
+    /// Only for an [`HttpClient`](crate::HttpClient): no node responds. Nothing was changed.
     #[error("{node}: {reason}")]
     Unreachable {
         /// The address of the node that was tried last.
         node: String,
-        /// Why there is no answer.
+        /// Why there is no response.
         reason: String,
     },
     /// The node refused the request, for a reason that has no variant here. Nothing was changed.
@@ -120,13 +120,13 @@ pub enum ClientError {
         /// Why the queue cannot be used.
         reason: String,
     },
-    /// No voter answers, and the read needs keys that the copy on this host leaves out. They may
+    /// No voter responds, and the read needs keys that the cache on this host leaves out. They may
     /// exist.
     #[error(
         "no voter answers, and this host has copied only the keys in {prefixes}; read within these, or change `copy_prefixes` while a voter answers"
     )]
     NotCopied {
-        /// The prefixes of the copy, with commas between them.
+        /// The prefixes of the cache, with commas between them.
         prefixes: String,
     },
     /// The voters of the region are on a ship, and this node is not. Nothing was changed.
@@ -150,7 +150,7 @@ pub enum ClientError {
     #[error("{reason}")]
     #[non_exhaustive]
     StepFailed {
-        /// The key of the step. Empty if a node of version 0.1.1 has answered.
+        /// The key of the step. Empty if a node of version 0.1.1 has responded.
         key: String,
         /// Which step has failed, and why.
         reason: String,
@@ -167,8 +167,7 @@ pub enum ClientError {
     /// The HTTP API has no route for this request. Nothing was changed.
     #[error("the HTTP API does not have this request; send it through an embedded node")]
     NeedsNode,
-    /// A transaction requires a lock that has ended. Nothing was changed, and a repetition fails
-    /// too.
+    /// A transaction requires a lock that has ended. Nothing was changed, and a retry fails too.
     #[error(
         "the lock {name} is not held with the token {token} in this region, so nothing was changed; stop the work that needs it"
     )]

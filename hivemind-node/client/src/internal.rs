@@ -1,5 +1,5 @@
-//! What only other crates of the workspace need. It is not offered to programs, and can change in
-//! any release.
+//! What only other crates of the workspace need. It is not offered to applications, and can change
+//! in any release.
 
 pub use hivemind_records::internal::{
     ChunkSize, Fetched, Operation, OperationRetry, PROBLEM_HOOK_CONSUMERS, PROBLEM_HOOK_KEYS, Page,
@@ -21,9 +21,9 @@ pub use crate::transport::node_client::{ApiResponse, NodeClient, SendError};
 pub use crate::unique_id::unique_id;
 pub use crate::waiter::{Waiter, has_wait_queues};
 
-/// The label of the credential that the import makes of Consul's anonymous token. It has no rights,
-/// and its secret is discarded. While it exists, all hosts answer the routes for which Consul never
-/// needs a token, also without a quorum.
+/// The label of the credential that the import makes of Consul's anonymous token. It has no
+/// permissions, and its secret is discarded. While it exists, all hosts serve the routes for which
+/// Consul never needs a token, also without a quorum.
 pub const ANONYMOUS_TOKEN_LABEL: &str = "anonymous 00000000-0000-0000-0000-000000000002";
 
 /// A [`ClientError::Invalid`](crate::ClientError::Invalid).
@@ -31,7 +31,7 @@ pub fn invalid_argument(reason: String) -> crate::ClientError {
     crate::ClientError::invalid(reason)
 }
 
-/// The same client with the rights of a credential. It keeps its author.
+/// The same client with the permissions of a credential. It keeps its author.
 pub fn with_secret(
     client: crate::RegionClient,
     secret: hivemind_types::wire::access::PresentedSecret,
@@ -55,8 +55,8 @@ pub fn rejection(kind: hivemind_api::model::ApiErrorKind, detail: String) -> cra
     crate::ClientError::rejected(kind, detail)
 }
 
-/// The grant for Consul's route `agent/self`, for a credential without the right read. No wildcard
-/// includes it.
+/// The grant for Consul's route `agent/self`, for a credential without the `read` permission. No
+/// wildcard includes it.
 pub const AGENT_SELF_GRANT: &str = "read agent/self";
 
 /// The same for the services of the agent that the credential may register, with their checks.

@@ -86,7 +86,7 @@ pub use self::watcher::{RecordWatcher, TableWatcher};
 pub use self::worker::{Job, retry_delay};
 use crate::unique_id::unique_id;
 
-/// The time between attempts while no voter answers.
+/// The time between attempts while no voter responds.
 const RETRY_DELAY: Duration = Duration::from_millis(250);
 /// A batch of unknown outcome is sent again for this time.
 const WRITE_REPETITION: RetryPolicy = RetryPolicy::lasting(Duration::from_secs(15));
@@ -97,9 +97,9 @@ pub enum Consistency {
     /// It must (linearizable).
     #[default]
     Latest,
-    /// It need not. The node answers from its own copy if it has one, otherwise a voter from its
-    /// copy. Both may be slightly older. Works without a majority. If the node copies the table, it
-    /// also works without any voter: see [`Records::stale_since`].
+    /// It need not. The node responds from its own replica or cache if it has one, otherwise a
+    /// voter from its replica. Both may be slightly older. Works without a majority. If the node
+    /// caches the table, it also works without any voter: see [`Records::stale_since`].
     Stale,
 }
 
@@ -112,20 +112,20 @@ pub enum Consistency {
 /// | streams | [`create_stream`](Self::create_stream), [`append`](Self::append), [`queue`](Self::queue), [`watch`](Self::watch), [`consume`](Self::consume), [`consume_until`](Self::consume_until) |
 /// | services | [`register`](Self::register), [`instances`](Self::instances) |
 ///
-/// These methods repeat a change whose answer is lost, and it has its effect at most once.
+/// These methods retry a change whose response is lost, and it has its effect at most once.
 #[derive(Clone, Debug)]
 pub struct RegionClient {
     access: Access,
     region: Arc<str>,
     author: Arc<str>,
-    /// `None`: the requests have the rights of the node.
+    /// `None`: the requests have the permissions of the node.
     credential: Option<PresentedSecret>,
-    /// Whether the node's copies of tables can answer, and reads create them.
+    /// Whether the node's caches of tables can serve reads, and reads create them.
     uses_copies: bool,
     retry: Option<Arc<Retry>>,
     /// The table of the methods for keys. `None`: the default one.
     table: Option<StreamName>,
-    /// Whether the node repeats transactions and changes of sessions while their outcome is
+    /// Whether the node retries transactions and changes of sessions while their outcome is
     /// unknown.
     retries_unknown: bool,
 }
@@ -178,7 +178,7 @@ pub struct Records {
     pub has_gap: bool,
     /// Whether there are further records.
     pub has_more: bool,
-    /// If no voter answers, the records are from this node's copy of the table, as they were at
+    /// If no voter responds, the records are from this node's cache of the table, as they were at
     /// this time. `None`: they are up to date.
     pub stale_since: Option<Timestamp>,
 }
@@ -242,8 +242,8 @@ impl RegionClient {
             && (has_answered || !matches!(error, ClientError::Unreachable { .. }))
     }
 
-    /// The same client that writes in the name of a user or program of this host: `AUTHOR on HOST`.
-    /// Over HTTP, the node sets the name.
+    /// The same client that writes in the name of a user or application of this host:
+    /// `AUTHOR on HOST`. Over HTTP, the node sets the name.
     #[must_use]
     pub fn with_author(self, author: &str) -> Self {
         RegionClient {
@@ -252,8 +252,8 @@ impl RegionClient {
         }
     }
 
-    /// The same client with the rights of a credential instead of those of the node. It writes in
-    /// the name of the credential's label.
+    /// The same client with the permissions of a credential instead of those of the node. It writes
+    /// in the name of the credential's label.
     #[must_use]
     pub fn with_credential(self, secret: &str) -> Self {
         let node = match self.access {
@@ -276,8 +276,8 @@ impl RegionClient {
         }
     }
 
-    /// For the server of a node: the same client for one request that may be a repetition. None of
-    /// its commands has an effect twice.
+    /// For the server of a node: the same client for one request that may be a retry. None of its
+    /// commands has an effect twice.
     #[must_use]
     pub fn with_retry(self, retry: Option<Arc<Retry>>) -> Self {
         RegionClient { retry, ..self }
@@ -302,7 +302,7 @@ impl RegionClient {
         stream: &StreamName,
         records: Vec<NewRecord>,
     ) -> Result<Written, ClientError> {
-        // A node in this process recognizes its own repetitions.
+        // A node in this process recognizes its own retries.
         let batch = self.http().map(|_| unique_id());
         let author = Arc::clone(&self.author).into();
         let written = self

@@ -19,17 +19,17 @@ const MISSING_STREAM_DELAY: Duration = Duration::from_secs(1);
 /// A future that a trait object can return.
 pub type BoxFuture<'a, T> = Pin<Box<dyn Future<Output = T> + Send + 'a>>;
 
-/// The methods of a [`RegionClient`] for the parts of a node. Programs do not need them.
+/// The methods of a [`RegionClient`] for the parts of a node. Applications do not need them.
 pub trait NodeSide {
-    /// A client with the rights of a node.
+    /// A client with the permissions of a node.
     fn of_node(node: Arc<dyn NodeAccess>, region: &str, author: Arc<str>) -> Self;
 
-    /// The same client with the rights of the node. It reads only from voters, and its reads create
-    /// no copies of tables.
+    /// The same client with the permissions of the node. It reads only from voters, and its reads
+    /// create no caches of tables.
     #[must_use]
     fn without_copies(self) -> Self;
 
-    /// Whether the node's copies of tables can answer, and reads create them.
+    /// Whether the node's caches of tables can serve reads, and reads create them.
     fn uses_copies(&self) -> bool;
 
     /// The name of the region.
@@ -38,7 +38,7 @@ pub trait NodeSide {
     /// The name in which the client writes.
     fn author(&self) -> &Arc<str>;
 
-    /// The credential of the requests. `None`: they have the rights of the node.
+    /// The credential of the requests. `None`: they have the permissions of the node.
     fn credential(&self) -> Option<&PresentedSecret>;
 
     /// Waits until a stream exists, but not for long. Returns whether it does.

@@ -1,4 +1,4 @@
-//! Queues events on a host, which writes them to their stream as soon as the region answers.
+//! Queues events on a host, which writes them to their stream as soon as the region responds.
 
 use crate::unique_id::unique_id;
 use crate::{Access, ClientError, NewRecord, RegionClient, StreamName, WRITE_REPETITION};
@@ -7,9 +7,9 @@ impl RegionClient {
     /// Queues up to 1,000 events for a log, and returns when they are synced to the disk of the
     /// host. This needs no link to the voters.
     ///
-    /// They reach the log exactly once, in order, with the present time, and with the rights of
-    /// this client. The host sets aside events that the region refuses, and reports a problem. An
-    /// [`HttpClient`](crate::HttpClient) uses only its first endpoint, because each host has its
+    /// They reach the log exactly once, in order, with the present time, and with the permissions
+    /// of this client. The host sets aside events that the region refuses, and reports a problem.
+    /// An [`HttpClient`](crate::HttpClient) uses only its first endpoint, because each host has its
     /// own queue.
     ///
     /// # Errors

@@ -25,24 +25,25 @@ use tokio::time::{sleep, timeout};
 use crate::retry_policy::{Attempts, RetryPolicy};
 use crate::{ClientError, RegionClient, Revision};
 
-/// The default lifetime of locks, sessions and registrations.
+/// The default TTL of locks, sessions and registrations.
 pub(crate) const DEFAULT_TTL: Duration = Duration::from_secs(15);
-/// A holder that crashes blocks all others for its lifetime.
+/// A holder that crashes blocks all others for its TTL.
 const MAX_TTL: Duration = Duration::from_hours(365 * 24);
 /// A wait looks at the clock this often, because timers do not run while the machine sleeps.
 const CLOCK_INTERVAL: Duration = Duration::from_millis(250);
-/// The time for the request that ends a lease, if its lifetime is over anyway. The region may count
+/// The time for the request that ends a lease, if its TTL has expired anyway. The region may count
 /// it from a later moment.
 const MIN_RELEASE_TIME: Duration = Duration::from_secs(1);
 /// A release outlasts an election or the restart of a node, because others would wait for the whole
-/// lifetime.
+/// TTL.
 const MAX_RELEASE_REPETITION: Duration = Duration::from_secs(5);
 
 /// Why a lock or a session is lost. Stop the work that needs it.
 #[derive(Clone, Debug, PartialEq, Eq, Error)]
 #[non_exhaustive]
 pub enum Lost {
-    /// No renewal was confirmed in time: the region did not answer, or this program was paused.
+    /// No renewal was confirmed in time: the region did not respond, or this application was
+    /// paused.
     #[error("the lease could not be renewed in time")]
     NotRenewed,
     /// The region has refused a renewal, for example because an operator has ended the lease, or
@@ -202,7 +203,7 @@ async fn keep(lease: &impl Lease, ttl: Duration, state: &watch::Sender<State>) {
         let remaining = times.stop_at().since(asked_at);
         let renewal = async {
             match lease.client().http() {
-                // A node that is paused or cut off must not use up the time.
+                // A node that is paused or partitioned must not use up the time.
                 Some(http) => {
                     http.or_next_node((remaining / 3).max(ttl / 10), lease.renew())
                         .await

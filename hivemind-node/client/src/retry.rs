@@ -61,7 +61,7 @@ struct Progress {
     /// The next step of each kind of command. Most requests have only one, for which a map would
     /// allocate a kilobyte.
     steps: Vec<(u16, RequestStep)>,
-    /// The answer that goes with the next command.
+    /// The response that goes with the next command.
     answer: Option<Bytes>,
     was_repeated: bool,
 }
@@ -135,7 +135,7 @@ impl Retry {
         &self.key
     }
 
-    /// Saves an answer together with the next command, because it cannot be found out afterwards.
+    /// Saves a response together with the next command, because it cannot be found out afterwards.
     pub fn answer_ahead(&self, answer: Bytes) {
         self.progress().answer = Some(answer);
     }

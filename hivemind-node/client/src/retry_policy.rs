@@ -1,7 +1,7 @@
-//! The rule by which all clients and the tool send a request again.
+//! The rule by which all clients and the CLI send a request again.
 //!
 //! A request is *in doubt* from its first attempt of unknown outcome. Only a success, or the
-//! region's answer to that same request, ends the doubt. Any other error describes only its own
+//! region's response to that same request, ends the doubt. Any other error describes only its own
 //! attempt: the credential may have been deleted after the first one was applied. So a request that
 //! ends in doubt reports the unknown outcome, and never a later refusal.
 
@@ -23,7 +23,7 @@ pub enum Verdict {
     Unavailable,
     /// The attempt has changed nothing, and the cause lasts.
     Refused,
-    /// A condition has failed, so no attempt has changed anything. A region recognizes a repeated
+    /// A condition has failed, so no attempt has changed anything. A region recognizes a retried
     /// request before it checks conditions.
     ConditionFailed,
 }
@@ -61,7 +61,7 @@ impl AttemptError for ClientError {
     }
 }
 
-/// How often and how long a request is sent. Only a request whose repetition does no harm may have
+/// How often and how long a request is sent. Only a request whose retry does no harm may have
 /// several attempts.
 #[derive(Clone, Copy, Debug)]
 pub struct RetryPolicy {
@@ -73,7 +73,7 @@ pub struct RetryPolicy {
 }
 
 impl RetryPolicy {
-    /// Never repeats a request.
+    /// Never retries a request.
     pub const ONCE: Self = Self::attempts(1);
     /// Waits for the node without a limit.
     pub const UNTIL_ANSWERED: Self = Self::lasting(Duration::MAX).waiting_for_node();
@@ -88,7 +88,7 @@ impl RetryPolicy {
         }
     }
 
-    /// Repeats a request in doubt for this time after its first failure.
+    /// Retries a request in doubt for this time after its first failure.
     pub const fn lasting(max_time: Duration) -> Self {
         RetryPolicy {
             max_attempts: u32::MAX,
@@ -98,7 +98,7 @@ impl RetryPolicy {
         }
     }
 
-    /// Also repeats the request after [`Verdict::Unavailable`].
+    /// Also retries the request after [`Verdict::Unavailable`].
     #[must_use]
     pub const fn waiting_for_node(self) -> Self {
         RetryPolicy {

@@ -27,14 +27,14 @@ pub trait RoleApi: Send + Sync {
     /// The addresses to listen on, and the name of their setting.
     fn addresses(&self) -> (&[SocketAddr], &'static str);
 
-    /// The datacenter of Consul in its settings. It is not offered to programs.
+    /// The datacenter of Consul in its settings. It is not offered to applications.
     #[doc(hidden)]
     fn datacenter(&self) -> Option<HostDatacenter> {
         None
     }
 
     /// Whether the addresses belong to Consul's agent until the operator switches. It is not
-    /// offered to programs.
+    /// offered to applications.
     #[doc(hidden)]
     fn has_standby(&self) -> bool {
         false
@@ -44,7 +44,7 @@ pub trait RoleApi: Send + Sync {
     fn may_wait(&self, head: &Parts) -> bool;
 
     /// The secret that a request presents. The server logs the name of its credential, notes the
-    /// use, refuses a credential for monitoring, and withholds an answer if the secret has ended
+    /// use, refuses a credential for monitoring, and withholds a response if the secret has ended
     /// meanwhile. With the default, the server looks at `Authorization: Bearer`.
     fn secret(&self, _head: &Parts) -> Option<String> {
         None
@@ -56,7 +56,7 @@ pub trait RoleApi: Send + Sync {
         false
     }
 
-    /// Answers a request.
+    /// Responds to a request.
     fn answer<'a>(&'a self, call: ApiCall<'a>) -> BoxFuture<'a, Response<Bytes>>;
 
     /// The response to a request that the server has refused.
@@ -68,8 +68,8 @@ pub struct ApiCall<'a> {
     /// The node that has the role.
     pub node: &'a dyn ApiNode,
     /// The method, the path and the headers. The extension [`std::time::Instant`] is the arrival of
-    /// the request. A wait should count from there, because the server repeats a read if it has no
-    /// memory for the answer.
+    /// the request. A wait should count from there, because the server retries a read if it has no
+    /// memory for the response.
     pub head: &'a Parts,
     /// At most 1 MiB.
     pub body: Bytes,
@@ -104,11 +104,11 @@ pub trait ApiNode: std::fmt::Debug + Send + Sync {
     /// The time on its clock.
     fn wall_time(&self) -> Timestamp;
 
-    /// The credential with this secret, and its right.
+    /// The credential with this secret, and its permission.
     fn right_of(&self, secret: &str) -> Option<(CredentialId, Option<Right>)>;
 
     /// The grants that say which services a credential may register. `None`: all, because it has
-    /// the right `admin`.
+    /// the `admin` permission.
     fn registration_grants(&self, secret: &str) -> Option<Grants>;
 
     /// Changes the services of its host, if a role publishes them.
@@ -117,10 +117,10 @@ pub trait ApiNode: std::fmt::Debug + Send + Sync {
     /// Proposes a change of the cluster.
     fn propose(&self, command: Command) -> BoxFuture<'_, Outcome>;
 
-    /// A client of a region, with the rights of the node.
+    /// A client of a region, with the permissions of the node.
     fn region(&self, name: &str) -> RegionClient;
 
-    /// How the nodes of this workspace take requests. It is not offered to programs.
+    /// How the nodes of this workspace take requests. It is not offered to applications.
     #[doc(hidden)]
     fn region_link(&self) -> Option<&dyn Link> {
         None
@@ -133,7 +133,7 @@ pub trait ApiNode: std::fmt::Debug + Send + Sync {
         command: Vec<u8>,
     ) -> BoxFuture<'a, Result<Bytes, ClientError>>;
 
-    /// Like [`ApiNode::propose_encoded`], but repeats the command for some time while its outcome
+    /// Like [`ApiNode::propose_encoded`], but retries the command for some time while its outcome
     /// is unknown. It is applied at most once.
     #[doc(alias = "propose_with_retries")]
     fn propose_patiently<'a>(

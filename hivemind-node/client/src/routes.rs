@@ -1,4 +1,4 @@
-//! The paths of the HTTP API for data. The client and the tool spell them only here.
+//! The paths of the HTTP API for data. The client and the CLI spell them only here.
 
 use std::fmt::Display;
 use std::ops::Deref;
@@ -46,7 +46,7 @@ impl Route {
         self.with_optional("region", (region != RegionName::GLOBAL).then_some(region))
     }
 
-    /// Sets the lifetime of what the request writes.
+    /// Sets the TTL of what the request writes.
     pub fn with_ttl(self, ttl: impl Into<Option<Duration>>) -> Self {
         self.with_optional("ttl", ttl.into().map(duration_parameter))
     }
@@ -147,7 +147,7 @@ pub fn entries(table: impl Display) -> Route {
     Route::new(format!("/api/v1/entries?table={}", encoded(table)))
 }
 
-/// The names of keys and folders in a table, without values.
+/// The names of keys and directories in a table, without values.
 pub fn folder(table: impl Display) -> Route {
     Route::new(format!("/api/v1/folder?table={}", encoded(table)))
 }
@@ -161,7 +161,7 @@ pub fn key(table: impl Display, key: impl Display) -> Route {
     ))
 }
 
-/// Gives a key a new lifetime.
+/// Gives a key a new TTL.
 pub fn renew_key(table: impl Display, key: impl Display) -> Route {
     Route::new(format!(
         "/api/v1/renew/{}?table={}",
@@ -194,7 +194,7 @@ pub fn session(id: impl Display) -> Route {
     Route::new(format!("/api/v1/sessions/{}", encoded(id)))
 }
 
-/// Starts the lifetime of a session again.
+/// Restarts the TTL of a session.
 pub fn renew_session(id: impl Display) -> Route {
     Route::new(format!("/api/v1/sessions/{}/renew", encoded(id)))
 }
@@ -317,12 +317,12 @@ pub(crate) fn lock_turn(name: impl Display) -> Route {
     Route::new(format!("{}/turn", lease(name).text))
 }
 
-/// The web-hooks of a resource, such as `app/dm`.
+/// The webhooks of a resource, such as `app/dm`.
 pub fn web_hooks(resource: impl Display) -> Route {
     Route::new(format!("/{}/web-hooks", encoded(resource)))
 }
 
-/// One web-hook.
+/// One webhook.
 pub fn web_hook(resource: impl Display, id: impl Display) -> Route {
     Route::new(format!("/{}/web-hooks/{}", encoded(resource), encoded(id)))
 }

@@ -18,7 +18,7 @@ use crate::{Access, ApiNode, BoxFuture, ClientError, Consistency, Records, Regio
 /// A reply, and its age.
 #[derive(Debug)]
 pub struct DatedReply {
-    /// What the region or a copy has replied.
+    /// What the region or a cache has replied.
     pub reply: Reply,
     /// See [`Records::stale_since`].
     pub stale_since: Option<Timestamp>,
@@ -36,7 +36,7 @@ impl From<Reply> for DatedReply {
 /// Carries requests to a region: over HTTP, or through a node in this process. A refusal is an
 /// error.
 pub trait Link: Sync {
-    /// Proposes an operation. If `retries_unknown`, a node repeats it for some time while its
+    /// Proposes an operation. If `retries_unknown`, a node retries it for some time while its
     /// outcome is unknown, and applies it at most once.
     fn send_operation<'a>(
         &'a self,
@@ -53,13 +53,13 @@ pub trait Link: Sync {
         consistency: Consistency,
     ) -> BoxFuture<'a, Result<DatedReply, ClientError>>;
 
-    /// Whether copies of the tables of a region cross this link in chunks.
+    /// Whether caches of the tables of a region cross this link in chunks.
     fn reads_in_chunks(&self, _region: &str) -> bool {
         false
     }
 
-    /// Writes or deletes an instance of a service by `with_quorum`. A node in a site that is cut
-    /// off announces the record instead.
+    /// Writes or deletes an instance of a service by `with_quorum`. A node in a site that is
+    /// partitioned announces the record instead.
     fn change_instance<'a>(
         &'a self,
         _client: &'a RegionClient,
@@ -93,7 +93,7 @@ pub fn require_features(node: &dyn ApiNode, features: &[&str]) -> Result<(), Cli
 
 /// Sends declared requests.
 pub trait Requests {
-    /// The client that has the region and the rights, and the link to that region.
+    /// The client that has the region and the permissions, and the link to that region.
     fn sender(&self) -> (&RegionClient, &dyn Link);
 
     /// Changes the region. The first write to the stream `events` of the region `global` creates
@@ -139,7 +139,7 @@ impl Requests for RegionClient {
 }
 
 impl RegionClient {
-    /// Like [`Requests::propose`]. A node repeats the operation for some time while its outcome is
+    /// Like [`Requests::propose`]. A node retries the operation for some time while its outcome is
     /// unknown.
     pub(crate) fn propose_patiently<R: Request + Into<Operation>>(
         &self,

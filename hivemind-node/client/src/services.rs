@@ -40,13 +40,13 @@ pub struct Instance {
 }
 
 impl RegionClient {
-    /// Registers an instance of a service for as long as the result lives. If the program fails,
-    /// the instance disappears after 15 s.
+    /// Registers an instance of a service for as long as the result lives. If the application
+    /// fails, the instance disappears after 15 s.
     ///
     /// The endpoint is a URL, or an address with a port. Services are in no region, and this needs
     /// the grant `write global/registry`. Over HTTP, an endpoint on `localhost` is registered only
     /// at the client's first node, which must run on this machine. An instance on the host of that
-    /// node can also be registered while its site is cut off.
+    /// node can also be registered while its site is partitioned.
     ///
     /// ```no_run
     /// # use hivemind_client::{ClientError, RegionClient};
@@ -81,7 +81,7 @@ impl RegionClient {
         let revision = Box::pin(entry.put()).await?;
         let (errors, error) = watch::channel(None);
         let (stop, stopped) = oneshot::channel();
-        // Not supervised: without it, the entry ends after its lifetime.
+        // Not supervised: without it, the entry ends after its TTL.
         let task = tokio::spawn(entry.keep(revision, errors, stopped));
         Ok(Registration { error, stop, task })
     }
@@ -89,7 +89,7 @@ impl RegionClient {
     /// The instances of a service that DNS would return, sorted by address. This needs no quorum.
     ///
     /// An embedded node needs a role that reads services, such as `Services`. Over HTTP, a
-    /// credential needs the right `read`.
+    /// credential needs the `read` permission.
     ///
     /// ```no_run
     /// # use hivemind_client::{ClientError, RegionClient};
@@ -228,7 +228,7 @@ impl Registration {
     /// Removes the instance, and waits for that.
     ///
     /// # Errors
-    /// [`ClientError`]. The instance then disappears after its lifetime.
+    /// [`ClientError`]. The instance then disappears after its TTL.
     pub async fn end(self) -> Result<(), ClientError> {
         drop(self.stop);
         self.task.await.unwrap_or(Err(ClientError::OutcomeUnknown))

@@ -46,7 +46,7 @@ pub struct SessionRequest {
 }
 
 impl SessionRequest {
-    /// If this program fails, the session ends after this time. Default: 15 s.
+    /// If this application fails, the session ends after this time. Default: 15 s.
     pub fn ttl(self, ttl: Duration) -> Self {
         SessionRequest { ttl, ..self }
     }
@@ -122,8 +122,8 @@ impl IntoFuture for SessionRequest {
     }
 }
 
-/// A session of this program. A task renews it, and ends it when this is dropped. It is lost by the
-/// same rule as a [`Lock`](crate::Lock).
+/// A session of this application. A task renews it, and ends it when this is dropped. It is lost by
+/// the same rule as a [`Lock`](crate::Lock).
 #[derive(Debug)]
 #[must_use = "dropping it ends the session"]
 pub struct Session {
@@ -145,7 +145,7 @@ impl Session {
     /// Ends the session, and waits for that.
     ///
     /// # Errors
-    /// [`ClientError`]. The session then ends after its lifetime.
+    /// [`ClientError`]. The session then ends after its TTL.
     pub async fn end(self) -> Result<(), ClientError> {
         self.renewals.end().await
     }

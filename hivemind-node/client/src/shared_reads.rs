@@ -1,9 +1,9 @@
-//! Bounds the memory and the work of a node with many readers: equal reads share an answer, and
+//! Bounds the memory and the work of a node with many readers: equal reads share a response, and
 //! large reads take turns.
 //!
-//! A read joins only a *round* that has not asked the region yet. So its answer includes every
-//! write that was acknowledged before the call. The size of an answer is not known in advance. The
-//! last answer to the same query decides in which queue a round waits.
+//! A read joins only a *round* that has not asked the region yet. So its response includes every
+//! write that was acknowledged before the call. The size of a response is not known in advance. The
+//! last response to the same query decides in which queue a round waits.
 
 use std::collections::HashMap;
 use std::hash::{BuildHasher as _, Hash, RandomState};
@@ -16,7 +16,7 @@ use tokio::sync::{Notify, OnceCell, OwnedSemaphorePermit, Semaphore};
 
 use crate::{Access, ClientError, Consistency, NodeSide as _, RegionClient};
 
-/// An answer above this size in bytes is large.
+/// A response above this size in bytes is large.
 const LARGE_BYTES: usize = 64 << 10;
 /// The number of rounds that can run at once, by their expected size. A page has about 1 MiB at
 /// most.
@@ -36,7 +36,7 @@ enum Size {
     Large,
 }
 
-/// Identifies the reads that may get the same answer.
+/// Identifies the reads that may get the same response.
 pub struct ReadKey {
     source: Source,
     /// The encoded query and credential.
@@ -53,8 +53,8 @@ struct Source {
 }
 
 impl ReadKey {
-    /// `query` must have all that the answer depends on, apart from the region and the rights of
-    /// `client`. `is_list`: it can have many records.
+    /// `query` must have all that the response depends on, apart from the region and the
+    /// permissions of `client`. `is_list`: it can have many records.
     pub fn new(
         client: &RegionClient,
         query: &impl Serialize,
@@ -81,7 +81,7 @@ impl ReadKey {
     }
 }
 
-/// The answer of a round. A large one keeps its turn until all readers have dropped it. Drop it
+/// The response of a round. A large one keeps its turn until all readers have dropped it. Drop it
 /// before the next read.
 pub struct SharedAnswer<T> {
     value: T,
@@ -105,7 +105,7 @@ impl<T> Deref for SharedAnswer<T> {
 
 type Round<T> = OnceCell<Result<Arc<SharedAnswer<T>>, ClientError>>;
 
-/// The right of a round to run. It keeps its queues alive.
+/// A round's turn to run. It keeps its queues alive.
 struct Turn<T> {
     _permits: [OwnedSemaphorePermit; 2],
     _query: Arc<Query<T>>,
@@ -154,7 +154,7 @@ impl<T> Query<T> {
     }
 }
 
-/// The reads of an API that a node serves. `T` is an answer.
+/// The reads of an API that a node serves. `T` is a response.
 pub struct SharedReads<T> {
     queues: Mutex<HashMap<Source, Weak<Queues>>>,
     queries: Mutex<HashMap<QueryId, Weak<Query<T>>>>,
@@ -167,7 +167,7 @@ pub struct SharedReads<T> {
 type QueryId = (Source, Vec<u8>);
 
 impl<T> SharedReads<T> {
-    /// `bytes_of` returns the memory of an answer.
+    /// `bytes_of` returns the memory of a response.
     pub fn new(bytes_of: fn(&T) -> usize) -> Self {
         SharedReads {
             queues: Mutex::default(),
@@ -178,7 +178,7 @@ impl<T> SharedReads<T> {
         }
     }
 
-    /// Waits for a turn. Then it calls `read`, or takes the answer of an equal read that starts
+    /// Waits for a turn. Then it calls `read`, or takes the response of an equal read that starts
     /// after this call. Cancel safe.
     ///
     /// # Errors

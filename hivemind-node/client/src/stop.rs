@@ -1,12 +1,12 @@
-//! The request of a program that a worker or a leader stops in order.
+//! The request of an application that a worker or a leader stops in order.
 
 use std::convert::Infallible;
 use std::future::pending;
 
 use tokio::sync::watch;
 
-/// Tells any task whether the program wants a call to stop. A call that has ended or was dropped
-/// counts as stopped.
+/// Tells any task whether the application wants a call to stop. A call that has ended or was
+/// dropped counts as stopped.
 #[derive(Clone, Debug)]
 pub(crate) struct Stop(watch::Receiver<bool>);
 

@@ -86,7 +86,7 @@ impl Waiter {
         self.id
     }
 
-    /// Its position according to the last answer.
+    /// Its position according to the last response.
     pub fn ticket(&self) -> Option<Ticket> {
         self.ticket
     }
@@ -112,7 +112,8 @@ impl Drop for Waiter {
                 wanted: self.wanted.clone(),
                 waiter: self.id,
             };
-            // Not supervised: it ends with its query. If that fails, the position ends by itself.
+            // Not supervised: it ends with its query. If that fails, the position ends
+            // automatically.
             runtime.spawn(async move { client.read(leave, Consistency::Stale).await });
         }
     }

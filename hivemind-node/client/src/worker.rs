@@ -80,7 +80,7 @@ impl RegionClient {
     }
 
     /// Like [`consume`](Self::consume), and stops in order when `stop` completes: `work` finishes
-    /// its record, and the region gets the result. A record that was not begun goes back at once,
+    /// its record, and the region gets the result. A record that was not begun is returned at once,
     /// and loses no attempt. Stop an embedded node only after this has returned.
     ///
     /// ```no_run
@@ -197,7 +197,7 @@ impl RegionClient {
     }
 }
 
-/// A record on which the function of the program works.
+/// A record on which the function of the application works.
 struct Attempt<'a> {
     job: Job,
     results: &'a mpsc::Sender<Settlement>,
@@ -254,7 +254,7 @@ impl Worker {
             }
             has_answered = true;
         };
-        // A record in a lost answer would use up an attempt, and wait for the timeout.
+        // A record in a lost response would use up an attempt, and wait for the timeout.
         let client = RegionClient {
             retries_unknown: true,
             ..client.clone()
@@ -308,7 +308,7 @@ impl Worker {
         Ok(None)
     }
 
-    /// Outlasts an election, or the restart of a node. A repeated result changes nothing.
+    /// Outlasts an election, or the restart of a node. A retried result changes nothing.
     async fn send_last_result(&mut self) -> Result<(), ClientError> {
         let mut attempts = Attempts::new(WRITE_REPETITION.waiting_for_node());
         while let Err(error) = self.reader.flush().await {
@@ -329,7 +329,7 @@ impl Worker {
             sleep(pause).await;
             let extension = self.reader.extend(&revisions);
             let result = match self.client.http() {
-                // A node that is paused or cut off must not use up the time.
+                // A node that is paused or partitioned must not use up the time.
                 Some(http) => http.or_next_node(self.ack_timeout / 5, extension).await,
                 None => extension.await,
             };

@@ -1,7 +1,7 @@
 //! A part of `hivemind-node`, which chooses what is public: depend on that crate, not on this one.
 //!
 //! The web console: the files in `web`, as they are. They have no data, and use the public HTTP API
-//! with the rights of the user.
+//! with the permissions of the user.
 
 use http::{Method, Response, header};
 

@@ -11,9 +11,9 @@ pub(super) enum ClientAddr {
     /// [`HttpSettings::plaintext`](super::settings::HttpSettings::plaintext), without TLS.
     Plaintext(SocketAddr),
     /// The Unix socket. Only root, the node's user and the socket's group can open it, so its
-    /// clients have all rights.
+    /// clients have all permissions.
     Unix(UnixPeer),
-    /// Another member, which passes a request on. It has no rights of its own.
+    /// Another member, which passes a request on. It has no permissions of its own.
     Member(SocketAddr),
 }
 

@@ -1,7 +1,7 @@
 //! The list of everything that expires. The problems and the metric of the node both come
 //! from it.
 //!
-//! Sessions, leases, keys with a lifetime and runs are not in it: their end is what their owner has
+//! Sessions, leases, keys with a TTL and runs are not in it: their end is what their owner has
 //! asked for. The role `nginx` reports the certificates of its routes itself, because only root can
 //! read them.
 
@@ -23,7 +23,7 @@ use crate::state::AppState;
 
 /// An end is near in the last quarter of its period, but at most this long before: 14 days.
 const MAX_WARNING: Duration = Duration::from_hours(14 * 24);
-/// A credential or token with at most this lifetime is meant to end soon.
+/// A credential or token with at most this TTL is meant to end soon.
 const SHORT_LIFETIME: Duration = Duration::from_hours(24);
 /// The time after its start in which a node may still have an old certificate.
 const RENEWAL_TIME: Duration = Duration::from_mins(5);

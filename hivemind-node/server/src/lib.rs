@@ -1,6 +1,6 @@
 //! A part of `hivemind-node`, which chooses what is public: depend on that crate, not on this one.
 //!
-//! The HTTP API of a node, for the command-line tool, for programs and for browsers.
+//! The HTTP API of a node, for the CLI, for applications and for browsers.
 //! `docs/guides/http-api.md` describes it.
 //!
 //! [`HttpListener::bind`] binds an address, and [`HttpListener::serve`] serves a node there. A
@@ -9,7 +9,7 @@
 //! 1. `listener` accepts the connection, with `tls` if needed, and parses HTTP/1.1.
 //! 2. `pipeline` applies `limits` and `auth`, finds the route, and checks the `query` and the body.
 //! 3. A handler in `routes` gets the checked `request`, and the `state` that all requests share.
-//! 4. `peers` forwards what only another member can answer.
+//! 4. `peers` forwards what only another member can handle.
 //!
 //! Each file in `routes` declares the routes of one resource with the types of `operation`. The
 //! router and the OpenAPI document are both built from these declarations.

@@ -25,7 +25,7 @@ const MESSAGES_PATH: &str = "/api/v1/streams/events/";
 /// What a request may change.
 #[derive(Clone, Copy)]
 pub(super) enum Change {
-    /// The cluster, or something else that needs the right `admin`.
+    /// The cluster, or something else that needs the `admin` permission.
     Cluster,
     /// Records or services.
     Data,
@@ -54,7 +54,7 @@ impl ChangeMark {
 }
 
 /// Writes the line when it is dropped. So a change is also logged if its client disconnects before
-/// the answer.
+/// the response.
 pub(super) struct RequestLog<'a> {
     id: &'a str,
     client: ClientAddr,

@@ -46,7 +46,7 @@ pub enum HttpBindError {
         /// The configured address.
         address: SocketAddr,
     },
-    /// Another program uses the address.
+    /// Another process uses the address.
     #[error("{address} is in use by another program; stop it, or choose another port for HTTP")]
     InUse {
         /// The configured address.
@@ -143,8 +143,8 @@ impl HttpListener {
         })
     }
 
-    /// Also serves a Unix socket. Its clients have all rights; only root, this user and its group
-    /// can open it. Replaces the socket file of a process that has ended, but no other file.
+    /// Also serves a Unix socket. Its clients have all permissions; only root, this user and its
+    /// group can open it. Replaces the socket file of a process that has ended, but no other file.
     ///
     /// # Errors
     /// [`UnixSocketError`].
@@ -177,7 +177,7 @@ impl HttpListener {
     }
 
     /// Also serves metrics and health checks at this address, with plain HTTP and for any client.
-    /// It is a problem until it can be bound.
+    /// Until the address can be bound, `hivemind problems` reports it.
     #[must_use]
     pub fn with_metrics_at(mut self, address: impl LateAddress + 'static) -> Self {
         self.metrics_addresses.push(Box::new(address));
@@ -219,7 +219,7 @@ impl HttpListener {
     }
 
     /// Keeps the timeline, the last uses of credentials, the time of the last backup and the switch
-    /// from Consul in this data folder. Otherwise, they are only in memory.
+    /// from Consul in this data directory. Otherwise, they are only in memory.
     #[must_use]
     pub fn with_data_dir(self, folder: &Path) -> Self {
         HttpListener {
@@ -369,8 +369,8 @@ fn covers(listener: SocketAddr, address: SocketAddr) -> bool {
         && listener.is_ipv4() == address.is_ipv4()
 }
 
-/// Calls `bind` until it succeeds. Meanwhile, its error is a problem of this part of the node.
-/// `None` if the server stops first.
+/// Calls `bind` until it succeeds. Meanwhile, `hivemind problems` reports its error for this part
+/// of the node. `None` if the server stops first.
 async fn bind_when_possible(
     app: &AppState,
     part: &str,
@@ -455,7 +455,7 @@ async fn record_history(app: Arc<AppState>) {
     }
 }
 
-/// The settings for the web-hooks of a node whose server has these settings.
+/// The settings for the webhooks of a node whose server has these settings.
 pub fn web_hook_settings(settings: &HttpSettings) -> DelivererSettings {
     let http_ports = settings
         .plaintext

@@ -39,13 +39,12 @@ pub struct HttpSettings {
     /// The roles whose section kinds are fixed, so that a request for a join token need not list
     /// them. Default: none.
     pub roles: Vec<RoleSpec>,
-    /// A web-hook is parked if its receiver has not accepted a change for this long. Default: 1
-    /// day.
+    /// A webhook is parked if its receiver has not accepted a change for this long. Default: 1 day.
     pub park_web_hooks_after: Duration,
-    /// Other TCP ports of the node, such as its DNS port. Web-hooks cannot call them, nor the HTTP
+    /// Other TCP ports of the node, such as its DNS port. Webhooks cannot call them, nor the HTTP
     /// server. Default: none.
     pub other_ports: Vec<u16>,
-    /// Further metrics of the program, which `/metrics` shows after those of the node. Default:
+    /// Further metrics of the application, which `/metrics` shows after those of the node. Default:
     /// none.
     pub metrics: MetricsReader,
 }
@@ -80,7 +79,7 @@ impl HttpSettings {
     }
 }
 
-/// Gets the answer of the daemon, or why its settings are invalid.
+/// Gets the response of the daemon, or why its settings are invalid.
 pub(super) type SettingsReply<T> = oneshot::Sender<Result<T, String>>;
 
 /// What a client wants of the daemon that runs the server.

@@ -4,7 +4,7 @@ use serde::{Deserialize, Serialize};
 
 use super::members::MemberRef;
 
-/// A right on the records of a stream, or of all: `write global/orders`, `read */*`.
+/// A permission on the records of a stream, or of all: `write global/orders`, `read */*`.
 pub(super) const GRANT_PATTERN: &str = concat!(
     r"^(register (\*|[a-z0-9_-]{1,64})",
     r"|append (\*|[a-z0-9_-]{1,64})/(\*|[a-z0-9_-]{1,64}(/[!-)+,\x2d0-=?-~]{1,64}(\.[!-)+,\x2d0-=?-~]{1,64}){0,7})?)",

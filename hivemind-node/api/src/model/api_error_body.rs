@@ -84,7 +84,7 @@ problems! {
     BadBody = 400 "bad-body" "the request body is invalid";
     /// The credential is missing or unknown.
     Unauthorized = 401 "unauthorized" "a valid credential is required";
-    /// The credential's right is not sufficient.
+    /// The credential's permission is not sufficient.
     Forbidden = 403 "forbidden" "the credential does not allow this operation";
     /// A web page of another site sent the request.
     ForeignOrigin = 403 "foreign-origin" "requests from other sites are not allowed";
@@ -114,7 +114,7 @@ problems! {
     HeadTooLarge = 431 "head-too-large" "the request headers are too large";
     /// The node has stopped or is not a member yet. Nothing was changed.
     Unavailable = 503 "unavailable" "the node is not available";
-    /// No quorum of voters answered in time. Nothing was changed.
+    /// No quorum of voters responded in time. Nothing was changed.
     NoQuorum = 503 "no-quorum" "no quorum of voters answered in time";
     /// The change may have been made, or may still be made.
     OutcomeUnknown = 504 "outcome-unknown" "the outcome is unknown";

@@ -1,4 +1,4 @@
-//! The comparison of the copies that the voters have of a Raft group.
+//! The comparison of the replicas that the voters have of a Raft group.
 
 use serde::{Deserialize, Serialize};
 

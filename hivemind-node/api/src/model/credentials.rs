@@ -1,4 +1,4 @@
-//! The lifetimes, rotations and uses of API credentials.
+//! The TTLs, rotations and uses of API credentials.
 
 use serde::{Deserialize, Serialize};
 
@@ -6,7 +6,7 @@ use super::actions::GRANT_PATTERN;
 use super::integer::integer_in;
 use super::tokens::{Credential, Right};
 
-/// The maximum of a lifetime or overlap, in seconds: 3,660 days.
+/// The maximum of a TTL or overlap, in seconds: 3,660 days.
 const MAX_SECONDS: u64 = 316_224_000;
 
 /// The API credentials, without their secrets.

@@ -155,7 +155,7 @@ pub struct CopyProgress {
 }
 
 impl CopyProgress {
-    /// A copy with nothing fetched and nothing missing.
+    /// A replica with nothing fetched and nothing missing.
     pub fn new(region: String, member: MemberRef) -> Self {
         CopyProgress {
             region,

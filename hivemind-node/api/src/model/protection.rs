@@ -42,7 +42,7 @@ pub struct Permitted<T> {
 }
 
 impl<T> Permitted<T> {
-    /// An answer, and what it leaves out.
+    /// A response, and what it leaves out.
     pub fn new(answer: T, left_out: hivemind_records::later::LeftOut) -> Self {
         let left_out = (!left_out.is_empty()).then_some(LeftOut {
             protected: left_out.protected,

@@ -1,4 +1,4 @@
-//! The copies that hosts have of regions, and what becomes of regions in a recovery.
+//! The replicas that hosts have of regions, and what becomes of regions in a recovery.
 
 use serde::{Deserialize, Serialize};
 

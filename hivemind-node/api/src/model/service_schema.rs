@@ -112,7 +112,7 @@ fn without(mut schema: Value, fields: &[&str]) -> Value {
 
 /// The valid options of HTTP and gRPC. `having` returns the schema of a service that has a check with this URL.
 fn http_kinds(having: impl Fn(Value) -> Value) -> [Value; 6] {
-    // The answer to HEAD has no body.
+    // The response to HEAD has no body.
     let with_body = |mut schema: Value| {
         schema["properties"]["check_method"] =
             json!({ "pattern": in_any_case("GET|POST|PUT|PATCH|DELETE|OPTIONS") });

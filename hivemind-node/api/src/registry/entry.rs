@@ -13,11 +13,14 @@ use super::endpoint::{Endpoint, HIDDEN, hide_password, hide_password_parameter};
 use super::json_object::{JsonObject, JsonObjectError};
 use super::path::EntryPath;
 
-/// The field that names the member through which the entry was registered. Answers do not contain it.
+/// The field that names the member through which the entry was registered. Responses do not contain
+/// it.
 const MEMBER: &str = "@member";
-/// The field of a bound host with the boot of its machine, as a hexadecimal number. Answers do not contain it.
+/// The field of a bound host with the boot of its machine, as a hexadecimal number. Responses do
+/// not contain it.
 const BOOT: &str = "@boot";
-/// The field with the public key of an ephemeral member that has registered itself. Answers do not contain it.
+/// The field with the public key of an ephemeral member that has registered itself. Responses do
+/// not contain it.
 const EPHEMERAL_KEY: &str = "@ephemeral_key";
 /// The field of a host that is deleted when its member leaves the cluster.
 pub const BOUND: &str = "bound_to_member";

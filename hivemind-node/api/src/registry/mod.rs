@@ -2,7 +2,7 @@
 //!
 //! It is the table [`TABLE`] of the region `global`. The key of an entry is its URL path without
 //! the first slash: `app/dm`, `srv/dm/host1`. The value is the JSON object that the client has
-//! sent, with all its fields. [`Entry`] checks it, and turns records into answers.
+//! sent, with all its fields. [`Entry`] checks it, and turns records into responses.
 
 mod endpoint;
 pub mod entry;

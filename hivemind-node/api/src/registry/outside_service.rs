@@ -28,7 +28,7 @@ const NO_SERVICE: &str = "_node";
 /// The maximum length of the name of a node, in bytes.
 const MAX_NODE_NAME: usize = 253;
 
-/// The maximum size of an entry, in bytes. Each node that reads services has a copy.
+/// The maximum size of an entry, in bytes. Each node that reads services caches it.
 const MAX_BYTES: usize = 64 << 10;
 
 /// An instance of a service on a named machine outside the cluster, or that machine itself.
@@ -152,7 +152,7 @@ impl OutsideService {
     /// What an entry of [`to_entry`](Self::to_entry) says. `None` for other entries.
     ///
     /// # Errors
-    /// A program has written such an entry itself, and it is not valid. The text says why.
+    /// A client has written such an entry itself, and it is not valid. The text says why.
     pub fn from_entry(path: &EntryPath, entry: &Entry) -> Result<Option<Self>, String> {
         // Clients can give their entries any fields. One of another type means something else.
         let has_node = entry

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use hivemind_records::Subject;
 use thiserror::Error;
 
-/// The key of the lease of a service follows the name of the service, and so do its web-hooks.
+/// The key of the lease of a service follows the name of the service, and so do its webhooks.
 const RESERVED: [&str; 2] = ["leader", "web-hooks"];
 
 /// The name of an application, service or host: 1 to 128 characters of `A-Z`, `a-z`, `0-9`, `.`, `-` and `_`, and not only dots.
@@ -68,8 +68,8 @@ impl EntryName {
             .expect("names have only valid characters, and are short enough")
     }
 
-    /// The key that marks a service that has had both a lease and a host. A grant for the lease covers it, and neither lists nor web-hooks
-    /// select it.
+    /// The key that marks a service that has had both a lease and a host. A grant for the lease
+    /// covers it, and neither lists nor webhooks select it.
     pub fn lease_mark_key(&self) -> Subject {
         Subject::new(&format!("{}/used", self.lease_key()))
             .expect("names have only valid characters, and are short enough")
@@ -115,7 +115,8 @@ impl EntryPath {
             .expect("names have only valid characters, and two of them are short enough")
     }
 
-    /// The path of a record. `None` if the record is not an entry, for example because it is a web-hook.
+    /// The path of a record. `None` if the record is not an entry, for example because it is a
+    /// webhook.
     pub fn of(subject: &Subject) -> Option<Self> {
         let mut parts = subject.as_str().split('/');
         let tree = parts.next()?;

@@ -25,7 +25,7 @@ use crate::terminal::printer::Printer;
 /// The timeout for a new CA to become active. The voters copy its key from each other, and retry
 /// after some seconds.
 const ACTIVATION_TIMEOUT: Duration = Duration::from_secs(60);
-/// After this time without an answer from the node, the command no longer waits.
+/// After this time without a response from the node, the command no longer waits.
 const MAX_SILENCE: Duration = Duration::from_secs(3);
 const POLL_INTERVAL: Duration = Duration::from_millis(200);
 

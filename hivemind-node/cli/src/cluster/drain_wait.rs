@@ -86,7 +86,7 @@ async fn confirm(
     }
 }
 
-/// No DNS server or proxy has answered. The cluster may have none, or this host is cut off.
+/// No DNS server or proxy has responded. The cluster may have none, or this host is partitioned.
 async fn require_voters(client: &ApiClient) -> Result<(), CliError> {
     match client
         .get::<Value>("/api/v1/members?consistency=linearizable")

@@ -329,8 +329,8 @@ async fn check_enabling(client: &ApiClient, pending: &[&FeatureState]) -> Result
     Ok(())
 }
 
-/// An operator takes success to mean that the hosts can go back. So this refuses a hold that comes
-/// too early or too late.
+/// An operator takes success to mean that the hosts can be downgraded. So this refuses a hold that
+/// comes too early or too late.
 fn check_holding(listed: &FeatureStates) -> Result<(), CliError> {
     let names: BTreeSet<&str> = listed
         .features

@@ -59,7 +59,7 @@ pub(crate) fn warn_if_known(
     }
 }
 
-/// The hosts that restart, are cut off, are down, or have never run.
+/// The hosts that restart, are partitioned, are down, or have never run.
 pub(crate) async fn absent_hosts(client: &ApiClient) -> Result<BTreeSet<String>, CliError> {
     let listed: LocatedMembers = fetch_all(client, "/api/v1/members").await?;
     let silent = listed.members.into_iter().filter(|member| {

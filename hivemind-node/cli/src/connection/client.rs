@@ -1,4 +1,4 @@
-//! The kinds of requests that commands send. `hivemind_client` sends and repeats them.
+//! The kinds of requests that commands send. `hivemind_client` sends and retries them.
 
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -114,7 +114,7 @@ impl ApiClient {
         }
     }
 
-    /// For reads of records that need no majority. One voter answers them from its copy.
+    /// For reads of records that need no majority. One voter serves them from its replica.
     pub(crate) fn with_local_reads(self) -> Self {
         ApiClient {
             reads_locally: true,
@@ -122,7 +122,7 @@ impl ApiClient {
         }
     }
 
-    /// Texts in responses keep their control characters, because a program gets them.
+    /// Texts in responses keep their control characters, because an application reads them.
     pub(crate) fn with_exact_texts(self) -> Self {
         ApiClient {
             keeps_controls: true,
@@ -308,7 +308,7 @@ impl ApiClient {
         self.change(as_write(request)?, policy).await
     }
 
-    /// Sends a change of regions, streams or consumers, which cannot be repeated.
+    /// Sends a change of regions, streams or consumers, which cannot be retried.
     pub(crate) async fn write_once<T: DeserializeOwned + Send>(
         &self,
         request: ApiRequest,
@@ -354,8 +354,8 @@ impl ApiClient {
             .map_err(|error| self.invalid_response(&error))
     }
 
-    /// Like [`get_exact_records`](Self::get_exact_records), but never from a copy that may be old:
-    /// a change depends on the answer.
+    /// Like [`get_exact_records`](Self::get_exact_records), but never from a cache that may be old:
+    /// a change depends on the response.
     pub(crate) async fn get_current_records<T: DeserializeOwned + Send>(
         &self,
         path: &str,
@@ -371,7 +371,7 @@ impl ApiClient {
             .map_err(|error| self.invalid_response(&error))
     }
 
-    /// Gets records in this media type. If no voter answers, gets those that the node has copied,
+    /// Gets records in this media type. If no voter responds, gets those that the node has cached,
     /// and says so.
     pub(crate) async fn get_content(
         &self,
@@ -384,7 +384,7 @@ impl ApiClient {
             .await?;
         if response.status == StatusCode::SERVICE_UNAVAILABLE && !self.reads_locally {
             let error = SendError::of_response(response).await;
-            // The voters have answered, and a copy may have an older value.
+            // The voters have responded, and a cache may have an older value.
             if matches!(&error, SendError::Problem(problem) if problem.is_about_lost_records()) {
                 return Err(self.read_error(error));
             }
@@ -395,7 +395,7 @@ impl ApiClient {
                 )
                 .await?;
             if response.status == StatusCode::SERVICE_UNAVAILABLE {
-                // It may say why the copy cannot answer.
+                // It may say why the cache cannot serve the read.
                 return Err(self.read_error(SendError::of_response(response).await));
             }
             if !response.headers.contains_key(STALE_SINCE) {
@@ -475,7 +475,7 @@ impl ApiClient {
             .events())
     }
 
-    /// Sends the request of another program, and returns the response with any status.
+    /// Sends the request of another client, and returns the response with any status.
     pub(crate) async fn relay(&self, request: ApiRequest) -> Result<Response<'_>, CliError> {
         let changed_path = (!request.method.is_safe()).then(|| request.path.clone());
         let response = self
@@ -671,7 +671,7 @@ pub(crate) fn random_id() -> Result<u128, CliError> {
     Ok(u128::from_be_bytes(bytes))
 }
 
-/// Whether the node answers only after a change. Then a late response is normal.
+/// Whether the node responds only after a change. Then a late response is normal.
 fn asks_to_wait(path: &str) -> bool {
     path.split(['?', '&'])
         .skip(1)

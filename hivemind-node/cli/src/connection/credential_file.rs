@@ -18,7 +18,7 @@ impl CredentialFile {
     }
 
     /// The secret that the file has now. The last one stays while the file is missing or empty,
-    /// because a program may be replacing it.
+    /// because a process may be replacing it.
     pub(super) fn secret(&self) -> String {
         let mut last = self
             .last_secret

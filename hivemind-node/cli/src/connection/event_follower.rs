@@ -49,7 +49,7 @@ impl<'a> Reconnection<'a> {
     }
 }
 
-/// Takes a lost answer for an outage. Only for reads, and for the requests of a worker: their
+/// Treats a lost response as an outage. Only for reads, and for the requests of a worker: their
 /// records come again after a timeout.
 pub(crate) fn as_outage(error: CliError) -> CliError {
     match error {
@@ -58,7 +58,7 @@ pub(crate) fn as_outage(error: CliError) -> CliError {
     }
 }
 
-/// Sends a request until the node answers it, and reports [an outage](as_outage) once.
+/// Sends a request until the node responds, and reports [an outage](as_outage) once.
 pub(crate) async fn until_answered<T>(
     printer: &Printer,
     delays: Backoff,
@@ -80,9 +80,9 @@ pub(crate) async fn until_answered<T>(
         .await
 }
 
-/// Waits until the node can answer for records. It may start at the same time as this command.
+/// Waits until the node can serve records. It may start at the same time as this command.
 pub(crate) async fn wait_for_node(client: &ApiClient, printer: &Printer) {
-    // A refusal is an answer too. The command may not need the right for this request.
+    // A refusal is a response too. The command may not need the permission for this request.
     let _ = until_answered(printer, RECONNECT_DELAYS, async || {
         client
             .get::<IgnoredAny>("/api/v1/streams?consistency=local")
@@ -91,7 +91,7 @@ pub(crate) async fn wait_for_node(client: &ApiClient, printer: &Printer) {
     .await;
 }
 
-/// Opens a stream of keys. If no voter answers, the node may have a copy of the table.
+/// Opens a stream of keys. If no voter responds, the node may have a cache of the table.
 pub(crate) async fn stream_keys(
     client: &ApiClient,
     path: &str,

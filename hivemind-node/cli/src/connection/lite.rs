@@ -1,5 +1,5 @@
-//! Finds a running `hivemind-lite` of this user. Each has a private folder with its socket and its
-//! signing key.
+//! Finds a running `hivemind-lite` of this user. Each has a private directory with its socket and
+//! its signing key.
 
 use std::fs::{self, File, TryLockError};
 use std::os::unix::fs::MetadataExt as _;
@@ -9,15 +9,15 @@ use std::sync::OnceLock;
 use hivemind_storage::LOCK_FILE;
 use rustix::process::geteuid;
 
-/// The environment variable with the folder of the lite that the CLI must use.
+/// The environment variable with the directory of the lite that the CLI must use.
 pub const VARIABLE: &str = "HIVEMIND_LITE";
-/// The file in that folder with the key that its hosts obey.
+/// The file in that directory with the key that its hosts obey.
 pub const SIGNING_KEY_FILE: &str = "signing-key";
 
-/// The folder of the lite to which the CLI has connected.
+/// The directory of the lite to which the CLI has connected.
 static IN_USE: OnceLock<PathBuf> = OnceLock::new();
 
-/// The folder that contains the folders of this user's lites. It may not exist.
+/// The directory that contains the directories of this user's lites. It may not exist.
 pub fn user_folder() -> PathBuf {
     match std::env::var_os("XDG_RUNTIME_DIR")
         .map(PathBuf::from)
@@ -28,7 +28,7 @@ pub fn user_folder() -> PathBuf {
     }
 }
 
-/// Whether only this user can open a folder. Otherwise, another user could pose as a lite there.
+/// Whether only this user can open a directory. Otherwise, another user could pose as a lite there.
 pub fn is_private(folder: &Path) -> bool {
     fs::symlink_metadata(folder).is_ok_and(|found| {
         found.is_dir() && found.uid() == geteuid().as_raw() && found.mode() & 0o077 == 0
@@ -59,7 +59,7 @@ pub(crate) fn running() -> Option<(&'static Path, String)> {
     Some((IN_USE.get_or_init(|| folder), process.trim().to_owned()))
 }
 
-/// The folder of the lite to which the CLI talks, if it does.
+/// The directory of the lite to which the CLI talks, if it does.
 pub(crate) fn in_use() -> Option<&'static Path> {
     IN_USE.get().map(PathBuf::as_path)
 }

@@ -96,7 +96,7 @@ pub(crate) async fn fetch_failed(client: &ApiClient) -> Result<Vec<DownHost>, Cl
 }
 
 /// Fetches the instances that these parameters select. It may return others too: an older node
-/// refuses a parameter that it does not know, so the last ones are dropped until it answers.
+/// refuses a parameter that it does not know, so the last ones are dropped until it responds.
 pub(crate) async fn fetch_services(
     client: &ApiClient,
     mut parameters: Vec<String>,

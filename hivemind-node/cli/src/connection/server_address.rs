@@ -1,4 +1,4 @@
-//! Finds the address of a node's API, and explains why it does not answer.
+//! Finds the address of a node's API, and explains why it does not respond.
 
 use std::path::{Path, PathBuf};
 
@@ -15,7 +15,7 @@ use super::lite;
 use crate::error::CliError;
 use crate::terminal::printer::Printer;
 
-/// The file in the data folder with the node's certificate and the CA certificates.
+/// The file in the data directory with the node's certificate and the CA certificates.
 const CERTIFICATE_FILE: &str = "certificate.pem";
 
 /// Options for the connection to a node.
@@ -169,7 +169,7 @@ pub(crate) fn explain(address: &ServerAddress, error: &ConnectError) -> CliError
 }
 
 /// Loads the CA certificates from the file in the arguments or the environment, or from the data
-/// folder, in this order.
+/// directory, in this order.
 fn load_ca_certificates(args: &ServerArgs) -> Result<Vec<CertificateDer<'static>>, CliError> {
     let file = args
         .ca_file

@@ -1,4 +1,4 @@
-//! `hivemind hook`: web-hooks of applications and services, and those for problems.
+//! `hivemind hook`: webhooks of applications and services, and those for problems.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -145,7 +145,7 @@ pub struct HookAddArgs {
     ensure: EnsureArgs,
 }
 
-/// A web-hook in a list.
+/// A webhook in a list.
 #[derive(Serialize)]
 struct ListedHook {
     resource: String,
@@ -465,7 +465,7 @@ fn duplicate_warning(name: &str) -> String {
 }
 
 /// The hooks with this name, by their ids. A hook that calls `localhost` on another host belongs to
-/// another program.
+/// another application.
 async fn with_name(
     client: &ApiClient,
     resource: &Resource,

@@ -103,13 +103,13 @@ pub(crate) async fn lock(
     }
     let lock = acquire(&request, deadline, printer).await?;
     let result = run(&lock, args).await;
-    // Otherwise it ends after its lifetime.
+    // Otherwise it ends after its TTL.
     let _ = lock.release().await;
     result
 }
 
-/// `None` without the right `read`, which a lock does not need. The holder then has the name of
-/// this machine.
+/// `None` without the `read` permission, which a lock does not need. The holder then has the name
+/// of this machine.
 async fn name_of_node(client: &ApiClient) -> Result<Option<String>, CliError> {
     match client.get::<Status>(&routes::status()).await {
         Err(CliError::Refused(_) | CliError::Denied(_)) => Ok(None),
@@ -241,13 +241,13 @@ fn result_of(status: std::io::Result<ExitStatus>) -> Result<(), CliError> {
     }
 }
 
-/// This program with the hidden subcommand `run-locked`: the supervisor if it gets `deadlines`, or
+/// This binary with the hidden subcommand `run-locked`: the supervisor if it gets `deadlines`, or
 /// else the command itself.
 fn locked_command(deadlines: Option<&DeadlinePipe>, command: &[OsString]) -> io::Result<Command> {
     let mut own = Command::new(std::env::current_exe()?);
     let deadlines =
         deadlines.map(|deadlines| format!("--deadlines={}", deadlines.receiver.as_raw_fd()));
-    // The name selects the CLI in a program that is also the daemon or lite.
+    // The name selects the CLI in a binary that is also the daemon or lite.
     own.arg0("hivemind")
         .arg("run-locked")
         .args(deadlines)
@@ -325,7 +325,7 @@ pub(crate) async fn supervise(
 }
 
 /// Becomes the command. The kernel kills it when its parent ends, even if somebody kills all
-/// processes of this program.
+/// processes of the CLI.
 pub(crate) fn become_command(parent: u32, command: &[OsString]) -> Result<(), CliError> {
     follow_parent(parent, Signal::KILL)?;
     let [program, arguments @ ..] = command else {

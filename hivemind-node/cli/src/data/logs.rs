@@ -25,7 +25,7 @@ use crate::time_options::{note_utc, parse_since};
 const FOLLOW_LINES: usize = 10;
 /// The last messages are searched from these starts, until there are enough.
 const SEARCH_STARTS: [&str; 4] = ["1min", "1h", "1d", "start"];
-/// The time between attempts while the node does not answer, or the stream does not exist.
+/// The time between attempts while the node does not respond, or the stream does not exist.
 const RETRY_DELAY: Duration = Duration::from_secs(1);
 
 /// Arguments of `hivemind logs`.
@@ -74,7 +74,7 @@ impl Entry {
             .split_once(&format!(".{METHOD}."))
             .unwrap_or_default();
         let text = record.text.or(record.base64).unwrap_or_default();
-        // Any program can write a record.
+        // Any client can write a record.
         let message = serde_json::from_str(&text).unwrap_or_else(|_| SyslogMessage {
             time: format_time(Some(record.time_ms)),
             message: text,

@@ -1,4 +1,5 @@
-//! `hivemind region`: the groups of hosts that keep records, or the state machine of a program.
+//! `hivemind region`: the groups of hosts that keep records, or the state machine of an
+//! application.
 
 use std::time::Duration;
 
@@ -428,7 +429,7 @@ async fn delete(
 ) -> Result<(), CliError> {
     let title = fetch_title(client, name).await;
     if !is_confirmed {
-        // A region without a majority does not answer, but can be deleted. A state machine has no
+        // A region without a majority does not respond, but can be deleted. A state machine has no
         // streams.
         let streams: Option<Streams> = client
             .get(&routes::streams().in_region(name.as_str()))

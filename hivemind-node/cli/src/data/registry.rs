@@ -204,7 +204,7 @@ struct Edited {
     fields: JsonObject,
     /// 0 if the entry does not exist.
     revision: u64,
-    /// The new lifetime of the entry. `None`: it stays until it is deleted.
+    /// The new TTL of the entry. `None`: it stays until it is deleted.
     ttl: Option<Duration>,
 }
 
@@ -541,8 +541,8 @@ async fn put_host(
     } = args;
     let path = host_path(service, host);
     let mut edited = match Edited::read(client, path.clone()).await {
-        // In a site that is cut off, the host can announce the instance although it has no copy of
-        // the registry.
+        // In a site that is partitioned, the host can announce the instance although it has no
+        // cache of the registry.
         Err(CliError::NoAnswer(_))
             if ttl.is_some() && expected.is_none() && has_site(client).await =>
         {

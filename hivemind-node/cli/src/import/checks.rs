@@ -26,7 +26,7 @@ pub(super) struct Check {
     pub(super) id: String,
     /// The id of its instance. `None`: it counts for the whole node.
     pub(super) instance: Option<String>,
-    /// Whether a program reports its result.
+    /// Whether an application reports its result.
     pub(super) has_ttl: bool,
     pub(super) table: TomlTable,
     /// Each is a sentence.

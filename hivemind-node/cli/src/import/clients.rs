@@ -1,9 +1,9 @@
 //! Compares what both systems allow each client: with each token and without one, at each address
 //! and name of the agent.
 //!
-//! A test write would change Consul, and a role on standby has no port. So the policies
-//! answer for Consul. For hivemind, the CLI presents each secret to the node, which says what that
-//! client may do.
+//! A test write would change Consul, and a role on standby has no port. So the policies decide for
+//! Consul. For hivemind, the CLI presents each secret to the node, which says what that client may
+//! do.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -43,7 +43,7 @@ enum Request {
 /// A client as hivemind sees it.
 struct Client {
     has_credential: bool,
-    /// The right of its credential.
+    /// The permission of its credential.
     right: Option<String>,
     /// The grants of its credential, or those of the host.
     grants: Grants,
@@ -53,7 +53,7 @@ struct Comparison<'a> {
     site: &'a Site,
     region: &'a str,
     protected: &'a BTreeSet<String>,
-    /// The endpoints that answer, grouped by what they allow without a token. Nothing else differs
+    /// The endpoints that respond, grouped by what they allow without a token. Nothing else differs
     /// between them.
     groups: BTreeMap<Option<Right>, Vec<String>>,
 }
@@ -175,8 +175,8 @@ fn verify_endpoints(
             ),
         }
     }
-    // The operator may give up the addresses of the agent. Its clients then need their rights at
-    // those of this host.
+    // The operator may give up the addresses of the agent. Its clients then need their permissions
+    // at those of this host.
     if groups.is_empty() {
         groups.insert(endpoints.on_loopback().right(), vec!["loopback".to_owned()]);
     }
@@ -255,7 +255,7 @@ impl Comparison<'_> {
     }
 
     /// Requests that together meet each rule, each grant and each protected path. All others get
-    /// the answer of one of these.
+    /// the response of one of these.
     fn requests(&self, rules: &Rules, client: &Client) -> Vec<Request> {
         let mut keys: BTreeSet<String> =
             rules.keys.samples().filter(|key| !key.is_empty()).collect();

@@ -36,7 +36,7 @@ pub(super) struct Cluster {
     pub(super) key_client: ApiClient,
     /// The region that has the keys of Consul's API.
     pub(super) region: String,
-    /// The name of the node that answers.
+    /// The name of the node that responds.
     pub(super) name: String,
     pub(super) site: Option<String>,
     /// Its settings, if it runs on this machine.

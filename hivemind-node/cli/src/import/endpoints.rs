@@ -1,4 +1,4 @@
-//! The addresses and names at which programs reach the agent, and what this host answers there
+//! The addresses and names at which applications reach the agent, and what this host serves there
 //! after the switch.
 
 use std::collections::BTreeSet;

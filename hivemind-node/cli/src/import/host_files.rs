@@ -254,8 +254,8 @@ impl HostFiles {
         self.ledger.save(&cluster.client).await
     }
 
-    /// A check can have a password. So only the daemon's user, which owns the data folder, may read
-    /// the file.
+    /// A check can have a password. So only the daemon's user, which owns the data directory, may
+    /// read the file.
     fn write(&self, path: &Path, text: &str) -> io::Result<()> {
         let replacement = Replacement::begin(path)?;
         replacement.file().write_all(text.as_bytes())?;

@@ -125,7 +125,7 @@ pub(super) fn can_close(anonymous: &NameRules, key: &str) -> bool {
     path_to_close(anonymous, key).is_some()
 }
 
-/// The path whose protection closes a key: the first folder that is closed to requests without a
+/// The path whose protection closes a key: the first directory that is closed to requests without a
 /// token, so that new keys there are too. `None` if no path can name it.
 fn path_to_close<'k>(anonymous: &NameRules, key: &'k str) -> Option<&'k str> {
     if denies_by_default(anonymous) {
@@ -167,7 +167,7 @@ pub(super) fn paths_to_protect(
             .filter(|(_, sample)| is_closed(sample))
         {
             let path = name.strip_suffix('/').unwrap_or(name);
-            // A program may write its first key only after the move.
+            // An application may write its first key only after the move.
             paths.extend(path_to_close(anonymous, path));
             let parent = path.rsplit_once('/').map_or("", |(parent, _)| parent);
             if rules.access(&sample) < rules.access(&any_below(parent)) && is_path(path) {
@@ -191,7 +191,7 @@ pub(super) struct KeyGrants<'a> {
 }
 
 impl<'a> KeyGrants<'a> {
-    /// If there are too many paths, folders have priority over single keys.
+    /// If there are too many paths, directories have priority over single keys.
     pub(super) fn new(
         rules: &'a NameRules,
         protected: &'a BTreeSet<String>,
@@ -206,7 +206,7 @@ impl<'a> KeyGrants<'a> {
             by_path: BTreeMap::new(),
             beyond_limit: None,
         };
-        // A folder is sorted before the paths below it, so it gets its grant first.
+        // A directory is sorted before the paths below it, so it gets its grant first.
         let ranked = |path: String| (is_single_key(keys, &path), path);
         let mut waiting: BTreeSet<(bool, String)> = protected
             .iter()
@@ -259,7 +259,7 @@ impl<'a> KeyGrants<'a> {
         self.by_path.iter().map(name).collect()
     }
 
-    /// The keys and folders that exist in the last folder of a prefix, and start with it.
+    /// The keys and directories that exist in the last directory of a prefix, and start with it.
     fn paths_with_prefix(&self, prefix: &str) -> impl Iterator<Item = String> {
         let keys = self
             .keys
@@ -275,8 +275,8 @@ impl<'a> KeyGrants<'a> {
     }
 
     /// What the rules allow for all keys that a grant on this path covers. Such a grant always
-    /// includes the key with the name of the folder itself. That counts only if it exists or has a
-    /// rule.
+    /// includes the key with the name of the directory itself. That counts only if it exists or has
+    /// a rule.
     fn lowest_in(&self, path: &str) -> Access {
         let samples = self
             .samples

@@ -70,7 +70,7 @@ struct Compared<'a> {
     in_consul: Option<&'a Key>,
     /// 0 if it does not exist here.
     revision: u64,
-    /// Whether Consul has or had this key, or has its first folder.
+    /// Whether Consul has or had this key, or has its first directory.
     is_of_consul: bool,
     /// Whether the import undoes a change that was made here.
     is_overruled: bool,
@@ -240,8 +240,8 @@ impl<'a> Keys<'a> {
             if source.keys.is_empty() {
                 decision.step = Step::Ignore;
             }
-            // In a folder of Consul, a new key is from a test. A program such as Vault must not
-            // find it among its older keys.
+            // In a directory of Consul, a new key is from a test. An application such as Vault must
+            // not find it among its older keys.
             let is_of_consul = decision.step != Step::Ignore
                 || (stored.contains('/') && folders.contains(&first_folder(&stored)));
             let is_held = entry.is_some_and(|entry| entry.attributes.session.is_some());
@@ -262,7 +262,7 @@ impl<'a> Keys<'a> {
         Ok(keys)
     }
 
-    /// One line for the ordinary keys of each first folder, and one for each other key.
+    /// One line for the ordinary keys of each first directory, and one for each other key.
     pub(super) fn plan(&self, plan: &mut Plan) {
         let mut folders: BTreeMap<String, BTreeMap<&str, u64>> = BTreeMap::new();
         for key in &self.all {
@@ -331,7 +331,8 @@ impl<'a> Keys<'a> {
         self.add_left_out(plan);
     }
 
-    /// The lines of `--verify`. A key that only hivemind has counts if Consul has its first folder.
+    /// The lines of `--verify`. A key that only hivemind has counts if Consul has its first
+    /// directory.
     pub(super) fn verify(&self, plan: &mut Plan) {
         let mut equal: BTreeMap<String, u64> = BTreeMap::new();
         for key in self.all.iter().filter(|key| key.is_of_consul) {

@@ -39,7 +39,7 @@ use crate::error::CliError;
 /// The table of the region `global` with the notes about keys, protections, tokens and outside
 /// services.
 pub(super) const TABLE: &str = "consul-import";
-/// The folder in it that has all notes, so that one mark protects them.
+/// The directory in it that has all notes, so that one mark protects them.
 const FOLDER: &str = "notes";
 /// The maximum number of notes in one request.
 const BATCH: usize = 500;

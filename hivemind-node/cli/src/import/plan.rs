@@ -168,8 +168,8 @@ impl Plan {
         });
     }
 
-    /// A difference that needs no decision: it ends with the switch, takes nothing from a program,
-    /// or follows from another line.
+    /// A difference that needs no decision: it ends with the switch, takes nothing from an
+    /// application, or follows from another line.
     pub(super) fn remark(
         &mut self,
         kind: Kind,

@@ -172,8 +172,8 @@ impl Services {
         text
     }
 
-    /// Decides what happens to each host file. `files` is `None` if this machine has no folder for
-    /// them.
+    /// Decides what happens to each host file. `files` is `None` if this machine has no directory
+    /// for them.
     pub(super) fn plan(
         &self,
         site: &Site,
@@ -329,7 +329,7 @@ impl Services {
     }
 
     /// What the agent has besides the files. Its API does not return the definitions of checks. A
-    /// host file would also keep the program from registering its service again.
+    /// host file would also keep the application from registering its service again.
     fn plan_registered(&self, site: &Site, gaps: &mut Gaps, plan: &mut Plan) {
         let again = "it was registered through the API; after the switch, restart its program or repeat the registration";
         for (id, instance) in site

@@ -78,7 +78,7 @@ impl<'a> Scope<'a> {
         }
     }
 
-    /// The widest rights that are within the rules.
+    /// The widest permissions that are within the rules.
     pub(super) fn rights(&self, rules: &Rules) -> Rights {
         if rules.is_management() {
             return Rights {
@@ -90,8 +90,8 @@ impl<'a> Scope<'a> {
         self.rights_without_admin(rules)
     }
 
-    /// The rights of a token that other datacenters refuse. Only its grants on keys can be limited
-    /// like that.
+    /// The permissions of a token that other datacenters refuse. Only its grants on keys can be
+    /// limited like that.
     fn local_rights(&self, rules: &Rules) -> Rights {
         let mut rights = self.rights_without_admin(rules);
         if rules.is_management() {
@@ -154,7 +154,7 @@ impl<'a> Scope<'a> {
         }
     }
 
-    /// Consul needs the right to write both the node and the service.
+    /// Consul needs permission to write both the node and the service.
     fn add_outside_services(&self, rules: &Rules, rights: &mut Rights) {
         if rules.services.lowest().min(rules.nodes.lowest()) == Access::Write {
             rights.grants.push(ALL_OUTSIDE_SERVICES.to_owned());
@@ -313,14 +313,14 @@ fn whole_prefixes(
     whole
 }
 
-/// The rights of the cluster by their names in [`parts`], the highest one first.
+/// The permissions of the cluster by their names in [`parts`], the highest one first.
 const RIGHTS: [(&str, Right); 3] = [
     ("the right admin", Right::Admin),
     ("the right write", Right::Write),
     ("the right read", Right::Read),
 ];
 
-/// A right and grants as one set, to which several datacenters can add.
+/// A permission and grants as one set, to which several datacenters can add.
 fn parts(right: Option<Right>, grants: &[String]) -> BTreeSet<String> {
     let right = RIGHTS
         .into_iter()
@@ -371,7 +371,8 @@ fn version_without(credential: &Credential, added: &BTreeSet<String>) -> Version
 }
 
 impl Rights {
-    /// Most programs ask their agent first. The right read would show them the whole cluster.
+    /// Most applications ask their agent first. The `read` permission would show them the whole
+    /// cluster.
     fn with_agent_routes(mut self, rules: &Rules) -> Self {
         if self.right.is_some() {
             return self;
@@ -442,7 +443,7 @@ fn accessor_in(label: &str) -> &str {
 }
 
 enum Write {
-    /// With the end of its lifetime.
+    /// With the time at which it expires.
     Create(CredentialOptions, Option<Timestamp>),
     /// With the id of the credential.
     Change(String, RightsChange),
@@ -793,7 +794,7 @@ fn seconds_until(end: Timestamp) -> u64 {
     end.0.saturating_sub(wall_time().0) / 1_000
 }
 
-/// The secret and the rights of the credential for a token, or why there can be none.
+/// The secret and the permissions of the credential for a token, or why there can be none.
 fn adoption(token: &Token, scope: &Scope<'_>) -> Result<(AdoptedSecret, Rights), String> {
     let replacement = |reason: &str| {
         format!("{reason}; give its program a new one from `hivemind credential create`")

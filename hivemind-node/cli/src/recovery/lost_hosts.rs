@@ -19,12 +19,12 @@ use crate::error::CliError;
 use crate::setup::init::wait_until_leader;
 use crate::terminal::printer::Printer;
 
-/// The lifetime of the join tokens.
+/// The TTL of the join tokens.
 const TOKEN_TTL: Duration = Duration::from_hours(24);
 /// The number of evictions that are proposed at once.
 const AT_ONCE: usize = 64;
 
-/// Hosts that had the same roles and rights, and the command that joins each of them.
+/// Hosts that had the same roles and permissions, and the command that joins each of them.
 #[derive(Serialize)]
 pub(super) struct Rejoin {
     pub(super) hosts: Vec<NodeName>,

@@ -1,5 +1,5 @@
-//! The copies of regions: `hivemind region copies`, `recover` and `delete-copy`, and the regions in
-//! the plan of a recovery.
+//! The replicas of regions: `hivemind region copies`, `recover` and `delete-copy`, and the regions
+//! in the plan of a recovery.
 
 use std::path::PathBuf;
 

@@ -118,7 +118,7 @@ struct RestoredCluster {
     cluster: String,
     generation: u32,
     members: usize,
-    /// For members that do not follow by themselves.
+    /// For members that do not follow automatically.
     statement: String,
     /// With `--all-hosts-lost`.
     #[serde(skip_serializing_if = "Vec::is_empty")]
@@ -490,7 +490,7 @@ fn member_names(state: &ClusterState) -> String {
     )
 }
 
-/// Asks members in the backup whether the cluster works. Returns the answer of the one with the
+/// Asks members in the backup whether the cluster works. Returns the response of the one with the
 /// newest data.
 async fn ask_running_members(
     state: &ClusterState,
@@ -583,7 +583,7 @@ async fn ask_running_members(
     Ok(newest(&answers, |_| true).map(|(_, status)| status))
 }
 
-/// Asks the hosts for their copies, and describes what becomes of each region.
+/// Asks the hosts for their replicas, and describes what becomes of each region.
 async fn region_plan(
     backup: &DecodedBackup,
     cas: &[CertificateDer<'static>],
@@ -644,7 +644,7 @@ struct RestoredData {
     trusted_cas: Vec<CertificateDer<'static>>,
 }
 
-/// Creates the data folder of the new voter.
+/// Creates the data directory of the new voter.
 fn create_data_folder(
     settings: &NodeSettings,
     data: RestoredData,

@@ -8,7 +8,7 @@ use hivemind_core::wire::run::SHELL_COMMAND;
 use crate::error::CliError;
 use crate::terminal::input::read_file;
 
-/// Saves the script in a private folder, runs it, and removes it. Its arguments: the name, the
+/// Saves the script in a private directory, runs it, and removes it. Its arguments: the name, the
 /// text, the interpreter and its option. Calling the interpreter also works where temporary files
 /// cannot be executed.
 const LAUNCHER: [&str; 3] = [

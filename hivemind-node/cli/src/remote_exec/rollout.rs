@@ -107,7 +107,7 @@ fn parse_service(text: &str) -> Result<String, String> {
     Ok(names::label(text))
 }
 
-/// The instances of the service of a rollout, as far as the tool can list them.
+/// The instances of the service of a rollout, as far as the CLI can list them.
 pub(super) struct Instances(Vec<ListedInstance>);
 
 impl Instances {

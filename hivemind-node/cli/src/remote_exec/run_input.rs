@@ -49,7 +49,7 @@ pub(crate) fn warn_if_waiting(printer: &Printer) -> bool {
 }
 
 /// Warns of input that the command does not get. On a terminal, asks first if the input was meant
-/// for this tool. Returns whether it has printed the warning.
+/// for the CLI. Returns whether it has printed the warning.
 pub(crate) fn confirm_unread(printer: &Printer) -> Result<bool, CliError> {
     let terminal = match terminal() {
         Some(terminal) if is_meant_for_this_tool() => terminal,
@@ -73,7 +73,7 @@ fn terminal() -> Option<File> {
 }
 
 /// Whether the input is a file that no program has begun to read, or a pipe that no script shares
-/// with this tool.
+/// with the CLI.
 fn is_meant_for_this_tool() -> bool {
     let Ok(input) = fs::metadata("/dev/stdin") else {
         return false;
@@ -88,8 +88,8 @@ fn is_meant_for_this_tool() -> bool {
     input.file_type().is_fifo() && caller().is_some_and(|caller| !has_same_input(caller))
 }
 
-/// The process that has started this tool. Programs such as `sudo`, whose arguments end with those
-/// of the CLI, are skipped.
+/// The process that has started the CLI. Programs such as `sudo`, whose arguments end with those of
+/// the CLI, are skipped.
 fn caller() -> Option<u32> {
     let own = fs::read("/proc/self/cmdline").ok()?;
     let arguments = &own[own.iter().position(|byte| *byte == 0)?..];

@@ -18,7 +18,7 @@ pub(super) struct OutputPart {
     pub(super) has_more: bool,
 }
 
-/// Reads from an offset. If the host cannot answer and the end of its output `is_kept`, the part
+/// Reads from an offset. If the host cannot respond and the end of its output `is_kept`, the part
 /// begins later.
 pub(super) async fn read_output(
     client: &ApiClient,

@@ -14,7 +14,7 @@ use super::run_file::progress_text;
 use crate::connection::client::ApiClient;
 use crate::error::CliError;
 
-/// How long to go on trying while the node does not answer.
+/// How long to go on trying while the node does not respond.
 const NODE_RETRIES: RetryPolicy = RetryPolicy::lasting(Duration::from_secs(60)).waiting_for_node();
 /// The same during a reboot, which may include the machine of that node.
 const REBOOT_RETRIES: RetryPolicy =

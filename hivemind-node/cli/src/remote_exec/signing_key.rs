@@ -74,7 +74,7 @@ pub(crate) fn load(args: &SigningKeyArgs) -> Result<SigningKey, CliError> {
     }
 }
 
-/// Creates the key if there is none, and prints its public half.
+/// Creates the key if there is none, and prints its public key.
 pub(crate) fn show(args: &SigningKeyArgs, printer: &Printer) -> Result<(), CliError> {
     let file = path(args)?;
     if is_standard_output(&file) {

@@ -148,7 +148,7 @@ fn errors_of_service(
     let Ok(settings) = server.settings() else {
         return Vec::new();
     };
-    // Without a daemon that runs as that user, its rights do not matter.
+    // Without a daemon that runs as that user, its permissions do not matter.
     if !settings
         .data_dir
         .metadata()
@@ -174,7 +174,7 @@ struct OwnHost {
     /// The host that they describe together, if any.
     name: Option<NodeName>,
     rules: HostFileRules,
-    /// The folder that the settings of this machine name.
+    /// The directory that the settings of this machine name.
     folder: Option<PathBuf>,
     /// The file with the services that were registered on this machine. It may not exist.
     registered_services: Option<PathBuf>,

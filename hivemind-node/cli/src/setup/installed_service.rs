@@ -22,14 +22,14 @@ use crate::terminal::printer::Printer;
 const USER: &str = "hivemind";
 /// The systemd unit of the daemon.
 pub(crate) const UNIT: &str = "hivemind.service";
-/// The folders where packages and administrators install units.
+/// The directories where packages and administrators install units.
 const UNIT_FOLDERS: [&str; 4] = [
     "/usr/local/lib/systemd/system",
     "/usr/lib/systemd/system",
     "/lib/systemd/system",
     "/etc/systemd/system",
 ];
-/// This folder exists if systemd is running.
+/// This directory exists if systemd is running.
 const SYSTEMD_RUNTIME_FOLDER: &str = "/run/systemd/system";
 
 /// The command that starts the daemon without systemd, with the privileges of the unit.
@@ -73,13 +73,13 @@ impl InstalledService {
         })
     }
 
-    /// The Unix socket that the group `hivemind` can open, if systemd creates the folder for it.
+    /// The Unix socket that the group `hivemind` can open, if systemd creates the directory for it.
     pub(crate) fn socket_path(&self) -> Option<&'static str> {
         self.has_unit.then_some(SERVICE_SOCKET)
     }
 
     /// Runs `work` with the privileges of the service's user, on new threads. As root, writing into
-    /// a folder of that user would follow symbolic links that the user created.
+    /// a directory of that user would follow symbolic links that the user created.
     pub(crate) fn run_as_user<T: Send>(
         &self,
         work: impl AsyncFnOnce() -> Result<T, CliError> + Send,
@@ -122,7 +122,8 @@ impl InstalledService {
         Ok(())
     }
 
-    /// Creates a folder that belongs to the service's user. An existing folder keeps its owner.
+    /// Creates a directory that belongs to the service's user. An existing directory keeps its
+    /// owner.
     pub(crate) fn create_folder(&self, path: &Path, mode: u32) -> io::Result<()> {
         match DirBuilder::new().mode(mode).create(path) {
             Ok(()) => {}
@@ -138,7 +139,7 @@ impl InstalledService {
         )
     }
 
-    /// Gives the data folder to the service's user if it is empty and belongs to root, as a new
+    /// Gives the data directory to the service's user if it is empty and belongs to root, as a new
     /// file system does.
     pub(crate) fn take_new_volume(&self) -> Result<(), CliError> {
         let failed = |error| {
@@ -159,7 +160,7 @@ impl InstalledService {
         Ok(())
     }
 
-    /// Gives a new file or folder to the service's user.
+    /// Gives a new file or directory to the service's user.
     pub(crate) fn change_owner(&self, file: &File) -> io::Result<()> {
         fchown(file, Some(self.user), Some(self.group))
     }

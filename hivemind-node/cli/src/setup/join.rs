@@ -23,7 +23,7 @@ use crate::connection::server_address::ServerArgs;
 use crate::error::CliError;
 use crate::terminal::printer::Printer;
 
-/// The time between two messages while no voter answers.
+/// The time between two messages while no voter responds.
 const MESSAGE_INTERVAL: Duration = Duration::from_secs(5);
 
 /// Arguments of `hivemind join`.
@@ -144,7 +144,7 @@ fn with_site_of_token(
 ) -> NewNodeArgs {
     let mut args = args.clone();
     // A new option would replace those of an earlier join. Such a host finds the site in its data
-    // folder.
+    // directory.
     let has_joined_before =
         || EffectiveSettings::of(sources).is_ok_and(|settings| settings.is_kept());
     if args.site.is_none()
@@ -157,7 +157,7 @@ fn with_site_of_token(
     args
 }
 
-/// Prepares the data folder, and returns the result of the enrollment.
+/// Prepares the data directory, and returns the result of the enrollment.
 async fn ask_for_admission(
     new_node: &NewNode,
     token: &JoinToken,
@@ -183,7 +183,7 @@ async fn ask_for_admission(
     new_node.run_as_daemon_user(ask).await
 }
 
-/// Enrolls the host, and prints messages while no voter answers.
+/// Enrolls the host, and prints messages while no voter responds.
 async fn enroll_host(
     settings: &NodeSettings,
     token: &JoinToken,
@@ -223,12 +223,12 @@ async fn enroll_host(
     }
 }
 
-/// Checks that the data folder does not belong to another member. A host that was admitted but
+/// Checks that the data directory does not belong to another member. A host that was admitted but
 /// never started may enroll again, and so may a member of the same name that lost its certificate,
-/// or that a restored cluster may not know. It keeps its key, and its copies of regions. A host of
-/// a ship may always do so, because its data folder does not show that the shore refuses it.
+/// or that a restored cluster may not know. It keeps its key, and its replicas of regions. A host
+/// of a ship may always do so, because its data directory does not show that the shore refuses it.
 fn check_data_folder(data_dir: &Path, name: &NodeName, is_aboard: bool) -> Result<(), CliError> {
-    // It may have been removed with events that only this folder has.
+    // It may have been removed with events that only this directory has.
     let has_queue = data_dir
         .join(outbox::FOLDER)
         .join(outbox::QUEUE_FOLDER)

@@ -2,7 +2,7 @@
 //! `join` and `restore`.
 //!
 //! The options become a new `node.toml`. If that file exists, it stays as it is, and the data
-//! folder keeps the options that add to it.
+//! directory keeps the options that add to it.
 
 use std::fs::{self, File, OpenOptions};
 use std::io::{ErrorKind, Write as _};
@@ -46,7 +46,7 @@ pub(crate) struct NewNode {
     text: Option<String>,
     /// Whether an option contains a password.
     has_password: bool,
-    /// The options for the data folder.
+    /// The options for the data directory.
     kept: Vec<Assignment>,
     /// The installed service, if it will run the node.
     service: Option<InstalledService>,
@@ -55,8 +55,8 @@ pub(crate) struct NewNode {
 }
 
 impl NewNode {
-    /// Combines the options with the settings files. For a new `node.toml`, creates the folders
-    /// that the roles read, such as the folder of host files.
+    /// Combines the options with the settings files. For a new `node.toml`, creates the directories
+    /// that the roles read, such as the directory of host files.
     pub(crate) fn prepare(
         config: &Path,
         args: &NewNodeArgs,
@@ -147,7 +147,7 @@ impl NewNode {
     fn create_role_folders(&self, has_new_config: bool) -> Result<(), CliError> {
         for folder in role_folders(self.settings()) {
             // Root may have created /etc/hivemind for an existing file, so that the service's user
-            // cannot add a folder there.
+            // cannot add a directory there.
             if has_new_config || folder.parent() == self.config.parent() {
                 create_folder(&folder, 0o755, self.service.as_ref())?;
             }
@@ -155,7 +155,7 @@ impl NewNode {
         Ok(())
     }
 
-    /// Puts the options into the text of a new `node.toml`, instead of the data folder.
+    /// Puts the options into the text of a new `node.toml`, instead of the data directory.
     fn move_options_to_file(&mut self) {
         let value = |added: Assignment| {
             (
@@ -201,7 +201,7 @@ impl NewNode {
     }
 
     /// Fails if the service still runs with data that was moved aside. That daemon would write into
-    /// the folder of the new node, and systemd would start no other.
+    /// the directory of the new node, and systemd would start no other.
     async fn refuse_former_daemon(&self) -> Result<(), CliError> {
         let NodeSettings { data_dir, http, .. } = self.settings();
         if !matches!(hivemind_storage::read_identity(data_dir), Ok(None)) {
@@ -218,9 +218,9 @@ impl NewNode {
         }
     }
 
-    /// Checks that the daemon can start with the existing settings file. Creates missing folders
-    /// that the roles read, without the rights of root: the service's user may have written the
-    /// file.
+    /// Checks that the daemon can start with the existing settings file. Creates missing
+    /// directories that the roles read, without the permissions of root: the service's user may
+    /// have written the file.
     fn check_existing_file(&self) -> Result<(), CliError> {
         if let Err(error) = File::open(&self.config)
             && error.kind() != ErrorKind::NotFound
@@ -236,8 +236,8 @@ impl NewNode {
             .try_for_each(|folder| create_folder(folder, 0o755, None))
     }
 
-    /// Stores the name, the addresses and the options in the data folder. Writes the settings file,
-    /// if there is none.
+    /// Stores the name, the addresses and the options in the data directory. Writes the settings
+    /// file, if there is none.
     pub(crate) async fn write_settings(&self) -> Result<(), CliError> {
         self.run_as_daemon_user(async || {
             self.effective
@@ -409,7 +409,7 @@ fn check_roles(
     }
 }
 
-/// The folders that the roles read. Without them, the daemon does not start.
+/// The directories that the roles read. Without them, the daemon does not start.
 fn role_folders(settings: &NodeSettings) -> Vec<PathBuf> {
     settings
         .roles
@@ -418,15 +418,16 @@ fn role_folders(settings: &NodeSettings) -> Vec<PathBuf> {
         .collect()
 }
 
-/// Creates a missing folder. If there is an installed service, the folder belongs to its user.
+/// Creates a missing directory. If there is an installed service, the directory belongs to its
+/// user.
 fn create_folder(
     path: &Path,
     mode: u32,
     service: Option<&InstalledService>,
 ) -> Result<(), CliError> {
     let created = match service {
-        // Only the last component may be inside a folder of the service's user, and symbolic links
-        // there are not followed.
+        // Only the last component may be inside a directory of the service's user, and symbolic
+        // links there are not followed.
         Some(service) => path
             .parent()
             .map_or(Ok(()), |parent| service.create_folder(parent, 0o755))

@@ -150,7 +150,7 @@ impl Draft {
             .map(|(_, set)| set.clone());
         let mut repeated = Vec::new();
         for option in flags.into_iter().flatten().chain(sets) {
-            // The data folder cannot keep its own path.
+            // The data directory cannot keep its own path.
             match self.sources.origin_of(&option.path).is_some()
                 || (option.path == "data_dir" && self.sources.has_config())
             {
@@ -234,7 +234,7 @@ impl Draft {
             .filter(|role| settings.roles.contains_key(&role.name()))
         {
             for setting in (role.settings)() {
-                // Default paths are in the default folders. This node may use others.
+                // Default paths are in the default directories. This node may use others.
                 let default = if let Some(SettingValue::Text(text)) = &setting.default {
                     Path::new(text)
                 } else {

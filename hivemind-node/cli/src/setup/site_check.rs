@@ -8,7 +8,7 @@ use hivemind_daemon::settings_file::NodeSettings;
 use crate::connection::client::ApiClient;
 use crate::connection::pagination::fetch_all;
 
-/// `None` if the cluster has no sites, or the daemon does not answer.
+/// `None` if the cluster has no sites, or the daemon does not respond.
 pub(super) async fn check_site(settings: &NodeSettings) -> Option<Check> {
     let list: LocatedMembers = fetch_all(
         &ApiClient::for_socket(&settings.http.socket),

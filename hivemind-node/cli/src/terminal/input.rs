@@ -1,4 +1,4 @@
-//! Asks the user questions on the terminal, and reads secrets from files or the terminal.
+//! Prompts the user on the terminal, and reads secrets from files or the terminal.
 
 use std::io::{self, BufRead as _, IsTerminal as _};
 use std::path::Path;

@@ -1,4 +1,4 @@
-//! Output, progress and questions.
+//! Output, progress and prompts.
 
 pub(crate) mod input;
 mod pipe;

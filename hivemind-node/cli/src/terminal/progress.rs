@@ -49,7 +49,7 @@ impl Drop for ProgressLine {
     }
 }
 
-/// Makes room for a message, which would otherwise continue the progress line. That line returns
+/// Makes space for a message, which would otherwise continue the progress line. That line returns
 /// with its next update.
 pub(super) fn erase_progress_line() {
     if IS_ACTIVE.load(Ordering::Relaxed) {

@@ -26,7 +26,7 @@ use crate::role_api::ApiNode;
 pub struct KeyClient<'a> {
     /// The node that sends the requests.
     pub node: &'a dyn ApiNode,
-    /// The region, the rights and the author.
+    /// The region, the permissions and the author.
     pub region: RegionClient,
 }
 
@@ -191,7 +191,7 @@ impl KeyClient<'_> {
         Ok(Some(id))
     }
 
-    /// Starts the lifetime of a session again. Returns false if it has ended.
+    /// Restarts the TTL of a session. Returns false if it has ended.
     pub async fn renew_session(&self, id: SessionId) -> Result<bool, ClientError> {
         match self.change_session(SessionCommand::Renew(id)).await {
             Err(error)
@@ -215,7 +215,7 @@ impl KeyClient<'_> {
     }
 }
 
-/// Refuses an outcome that lacks values, because a part must not pass for the whole answer.
+/// Refuses an outcome that lacks values, because a part must not pass for the whole response.
 pub(crate) fn whole(outcome: Outcome) -> Result<Outcome, ClientError> {
     let is_whole = outcome
         .returned

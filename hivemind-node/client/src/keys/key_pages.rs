@@ -76,7 +76,7 @@ impl RecordSelection {
 }
 
 /// The progress of a list of keys. The caller sends each [query](KeyPages::query), and passes the
-/// answer to [`KeyPages::advance`].
+/// response to [`KeyPages::advance`].
 #[derive(Clone, Debug)]
 pub struct KeyPages {
     remaining: RecordSelection,
@@ -116,7 +116,7 @@ impl KeyPages {
         if let Some(last) = page.records.last() {
             self.remaining.after = Some(last.subject.clone());
         }
-        // A later page can be from a copy that is behind.
+        // A later page can be from a replica that is behind.
         self.through = Some(
             self.through
                 .map_or(page.through, |through| through.min(page.through)),

@@ -18,7 +18,7 @@ use crate::{
     StreamName, Subject, SubjectFilter,
 };
 
-/// The maximum number of keys in one answer.
+/// The maximum number of keys in one response.
 const PAGE: u32 = 1_000;
 
 /// A key with a typed value.

@@ -16,11 +16,11 @@ use crate::stop::Stop;
 use crate::unique_id::unique_id;
 use crate::{BoxFuture, ClientError, RETRY_DELAY, RegionClient, Revision};
 
-/// A contender asks again after this time, because the node at which it waits may be cut off.
+/// A contender asks again after this time, because the node at which it waits may be partitioned.
 const POLL: Duration = Duration::from_secs(15);
 
 impl RegionClient {
-    /// Waits until this program has the lock with this name in the region. It also waits while the
+    /// Waits until this client has the lock with this name in the region. It also waits while the
     /// region has no quorum.
     ///
     /// It is the lock of `hivemind lock`, and needs the grant `write REGION/registry`. Contenders
@@ -51,7 +51,7 @@ impl RegionClient {
         }
     }
 
-    /// The [name of the program](LockRequest::holder) that has this lock now.
+    /// The [name of the client](LockRequest::holder) that has this lock now.
     ///
     /// # Errors
     /// [`ClientError`].
@@ -90,7 +90,7 @@ pub struct LockRequest {
 }
 
 impl LockRequest {
-    /// If this program fails, another one gets the lock after this time. Default: 15 s.
+    /// If this client fails, another one gets the lock after this time. Default: 15 s.
     pub fn ttl(self, ttl: Duration) -> Self {
         LockRequest { ttl, ..self }
     }
@@ -98,14 +98,14 @@ impl LockRequest {
     /// Gives up after this time, with [`ClientError::LockHeld`] or the last error. With zero, it
     /// makes one attempt. Default: no limit.
     ///
-    /// The error is [`ClientError::OutcomeUnknown`] if an attempt without an answer may still have
+    /// The error is [`ClientError::OutcomeUnknown`] if an attempt without a response may still have
     /// the lock.
     pub fn wait(self, wait: Duration) -> Self {
         LockRequest { wait, ..self }
     }
 
-    /// The name under which others see this program. Default: the name of the embedded node, or
-    /// else of the machine.
+    /// The name under which others see this client. Default: the name of the embedded node, or else
+    /// of the machine.
     pub fn holder(self, name: &str) -> Self {
         LockRequest {
             holder: Some(name.to_owned()),
@@ -113,7 +113,7 @@ impl LockRequest {
         }
     }
 
-    /// Takes part in the election of a leader. Whenever this program gets the lock, it runs `work`
+    /// Takes part in the election of a leader. Whenever this client gets the lock, it runs `work`
     /// with the fencing token. If it loses the lock, it drops that future, and waits again. When
     /// `work` ends, it releases the lock, and returns the result.
     ///
@@ -140,7 +140,7 @@ impl LockRequest {
 
     /// Like [`lead`](Self::lead), and stops in order when `stop` completes. The work is not
     /// cancelled: it [learns of the stop](Leadership::stopping), and keeps the lock until it has
-    /// ended. Then another program leads at once. Returns `None` if the stop finds this program
+    /// ended. Then another client leads at once. Returns `None` if the stop finds this client
     /// without the lock. Stop an embedded node only after this has returned.
     ///
     /// ```no_run
@@ -158,8 +158,8 @@ impl LockRequest {
     /// ```
     ///
     /// # Errors
-    /// Those of `lead`, and [`ClientError::OutcomeUnknown`] if it stops while an attempt without an
-    /// answer may have the lock.
+    /// Those of `lead`, and [`ClientError::OutcomeUnknown`] if it stops while an attempt without a
+    /// response may have the lock.
     pub async fn lead_until<F: Future>(
         self,
         stop: impl Future,
@@ -260,7 +260,7 @@ impl LockRequest {
                     sleep(RETRY_DELAY).await;
                 }
                 // Each attempt is a new request, so even a lock that is held may be the work of an
-                // earlier one, until its lifetime ends.
+                // earlier one, until its TTL expires.
                 Err(_) if may_hold(last_doubt) => return Err(ClientError::OutcomeUnknown),
                 Err(error) => return Err(error),
             }
@@ -331,8 +331,8 @@ async fn attempt(
         Some(QueueStatus::Ready | QueueStatus::NotQueued) => {}
     }
 
-    // A cancelled request could leave the lock taken for its lifetime.
-    // Not supervised: it ends with its request. If the caller is gone by then, the dropped lock releases itself.
+    // A cancelled request could leave the lock taken for its TTL. Not supervised: it ends with its
+    // request. If the caller is gone by then, the dropped lock releases itself.
     let lock = tokio::spawn(take(contender.clone()))
         .await
         .unwrap_or(Err(ClientError::OutcomeUnknown))?;
@@ -344,7 +344,7 @@ async fn attempt(
     Ok(lock)
 }
 
-/// `None`: another program has the lock.
+/// `None`: another client has the lock.
 async fn take(contender: Contender) -> Result<Option<Lock>, ClientError> {
     let asked_at = now();
     let ttl = contender.ttl;
@@ -360,7 +360,7 @@ async fn take(contender: Contender) -> Result<Option<Lock>, ClientError> {
 
 async fn holder(contender: &Contender) -> Result<Option<(String, Revision)>, ClientError> {
     match contender.client.holder_of(&contender.name).await {
-        // The node has just answered, so its address is right.
+        // The node has just responded, so its address is right.
         Err(ClientError::Unreachable { .. }) => Err(ClientError::Unavailable),
         result => result,
     }
@@ -409,24 +409,24 @@ impl Leadership {
         self.token
     }
 
-    /// Whether the program wants to stop. The work should finish its step, and return.
+    /// Whether the application wants to stop. The work should finish its step, and return.
     pub fn is_stopping(&self) -> bool {
         self.stop.is_requested()
     }
 
-    /// Waits until the program wants to stop. Cancel safe.
+    /// Waits until the application wants to stop. Cancel safe.
     pub async fn stopping(&self) {
         self.stop.requested().await;
     }
 }
 
-/// A lock that this program has. A task renews it, and releases it when this is dropped.
+/// A lock that this client has. A task renews it, and releases it when this is dropped.
 ///
-/// The lock counts as lost when three quarters of its lifetime have passed since the last confirmed
-/// renewal was *sent*. The clock of this machine decides that, so it needs no answer from the
+/// The lock counts as lost when three quarters of its TTL have passed since the last confirmed
+/// renewal was *sent*. The clock of this machine decides that, so it needs no response from the
 /// cluster.
 ///
-/// A program can be paused right after it has checked the lock, and continue when another one has
+/// A client can be paused right after it has checked the lock, and continue when another one has
 /// it. **Only fencing protects then**: give [the token](Lock::token) to the storage, and let that
 /// refuse all tokens below the highest one that it has seen. For the keys of this region,
 /// [`Transaction::check_lock`](crate::Transaction::check_lock) does that.
@@ -459,10 +459,10 @@ impl Lock {
         self.renewals.remaining()
     }
 
-    /// Releases the lock, and waits for that. Use it before the program ends.
+    /// Releases the lock, and waits for that. Use it before the application ends.
     ///
     /// # Errors
-    /// [`ClientError`]. The lock then ends after its lifetime.
+    /// [`ClientError`]. The lock then ends after its TTL.
     pub async fn release(self) -> Result<(), ClientError> {
         self.renewals.end().await
     }

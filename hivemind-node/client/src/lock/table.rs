@@ -1,4 +1,4 @@
-//! The requests behind a lock. It is a key of the registry with a lifetime, and its revision is the
+//! The requests behind a lock. It is a key of the registry with a TTL, and its revision is the
 //! fencing token.
 
 use std::time::Duration;
@@ -87,7 +87,7 @@ impl RegionClient {
     }
 }
 
-/// A program that wants a lock.
+/// A client that wants a lock.
 #[derive(Clone, Debug)]
 pub(crate) struct Contender {
     pub(crate) client: RegionClient,
@@ -108,7 +108,7 @@ impl Contender {
         })
     }
 
-    /// Returns the fencing token. `None`: another program has the lock.
+    /// Returns the fencing token. `None`: another client has the lock.
     pub(crate) async fn try_acquire(&self) -> Result<Option<Revision>, ClientError> {
         let acquired = match self.client.http() {
             Some(http) => {
@@ -191,7 +191,7 @@ impl Contender {
     }
 }
 
-/// A program that has a lock.
+/// A client that has a lock.
 pub(crate) struct Holder {
     pub(crate) contender: Contender,
     pub(crate) token: Revision,

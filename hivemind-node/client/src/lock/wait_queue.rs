@@ -16,7 +16,7 @@ use crate::{ClientError, HttpClient, routes};
 pub(crate) enum QueueStatus {
     /// It should try to take the lock.
     Ready,
-    /// Another program has the lock, or has come earlier.
+    /// Another client has the lock, or has come earlier.
     Waiting,
     /// It has no position, for example at an older node. It must try whenever the lock changes.
     NotQueued,

@@ -1,4 +1,4 @@
-//! Sends requests through a program's own [`NodeAccess`] or [`ApiNode`], which takes only the
+//! Sends requests through an application's own [`NodeAccess`] or [`ApiNode`], which takes only the
 //! released types.
 
 use std::sync::Arc;
@@ -82,7 +82,7 @@ impl Link for Arc<dyn NodeAccess> {
     }
 }
 
-/// Repeats a write with the id of a batch while its outcome is unknown.
+/// Retries a write with the id of a batch while its outcome is unknown.
 async fn write_until_decided(
     node: &dyn NodeAccess,
     client: &RegionClient,

@@ -12,7 +12,7 @@ use hivemind_types::wire::access::PresentedSecret;
 use crate::sending::Link;
 use crate::{ApiNode, BoxFuture, ClientError, Consistency, RegionClient};
 
-/// An answer, and [`Records::stale_since`](crate::Records::stale_since).
+/// A response, and [`Records::stale_since`](crate::Records::stale_since).
 pub type Answered = (RegionAnswer, Option<Timestamp>);
 
 /// The result of a command, and the records that came with it.
@@ -27,7 +27,7 @@ pub trait NodeAccess: Debug + Send + Sync {
         command: &'a RegionCommand,
     ) -> BoxFuture<'a, Result<RegionResult, ClientError>>;
 
-    /// Proposes a command, and repeats it for some time while its outcome is unknown. It is applied
+    /// Proposes a command, and retries it for some time while its outcome is unknown. It is applied
     /// at most once.
     #[doc(alias = "change_with_retries")]
     fn change_patiently<'a>(
@@ -38,7 +38,7 @@ pub trait NodeAccess: Debug + Send + Sync {
         self.change(client, command)
     }
 
-    /// Whether the node implements [`NodeAccess::change_patiently`]. If not, the client repeats its
+    /// Whether the node implements [`NodeAccess::change_patiently`]. If not, the client retries its
     /// writes, under an id of its own.
     fn repeats_commands(&self) -> bool {
         false
@@ -52,7 +52,7 @@ pub trait NodeAccess: Debug + Send + Sync {
         command: &'a RegionCommand,
     ) -> BoxFuture<'a, Result<Changed, ClientError>>;
 
-    /// The answer of the node's copy of the table, or of the voters.
+    /// The response of the node's cache of the table, or of the voters.
     fn answer<'a>(
         &'a self,
         client: &'a RegionClient,
@@ -84,7 +84,7 @@ pub trait NodeAccess: Debug + Send + Sync {
         Box::pin(async { Err(ClientError::Unsupported) })
     }
 
-    /// How the nodes of this workspace take requests. It is not offered to programs.
+    /// How the nodes of this workspace take requests. It is not offered to applications.
     #[doc(hidden)]
     fn region_link(&self) -> Option<&dyn Link> {
         None

@@ -132,7 +132,7 @@ impl Endpoint {
                 }
                 Err(mut error) => match error.take_message() {
                     // The node may have closed the open connection, even in this moment. Reads can
-                    // be repeated.
+                    // be retried.
                     unsent if !is_new && (unsent.is_some() || request.method == Method::GET) => {}
                     Some(_) => return Err(ExchangeError::Closed(error.into_error())),
                     None => return Err(ExchangeError::NoResponse(error.into_error().to_string())),
@@ -141,9 +141,9 @@ impl Endpoint {
         }
     }
 
-    /// Like [`Endpoint::send`], but waits up to five minutes longer while the node answers other
-    /// requests. Behind a slow link, a node needs that time for large records. It ends a request
-    /// itself if that makes no progress.
+    /// Like [`Endpoint::send`], but waits up to five minutes longer while the node responds to
+    /// other requests. Behind a slow link, a node needs that time for large records. It ends a
+    /// request itself if that makes no progress.
     ///
     /// # Errors
     /// [`ExchangeError`].
@@ -181,8 +181,8 @@ impl Endpoint {
         limit
     }
 
-    /// `None` unless the node answers on a new connection. A refusal is an answer, but the error of
-    /// a proxy is not.
+    /// `None` unless the node responds on a new connection. A refusal is a response, but the error
+    /// of a proxy is not.
     async fn probe(&self, limit: Duration) -> Option<()> {
         let message = self
             .message(&ApiRequest::new(Method::GET, "/healthz".to_owned()), None)

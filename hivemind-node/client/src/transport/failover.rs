@@ -1,4 +1,4 @@
-//! Chooses the node for each request of an [`HttpClient`], and repeats changes whose answer is
+//! Chooses the node for each request of an [`HttpClient`], and retries changes whose response is
 //! lost.
 
 use std::time::Duration;
@@ -48,8 +48,8 @@ impl HttpClient {
         self.exchange(0, request).await
     }
 
-    /// Sends a change that all versions recognize by its `Idempotency-Key`, or whose repetition
-    /// does no harm.
+    /// Sends a change that all versions recognize by its `Idempotency-Key`, or whose retry does no
+    /// harm.
     pub(crate) async fn send_until_decided(
         &self,
         request: &ApiRequest,
@@ -105,7 +105,7 @@ impl HttpClient {
                 .all(|server| is_remote(server.address.host()))
     }
 
-    /// Sends a request to the first node that answers. Also returns the number of that node.
+    /// Sends a request to the first node that responds. Also returns the number of that node.
     async fn send_to_any(&self, request: &ApiRequest) -> (usize, Result<ApiResponse, ClientError>) {
         let mut number = self.preferred.number();
         let mut failure = None;
@@ -113,7 +113,7 @@ impl HttpClient {
             match self.send_to(number, request).await {
                 // Another node may have a connection to the voters. Nothing was changed.
                 Err(ClientError::Unavailable) => failure = Some(ClientError::Unavailable),
-                // A node that has answered knows more about the cause.
+                // A node that has responded knows more about the cause.
                 Err(error @ ClientError::Unreachable { .. }) => {
                     failure = failure
                         .filter(|failure| *failure == ClientError::Unavailable)
@@ -192,7 +192,7 @@ impl HttpClient {
             })
     }
 
-    /// The error if a request may have arrived, but has no answer.
+    /// The error if a request may have arrived, but has no response.
     fn lost(&self, number: usize, request: &ApiRequest, reason: String) -> ClientError {
         match request.method {
             Method::GET => ClientError::Unreachable {
@@ -203,7 +203,7 @@ impl HttpClient {
         }
     }
 
-    /// Ends when a node is silent while another one answers. If all are silent, the own link may
+    /// Ends when a node is silent while another one responds. If all are silent, the own link may
     /// only be slow.
     async fn until_silent(&self, number: usize) {
         loop {
@@ -219,7 +219,7 @@ impl HttpClient {
         }
     }
 
-    /// The headers with which a node answers. A refusal is an answer, but the error of a proxy is
+    /// The headers with which a node responds. A refusal is a response, but the error of a proxy is
     /// not.
     async fn probe(&self, number: usize) -> Option<HeaderMap> {
         let exchange = async {
@@ -266,7 +266,7 @@ impl HttpClient {
     }
 }
 
-/// Whether a reader has waited at a node that is cut off from the voters, so that no change can
+/// Whether a reader has waited at a node that is partitioned from the voters, so that no change can
 /// reach it there.
 fn waits_in_vain(request: &ApiRequest, headers: &HeaderMap) -> bool {
     let is_global = !request.path.contains("region=");

@@ -1,4 +1,4 @@
-//! Sends requests to the HTTP API of a cluster, for programs without a node.
+//! Sends requests to the HTTP API of a cluster, for applications without a node.
 
 use std::fmt;
 use std::path::{Path, PathBuf};
@@ -19,7 +19,7 @@ use crate::{Access, ClientError, RegionClient};
 #[derive(Clone)]
 pub struct HttpSettings {
     /// The HTTP addresses of some nodes, such as `https://eu1.example.org:6553`, or the path of the
-    /// daemon's Unix socket. If one does not answer, the client uses the next. Default: the daemon
+    /// daemon's Unix socket. If one does not respond, the client uses the next. Default: the daemon
     /// on this machine.
     pub endpoints: Vec<String>,
     /// The file with the cluster's CA certificate, which `hivemind ca` prints. Needed for `https`.
@@ -70,9 +70,9 @@ pub enum HttpSettingsError {
     Credential,
 }
 
-/// Access to the records of a cluster for programs without a node. Cheap to clone.
+/// Access to the records of a cluster for applications without a node. Cheap to clone.
 ///
-/// It keeps connections open. If a node does not answer, it uses the next one.
+/// It keeps connections open. If a node does not respond, it uses the next one.
 ///
 /// ```no_run
 /// # mod hivemind_node { pub use hivemind_client as client; }
@@ -91,7 +91,7 @@ pub enum HttpSettingsError {
 #[derive(Clone)]
 pub struct HttpClient {
     pub(crate) servers: Arc<[Arc<Endpoint>]>,
-    /// The server that answered last.
+    /// The server that responded last.
     pub(crate) preferred: Arc<NodeChoice>,
     pub(crate) authorization: Option<HeaderValue>,
 }
@@ -152,7 +152,7 @@ impl HttpClient {
         })
     }
 
-    /// A client of one node, for a program that has found it in its own way.
+    /// A client of one node, for an application that has found it in its own way.
     ///
     /// # Errors
     /// [`HttpSettingsError::Credential`].

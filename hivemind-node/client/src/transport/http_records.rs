@@ -355,7 +355,7 @@ impl HttpClient {
     /// Settles records of a consumer, and gets new ones. If `waits` is set, the node waits for
     /// them. Also returns whether there is a gap.
     ///
-    /// `key` lets it get a lost answer again. Otherwise its records would use up an attempt, and
+    /// `key` lets it get a lost response again. Otherwise its records would use up an attempt, and
     /// delay their subjects until the timeout.
     pub(crate) async fn fetch(
         &self,

@@ -40,7 +40,7 @@ impl NodeChoice {
         }
     }
 
-    /// Observes a call that the node should answer at once. `next` is the node after it.
+    /// Observes a call that the node should respond at once. `next` is the node after it.
     pub(super) fn begin_call(&self, number: usize, next: usize) -> OpenCall<'_> {
         OpenCall {
             choice: self,

@@ -1,5 +1,5 @@
 //! Sends requests to one node, and classifies their failures. An [`HttpClient`] adds the choice of
-//! a node, and the tool its messages.
+//! a node, and the CLI its messages.
 
 use std::sync::Arc;
 

@@ -14,9 +14,9 @@ const SALVAGE_DELAY: Duration = Duration::from_secs(1);
 
 /// The position of a reader: in a list of keys, or in the changes after it.
 ///
-/// The caller sends each [query](WatchCursor::query), and passes the answer to
-/// [`WatchCursor::advance`]. So a server can read within its limits for memory. Most programs want
-/// a [`RecordWatcher`](crate::RecordWatcher), which does both.
+/// The caller sends each [query](WatchCursor::query), and passes the response to
+/// [`WatchCursor::advance`]. So a server can read within its limits for memory. Most applications
+/// want a [`RecordWatcher`](crate::RecordWatcher), which does both.
 #[derive(Clone, Debug)]
 pub struct WatchCursor {
     selection: RecordSelection,
@@ -89,9 +89,9 @@ impl WatchCursor {
             .map_or(Consistency::Stale, |listing| listing.consistency)
     }
 
-    /// Moves past an answer, and returns what the reader gets of it. The first page of a list has a
-    /// gap, because it replaces all keys. `None`: the page is too old for [`WatchCursor::list_at`],
-    /// and the next query asks for it again.
+    /// Moves past a response, and returns what the reader gets of it. The first page of a list has
+    /// a gap, because it replaces all keys. `None`: the page is too old for
+    /// [`WatchCursor::list_at`], and the next query asks for it again.
     pub fn advance(&mut self, mut answer: Records) -> Option<Records> {
         let Some(listing) = &mut self.listing else {
             self.from = ReadStart::After(answer.through);
@@ -100,7 +100,7 @@ impl WatchCursor {
                 .retain(|record| self.selection.includes(&record.subject));
             return Some(answer);
         };
-        // The copy that has answered is behind. The changes would not repair its page.
+        // The replica that has responded is behind. The changes would not repair its page.
         if listing.at.is_some_and(|at| answer.through < at) {
             listing.consistency = Consistency::Latest;
             return None;
@@ -154,7 +154,7 @@ impl WatchCursor {
     /// Reads until there is a gap, or up to `limit` records. Cancel safe.
     ///
     /// # Errors
-    /// The first [`ClientError`]. No query is repeated.
+    /// The first [`ClientError`]. No query is retried.
     pub async fn wait(
         &mut self,
         client: &RegionClient,
@@ -181,7 +181,7 @@ impl WatchCursor {
     }
 }
 
-/// Whether an answer does more than move the position.
+/// Whether a response does more than move the position.
 pub(crate) fn has_news(answer: &Records) -> bool {
     answer.has_gap || !answer.records.is_empty()
 }

@@ -17,7 +17,7 @@ use crate::{ClientError, Consistency, RETRY_DELAY, Records, RegionClient};
 
 /// The maximum number of records in one batch.
 const WATCH_BATCH: u32 = 1_000;
-/// A copy starts with pages of this many records, and returns to them after a failure. A link that
+/// A cache starts with pages of this many records, and returns to them after a failure. A link that
 /// breaks often may never carry a larger one.
 const FIRST_PAGE: u32 = 16;
 
@@ -27,7 +27,7 @@ impl RegionClient {
     /// read.
     ///
     /// # Errors
-    /// [`ClientError`]. It needs a quorum only if the nearest copy has not reached the revision.
+    /// [`ClientError`]. It needs a quorum only if the nearest replica has not reached the revision.
     pub async fn has_reached(
         &self,
         stream: &StreamName,
@@ -44,7 +44,7 @@ impl RegionClient {
             limit: 1,
             wait: false,
         };
-        // The nearest copy may only be behind.
+        // The nearest replica may only be behind.
         for consistency in [Consistency::Stale, Consistency::Latest] {
             if self.page(&query, consistency).await?.through >= revision {
                 return Ok(true);
@@ -114,14 +114,14 @@ impl RegionClient {
 pub struct RecordWatcher {
     client: RegionClient,
     cursor: WatchCursor,
-    /// Whether a node has answered. Before, an unreachable one is reported, since its address may
+    /// Whether a node has responded. Before, an unreachable one is reported, since its address may
     /// be wrong.
     has_started: bool,
     /// Whether the region is known to have reached the position of the cursor.
     is_position_known: bool,
-    /// The maximum number of records in the next answer.
+    /// The maximum number of records in the next response.
     page: u32,
-    /// Only for a copy of a table.
+    /// Only for a cache of a table.
     pieces: Option<Box<PageReader>>,
 }
 
@@ -240,17 +240,17 @@ impl RecordWatcher {
     }
 }
 
-/// Follows a table for a copy of it: lists all keys, and then returns the changes.
+/// Follows a table for a cache of it: lists all keys, and then returns the changes.
 #[derive(Debug)]
 pub struct TableWatcher(RecordWatcher);
 
 impl TableWatcher {
-    /// `position`: an earlier copy is complete up to here.
+    /// `position`: an earlier cache is complete up to here.
     pub fn new(client: &RegionClient, table: StreamName, position: Option<Revision>) -> Self {
         TableWatcher::with_filter(client, table, SubjectFilter::all(), position)
     }
 
-    /// Like [`TableWatcher::new`], for a copy of only some keys.
+    /// Like [`TableWatcher::new`], for a cache of only some keys.
     pub fn with_filter(
         client: &RegionClient,
         table: StreamName,
@@ -262,7 +262,7 @@ impl TableWatcher {
         if position.is_none() {
             watcher.cursor.list(Consistency::Stale);
         }
-        // A copy is from the same Raft group, and must not depend on a quorum.
+        // A cache is from the same Raft group, and must not depend on a quorum.
         TableWatcher(RecordWatcher {
             is_position_known: true,
             page: FIRST_PAGE,
@@ -271,7 +271,8 @@ impl TableWatcher {
         })
     }
 
-    /// Like [`RecordWatcher::next`], but does not wait for long, and reports when no voter answers.
+    /// Like [`RecordWatcher::next`], but does not wait for long, and reports when no voter
+    /// responds.
     ///
     /// # Errors
     /// [`ClientError`]. Also if the stream is not a table.

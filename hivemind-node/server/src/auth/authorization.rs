@@ -1,4 +1,4 @@
-//! Checks the credential of a request against the right that the operation needs.
+//! Checks the credential of a request against the permission that the operation needs.
 
 use std::sync::Arc;
 
@@ -33,18 +33,19 @@ pub(crate) struct AuthorizedCredential {
     /// The secret, for requests to regions.
     pub(crate) secret: Arc<str>,
     pub(crate) hash: Digest256,
-    /// The right that the request needed.
+    /// The permission that the request needed.
     needed: NeededRight,
 }
 
 /// What a request needs.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum NeededRight {
-    /// The right of a credential.
+    /// The permission of a credential.
     Cluster(Right),
-    /// A grant on a stream. The region checks it, and clients without a credential need this right.
+    /// A grant on a stream. The region checks it, and clients without a credential need this
+    /// permission.
     Records(Right),
-    /// The right `read`, or a credential for monitoring.
+    /// The `read` permission, or a credential for monitoring.
     Monitoring,
 }
 
@@ -115,7 +116,7 @@ impl PresentedCredential {
 }
 
 impl AuthorizedCredential {
-    /// Checks that the credential also has a right on the cluster, if the router has left the
+    /// Checks that the credential also has a permission on the cluster, if the router has left the
     /// decision to a region.
     pub(crate) fn check_cluster_right(
         &self,
@@ -127,7 +128,7 @@ impl AuthorizedCredential {
             .check(NeededRight::Cluster(right))
     }
 
-    /// Checks that the secret is still valid, and that its credential still has the right.
+    /// Checks that the secret is still valid, and that its credential still has the permission.
     pub(crate) fn check_again(&self, node: &NodeHandle) -> Result<(), ApiError> {
         PresentedCredential::with_hash(node, self.hash)
             .ok_or_else(unknown_credential)?
@@ -151,10 +152,10 @@ fn unknown_credential() -> ApiError {
     )
 }
 
-/// Checks that a request has the right `needed`. Returns the credential, or `None` if `anonymous`
-/// is enough. `find` looks up the credential of a secret. It runs for every request, so that a
-/// revoked credential stops working at once. It fails if the node has no view. `setting` is the
-/// name of the setting for `anonymous`.
+/// Checks that a request has the permission `needed`. Returns the credential, or `None` if
+/// `anonymous` is enough. `find` looks up the credential of a secret. It runs for every request, so
+/// that a revoked credential stops working at once. It fails if the node has no view. `setting` is
+/// the name of the setting for `anonymous`.
 pub(crate) fn check(
     find: impl FnOnce(&str) -> Result<Option<PresentedCredential>, ApiError>,
     (anonymous, setting): (Anonymous, &str),

@@ -98,9 +98,9 @@ pub(crate) fn check<T>(request: &Request<T>, allowed_hosts: &[String]) -> Result
     Ok(())
 }
 
-/// Whether a request is from no page, or from one of this server. Any program can serve a page on
+/// Whether a request is from no page, or from one of this server. Any process can serve a page on
 /// another port of this computer. A browser lets that page send a POST, although it hides the
-/// answer.
+/// response.
 fn may_write(headers: &HeaderMap, allowed_hosts: &[String]) -> bool {
     // The browser knows best, because a proxy may have replaced `Host`.
     if let Some(site) = headers.get("sec-fetch-site") {

@@ -10,8 +10,8 @@
 //!   again once the bytes are reserved. Meanwhile, the server closes the connections of clients
 //!   that do not read.
 //!
-//! A waiting request holds no bytes, so requests cannot deadlock. The queue is last in, first out,
-//! so that a new request does not wait behind hundreds of stalled clients.
+//! A request in the queue holds no bytes, so requests cannot deadlock. The queue is last in, first
+//! out, so that a new request does not wait behind hundreds of stalled clients.
 //!
 //! A handler that has changed something must not run again, so its response never waits. The gap
 //! between [`SHARED`] and [`LIMIT`] is kept for such responses.

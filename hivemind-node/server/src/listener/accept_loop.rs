@@ -125,7 +125,7 @@ async fn accept_until_stop(
             accepted = listener.accept() => match accepted {
                 Ok(connection) => {
                     app.counters.count_connection();
-                    // Local programs have as many connections as with a listener on loopback.
+                    // Local applications have as many connections as with a listener on loopback.
                     let limited_ip = connection.client_ip().filter(|ip| !(app.has_plain_loopback && ip.is_loopback()));
                     let network = limited_ip.map(source_network);
                     // Further connections wait in the kernel's queue.

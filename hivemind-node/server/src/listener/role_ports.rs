@@ -28,7 +28,7 @@ use crate::settings::HttpSettings;
 use crate::state::AppState;
 use crate::tls::{self, TlsHandshaker};
 
-/// The number of requests that wait, and then share one answer.
+/// The number of requests that wait, and then share one response.
 pub(crate) const MAX_STATUS_REQUESTS: usize = 64;
 /// The time between two attempts to take a port.
 const RETRY_DELAY: Duration = Duration::from_secs(1);
@@ -152,7 +152,7 @@ impl RolePorts {
 
     /// Takes the missing addresses. Returns the reason for each failure.
     fn take(&mut self) -> Vec<String> {
-        // The programs of one host must not use two systems.
+        // The applications of one host must not use two systems.
         if self.standby.is_some()
             && self.bound.is_empty()
             && let Some(address) = self

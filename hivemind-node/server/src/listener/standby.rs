@@ -2,7 +2,8 @@
 //! Consul's agent does.
 //!
 //! The host takes the decision only from the records. So no request can switch it, and a host that
-//! was down or joins later follows too. A copy in the data folder serves a start without a quorum.
+//! was down or joins later follows too. A copy in the data directory serves a start without a
+//! quorum.
 
 use std::error::Error;
 use std::io;
@@ -31,11 +32,10 @@ use crate::state::AppState;
 const FILE: &str = "consul-switch-1";
 /// The time between two reads. The commands ask each host, which then reads at once.
 const READ_INTERVAL: Duration = Duration::from_secs(30);
-/// The time for a read with its repetitions. After that, a host that has just started acts on its
-/// copy.
+/// The time for a read with its retries. After that, a host that has just started acts on its copy.
 const READ_TIMEOUT: Duration = Duration::from_secs(4);
 const RETRY_DELAY: Duration = Duration::from_millis(500);
-/// The time for the first answer of the agent.
+/// The time for the first response of the agent.
 const AGENT_TIMEOUT: Duration = Duration::from_secs(1);
 /// The `wait` of a blocking query to the agent.
 const AGENT_WAIT: Duration = Duration::from_secs(30);
@@ -52,7 +52,7 @@ pub(crate) struct Standby {
 impl Standby {
     pub(crate) fn open(data_dir: Option<PathBuf>) -> Self {
         let file = data_dir.map(|folder| folder.join(FILE));
-        // Without a readable copy, the host takes no port until the voters answer.
+        // Without a readable copy, the host takes no port until the voters respond.
         let known = file.as_ref().and_then(|file| cache_file::read_json(file));
         Standby {
             file,
@@ -82,7 +82,7 @@ impl Standby {
             } else {
                 READ_TIMEOUT
             };
-        // Going back writes the key too. If it is missing, a deletion or an old backup must not
+        // A rollback writes the key too. If it is missing, a deletion or an old backup must not
         // close the ports of all hosts.
         if let Ok(Some(new)) = &found
             && self.known.as_ref() != Some(new)
@@ -137,7 +137,7 @@ async fn read(app: &AppState) -> Result<Option<ConsulSwitch>, String> {
                 tracing::debug!(%error, "cannot read the switch from Consul; retrying");
                 sleep(RETRY_DELAY).await;
             }
-            // A lost quorum or link is a problem of its own.
+            // A lost quorum or link is reported as a separate problem.
             Ok(Err(_)) | Err(_) => {
                 return Err("it gets no answer from the voters; see `hivemind problems`".to_owned());
             }
@@ -148,9 +148,9 @@ async fn read(app: &AppState) -> Result<Option<ConsulSwitch>, String> {
     found
 }
 
-/// Whether a program listens at this address, or at an overlapping one.
+/// Whether a process listens at this address, or at an overlapping one.
 ///
-/// A reusable socket that does not listen is in no program's way. So an agent can start at this
+/// A reusable socket that does not listen is in no process's way. So an agent can start at this
 /// very moment.
 pub(crate) fn is_taken(address: SocketAddr) -> bool {
     let bind = || {
@@ -218,7 +218,7 @@ async fn follow_index(address: SocketAddr, newest: watch::Sender<Option<u64>>) {
             known = index;
             newest.send_modify(|newest| *newest = index.max(*newest));
         } else {
-            // A query that has waited is repeated at once.
+            // A long poll is sent again at once.
             sleep(RETRY_DELAY.saturating_sub(start.elapsed())).await;
         }
     }

@@ -1,5 +1,5 @@
 //! The Unix socket for operators: creates its file and removes it again, without touching files of
-//! other programs.
+//! other processes.
 
 use std::fs::DirBuilder;
 use std::io;
@@ -15,7 +15,7 @@ use tokio::net::UnixListener;
 /// Why the Unix socket could not be created. Nothing listens.
 #[derive(Debug, Error)]
 pub enum UnixSocketError {
-    /// The path has a file or folder that is not a socket. It is unchanged.
+    /// The path has a file or directory that is not a socket. It is unchanged.
     #[error("{} exists and is not a socket; choose another path, or remove the file if it is not needed", path.display())]
     NotSocket {
         /// The configured path.
@@ -67,8 +67,8 @@ impl UnixSocket {
         Ok(socket)
     }
 
-    /// Creates the socket and its folder again if its file was removed or replaced. Returns whether
-    /// it has.
+    /// Creates the socket and its directory again if its file was removed or replaced. Returns
+    /// whether it has.
     pub(crate) fn restore(&mut self) -> Result<bool, UnixSocketError> {
         if self.has_file() {
             return Ok(false);

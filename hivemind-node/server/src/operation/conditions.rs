@@ -72,7 +72,7 @@ pub(crate) async fn call(
             result => return result,
         };
         tried.extend(request.expected);
-        // The region knows a repeated write by the revision that it expected.
+        // The region knows a retried write by the revision that it expected.
         let listed = if request.headers.contains_key(IDEMPOTENCY_KEY.name) {
             condition.listed()
         } else {

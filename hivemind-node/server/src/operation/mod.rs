@@ -56,7 +56,7 @@ pub(crate) enum RequestBody {
     Entry(SchemaOf),
 }
 
-/// The members that can answer an operation if the node of the client cannot. See `forwarding.rs`.
+/// The members that can handle an operation if the node of the client cannot. See `forwarding.rs`.
 #[derive(Clone, Copy)]
 pub(crate) enum Responder {
     Voter,
@@ -66,7 +66,7 @@ pub(crate) enum Responder {
     KnowsConfigs,
     /// A node with the role `nginx`.
     Proxy,
-    /// An observer, or else a voter. The handler asks it only for a part of the answer.
+    /// An observer, or else a voter. The handler asks it only for a part of the response.
     KeepsJournal,
     /// A node with ports for clients, such as a DNS server or a proxy. The handler asks each one for its own part.
     Listener,
@@ -81,13 +81,14 @@ pub(crate) struct Operation {
     /// The operation id in the OpenAPI document.
     pub(crate) id: &'static str,
     pub(crate) summary: &'static str,
-    /// The right that the client needs. `None`: no credential is needed.
+    /// The permission that the client needs. `None`: no credential is needed.
     pub(crate) right: Option<Right>,
-    /// Whether a credential needs a grant on the stream instead of the right. The region checks it.
+    /// Whether a credential needs a grant on the stream instead of the permission. The region
+    /// checks it.
     pub(crate) is_about_records: bool,
     /// Whether a credential for monitoring may send it.
     pub(crate) is_for_monitoring: bool,
-    /// `None`: the node answers itself, and other members cannot send it this request.
+    /// `None`: the node handles it itself, and other members cannot send it this request.
     pub(crate) responder: Option<Responder>,
     /// The parameters in the path, in its order.
     pub(crate) path_parameters: &'static [Parameter],
@@ -101,9 +102,11 @@ pub(crate) struct Operation {
     pub(crate) response: ResponseBody,
     /// Whether a successful response has the status 201 if the object is new.
     pub(crate) creates: bool,
-    /// Whether a host in a site that is cut off can accept the change of an instance itself, with the status 202.
+    /// Whether a host in a site that is partitioned can accept the change of an instance itself,
+    /// with the status 202.
     pub(crate) announces: bool,
-    /// Whether the response to a write depends only on the results of its commands. Then a repetition needs no saved answer.
+    /// Whether the response to a write depends only on the results of its commands. Then a retry
+    /// needs no saved response.
     pub(crate) answers_from_results: bool,
     /// Possible problems besides those of every operation.
     pub(crate) problems: &'static [ApiErrorKind],

@@ -1,4 +1,4 @@
-//! Forwards a request to a member that can answer it.
+//! Forwards a request to a member that can handle it.
 //!
 //! Every command should work on every host. But most hosts know only part of the cluster, and many
 //! changes need a voter. So a route can name a [`Responder`], and this node acts as a reverse proxy
@@ -97,7 +97,7 @@ impl Forwardable {
     }
 
     /// Reads a list at a member that knows more of it, if the client wants all. `None`: this node
-    /// answers with what it knows.
+    /// responds with what it knows.
     pub(crate) async fn forward_read(&self, request: &RequestContext) -> Option<Response> {
         let prefers_complete = request
             .headers
@@ -142,8 +142,8 @@ impl Forwardable {
     /// Sends a change to a voter, if this node is a spare voter and the change is not about itself.
     /// `None`: this node tries it first.
     ///
-    /// A spare voter can become a learner at any time. If one of its own proposals got no answer, a
-    /// later refusal proves nothing, and the outcome would stay unknown.
+    /// A spare voter can become a learner at any time. If one of its own proposals got no response,
+    /// a later refusal proves nothing, and the outcome would stay unknown.
     pub(crate) async fn forward_from_spare_voter(
         &self,
         request: &RequestContext,
@@ -156,8 +156,8 @@ impl Forwardable {
         let own = view.member(view.node)?;
         let is_spare =
             own.voter_eligible && !view.cluster_state.raft_members().contains_key(&own.node);
-        // A member needs no voter's rights for itself. Without a quorum, it refuses a change at
-        // once.
+        // A member needs no voter's permissions for itself. Without a quorum, it refuses a change
+        // at once.
         if !is_spare || request.path_parameter(0) == own.name.as_str() || view.condition.degraded {
             return None;
         }
@@ -292,8 +292,8 @@ async fn open_tunnel(
         return Ok(None);
     }
     let mut members = responders(responder, &view);
-    // A tunnel reuses any connection that it has, but only a member of the own site still answers
-    // when the site is cut off.
+    // A tunnel reuses any connection that it has, but only a member of the own site still responds
+    // when the site is partitioned.
     let is_near = |member: &&&MemberInfo| {
         view.site().is_some() && member.site() == view.site() && view.is_reachable(member.node)
     };

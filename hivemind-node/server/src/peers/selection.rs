@@ -1,4 +1,4 @@
-//! Chooses the members that can answer a request, and the order in which to try them.
+//! Chooses the members that can handle a request, and the order in which to try them.
 
 use std::hash::{DefaultHasher, Hash as _, Hasher as _};
 
@@ -33,7 +33,7 @@ pub(super) fn is_sufficient(responder: Responder, view: &View) -> bool {
     }
 }
 
-/// The members that can answer. Reachable ones come first, and among them the own site, and then
+/// The members that can respond. Reachable ones come first, and among them the own site, and then
 /// the home voter. The others have another order on each host, which spreads the load.
 pub(crate) fn responders(responder: Responder, view: &View) -> Vec<&MemberInfo> {
     let state = &view.cluster_state;
@@ -62,7 +62,7 @@ pub(crate) fn responders(responder: Responder, view: &View) -> Vec<&MemberInfo> 
         }
         Responder::KnowsConfigs => member.is_subscriber(),
         Responder::Listener => is_proxy(member) || is_dns_server(member),
-        // The answer is only an addition, and not worth the wait for a dead proxy.
+        // The response is only an addition, and not worth the wait for a dead proxy.
         Responder::Proxy => {
             is_proxy(member) && view.is_reachable(member.node) && !view.has_failed(member.node)
         }

@@ -1,7 +1,7 @@
 //! Saves the last uses of credentials, and tells them to the voters. They never enter a Raft log.
 //!
-//! A host reports to one voter, and a voter to all others. The answer has what that voter knows. A
-//! node without news sends nothing.
+//! A host reports to one voter, and a voter to all others. The response has what that voter knows.
+//! A node without news sends nothing.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -102,7 +102,7 @@ pub(crate) fn max_delay(view: &View) -> Duration {
     pause_of_hosts(view).max(INTERVAL) + INTERVAL
 }
 
-/// Writes the uses to the data folder, if there are new ones.
+/// Writes the uses to the data directory, if there are new ones.
 pub(crate) async fn save(app: &AppState) {
     if !app.credential_uses.is_unsaved() {
         return;
@@ -138,7 +138,7 @@ async fn report_to_one(app: &AppState, view: &View) -> Option<Uses> {
     None
 }
 
-/// Returns whether all other voters have answered.
+/// Returns whether all other voters have responded.
 async fn report_to_all(app: &AppState, view: &View) -> bool {
     let mut is_complete = true;
     for voter in responders(Responder::Voter, view) {

@@ -79,7 +79,7 @@ impl RequestPipeline {
         }
     }
 
-    /// A pipeline that answers every request with the problem that TLS is required.
+    /// A pipeline that responds to every request with the problem that TLS is required.
     pub(crate) fn reject_plaintext(self) -> Self {
         RequestPipeline {
             is_plaintext: true,
@@ -247,7 +247,7 @@ impl RequestPipeline {
         }
         header_limits::check(request, &self.app.settings.limits)?;
         // The node that delivers a hook knows only its own ports. A notification must not write
-        // with the rights of that node's address.
+        // with the permissions of that node's address.
         if request.headers().contains_key(REVISION_HEADER)
             && request.headers().contains_key("webhook-id")
         {

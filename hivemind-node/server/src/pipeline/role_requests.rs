@@ -92,7 +92,7 @@ pub(crate) async fn handle(
             ));
         }
         let size = response.body().len();
-        // A change must not be repeated.
+        // A change must not be retried.
         if !head.method.is_safe() || reservation.try_share(response.body()) {
             return Ok(body::count_until_sent(
                 response.map(Body::from),

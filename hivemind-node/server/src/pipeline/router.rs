@@ -179,7 +179,7 @@ async fn handle(
     if request.options.linearizable {
         Box::pin(request.wait_for_quorum()).await?;
     }
-    // The metrics for voters need no right, and say themselves what they lack.
+    // The metrics for voters need no permission, and say themselves what they lack.
     if matches!(operation.responder, Some(Responder::KnowsConfigs)) && operation.right.is_some() {
         Box::pin(request.wait_for_services()).await?;
     }
@@ -193,7 +193,7 @@ async fn handle(
     if ignores_body {
         response::name_ignored(&mut response, "body");
     }
-    // A read may have waited for minutes. The answer to a change must not be withheld.
+    // A read may have waited for minutes. The response to a change must not be withheld.
     if let Some(credential) = &request.credential
         && operation.method == Method::Get
     {
@@ -224,7 +224,7 @@ fn authorize(
     let Some(right) = operation.right else {
         return Ok(None);
     };
-    // Clients of the Unix socket have all rights of the node, unless they use those of a
+    // Clients of the Unix socket have all permissions of the node, unless they use those of a
     // credential for records.
     let uses_credential =
         || operation.is_about_records && headers.contains_key(header::AUTHORIZATION);
@@ -292,7 +292,7 @@ async fn call_within_budget(
         let size = body::size(&response).unwrap_or_default();
         let needed = match request.needed_bytes.take() {
             Some(needed) => needed,
-            // A change must not be repeated.
+            // A change must not be retried.
             None if route.operation.method != Method::Get || request.reservation.try_grow(size) => {
                 return Ok(response);
             }

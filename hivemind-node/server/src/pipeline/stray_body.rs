@@ -18,7 +18,7 @@ use crate::query::parameter::{DRY_RUN, IF_MATCH};
 pub(crate) fn check(operation: &Operation, uri: &Uri, body: &[u8]) -> Result<bool, ApiError> {
     // The body of a read has no meaning (RFC 9110, section 9.3.1).
     let is_read = matches!(operation.method, Method::Get | Method::Options);
-    // Programs send a key or an entry with its deletion. Their conditions are in headers.
+    // Clients send a key or an entry with its deletion. Their conditions are in headers.
     let deletes_entry =
         operation.method == Method::Delete && operation.parameters.contains(&IF_MATCH);
     if is_read || deletes_entry {

@@ -79,7 +79,7 @@ pub(crate) fn parse_revision(text: &str) -> Option<Revision> {
 }
 
 /// Parses RFC 3339. The time of the day, its seconds and its offset may be missing. Without an
-/// offset, it is UTC, as the tool prints it.
+/// offset, it is UTC, as the CLI prints it.
 fn parse_time(text: &str) -> Option<Timestamp> {
     if text.len() > 40 {
         return None;

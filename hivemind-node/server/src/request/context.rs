@@ -55,7 +55,7 @@ pub(crate) struct RequestContext {
     pub(crate) credential: Option<AuthorizedCredential>,
     /// When the response must be ready.
     pub(crate) deadline: Instant,
-    /// Set if the response has records from a copy that gets no updates: their time.
+    /// Set if the response has records from a cache that gets no updates: their time.
     pub(crate) stale_since: OnceLock<Timestamp>,
     /// The memory that the response may use.
     pub(crate) reservation: Arc<Reservation>,
@@ -111,7 +111,7 @@ pub(crate) fn budget_exhausted() -> ApiError {
 }
 
 impl RequestContext {
-    /// The right of the client, apart from its grants.
+    /// The permission of the client, apart from its grants.
     pub(crate) fn right(&self, view: &View) -> Option<Right> {
         match (&self.credential, self.client) {
             (Some(credential), _) => view.cluster_state.credentials().get(&credential.id)?.right,

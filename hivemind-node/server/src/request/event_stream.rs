@@ -210,8 +210,8 @@ fn respond(
     Ok(response)
 }
 
-/// The position of a client that may be an `EventSource` that connects again. The tool sends
-/// headers that such a client cannot set.
+/// The position of a client that may be an `EventSource` that connects again. The CLI sends headers
+/// that such a client cannot set.
 pub(crate) fn reconnection(method: &Method, headers: &HeaderMap) -> Option<String> {
     let position = headers.get("last-event-id")?.to_str().ok()?;
     let handles_errors = headers.contains_key(FAIL_FAST) || headers.contains_key(PREFER_COMPLETE.0);

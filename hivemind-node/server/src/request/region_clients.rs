@@ -1,4 +1,4 @@
-//! The clients of a region that all requests of a connection share. They hold no rights: each
+//! The clients of a region that all requests of a connection share. They hold no permissions: each
 //! request presents its credential again.
 
 use std::sync::{Arc, Mutex, PoisonError};

@@ -53,7 +53,7 @@ pub(crate) fn name_ignored(response: &mut Response, name: &'static str) {
         .append("hivemind-ignored", HeaderValue::from_static(name));
 }
 
-/// Adds the header [`STALE_SINCE`], if the records in the response are from a copy that gets no
+/// Adds the header [`STALE_SINCE`], if the records in the response are from a cache that gets no
 /// updates.
 pub(crate) fn with_stale_since(stale_since: Option<Timestamp>, mut response: Response) -> Response {
     if let Some(time) = stale_since.and_then(|time| HeaderValue::from_str(&rfc3339(time)).ok()) {

@@ -170,7 +170,8 @@ pub(super) fn parse_grants(texts: &[String]) -> Result<Grants, ApiError> {
     Grants::new(grants).map_err(bad_body)
 }
 
-/// Waits until the voters decide by the latest rights. Returns the names of the voters that have not confirmed it.
+/// Waits until the voters decide by the latest permissions. Returns the names of the voters that
+/// have not confirmed it.
 pub(super) async fn unconfirmed_voters(request: &RequestContext, view: &View) -> Vec<String> {
     let index = view.cluster_state.position().index;
     let missing = timeout_at(

@@ -28,9 +28,9 @@ use crate::operation::{LOOKUP_PROBLEMS, Operation, Route};
 use crate::request::context::RequestContext;
 use crate::state::AppState;
 
-/// A voter that has not answered within this time does not count.
+/// A voter that has not responded within this time does not count.
 const ANSWER_TIMEOUT: Duration = Duration::from_secs(2);
-/// The times between looks at the answers.
+/// The times between looks at the responses.
 const POLL_INTERVALS: Backoff = Backoff::new(Duration::from_millis(2), Duration::from_millis(50));
 
 pub(super) const ROUTES: &[Route] = &[Operation::read::<CanStop>(
@@ -42,7 +42,7 @@ pub(super) const ROUTES: &[Route] = &[Operation::read::<CanStop>(
 .problems(LOOKUP_PROBLEMS)
 .handled_by(|request| Box::pin(can_stop(request)))];
 
-/// What the voters have answered, and the view afterwards.
+/// The responses of the voters, and the view afterwards.
 pub(super) struct Survey {
     pub(super) view: Arc<View>,
     groups: BTreeMap<GroupId, GroupHealth>,
@@ -203,8 +203,8 @@ impl Survey {
             .collect()
     }
 
-    /// The hosts that keep the data of a state machine for its first voter. They run no copy, and
-    /// that is not a failure.
+    /// The hosts that keep the data of a state machine for its first voter. They run no replica,
+    /// and that is not a failure.
     fn holders(&self, group: GroupId) -> BTreeSet<NodeId> {
         match self.view.cluster_state.regions().get(&group) {
             Some(region)
@@ -229,7 +229,7 @@ impl Survey {
         let Some(health) = self.health(group) else {
             return report;
         };
-        // The leader knows the programs of the others.
+        // The leader knows which applications the others run.
         let answers = surveyed_comparisons(health)
             .iter()
             .filter_map(|(node, status)| Some((*node, status.version.as_ref()?)));
@@ -338,7 +338,7 @@ impl Survey {
         all
     }
 
-    /// The comparisons of the copies of all groups.
+    /// The comparisons of the replicas of all groups.
     pub(super) fn comparisons(&self) -> Vec<CopyComparison> {
         self.groups
             .keys()
@@ -346,7 +346,7 @@ impl Survey {
             .collect()
     }
 
-    /// The newest that any voter knows. `None` if none has answered, or if the group is not
+    /// The newest that any voter knows. `None` if none has responded, or if the group is not
     /// compared.
     pub(super) fn comparison(&self, group: GroupId) -> Option<CopyComparison> {
         let answers = surveyed_comparisons(self.health(group)?);
@@ -450,9 +450,9 @@ fn unlisted_state_machines(machine: &Machine) -> Vec<(GroupId, String)> {
     unlisted.map(|status| (status.group, status.name)).collect()
 }
 
-/// Refuses to remove a member whose copy works, while stopped copies leave its group without a
+/// Refuses to remove a member whose replica works, while stopped replicas leave its group without a
 /// majority. The leader of the cluster refuses the same if hosts have failed, but it cannot see a
-/// stopped copy.
+/// stopped replica.
 pub(super) async fn keep_last_working_copy(
     request: &RequestContext,
     view: &View,

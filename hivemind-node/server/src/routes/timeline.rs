@@ -1,7 +1,7 @@
 //! Returns pages of the timeline, and streams new entries.
 //!
 //! The journal may come from another member. The changes of records are always read here, with the
-//! rights of the client.
+//! permissions of the client.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -182,7 +182,7 @@ async fn write(
 ) -> Result<(), Closed> {
     writer.send("page", "0", &page).await?;
     drop(page);
-    // A region that does not answer must not delay the entries of the journal.
+    // A region that does not respond must not delay the entries of the journal.
     let mut reading = Box::pin(next_changes(records));
     loop {
         let next = async {

@@ -14,7 +14,7 @@ use hivemind_runtime::NodeHandle;
 use hivemind_services::cache_file;
 use serde::{Deserialize, Serialize};
 
-/// The name of the file in the data folder. The number is the version of its format.
+/// The name of the file in the data directory. The number is the version of its format.
 const FILE: &str = "credential-uses-1";
 /// A reported use may be this far in the future, in milliseconds.
 const CLOCK_TOLERANCE_MS: u64 = 60_000;
@@ -67,8 +67,8 @@ impl State {
 }
 
 impl CredentialUses {
-    /// Continues with the file in this data folder. A damaged one counts as empty: the voters have
-    /// the uses too.
+    /// Continues with the file in this data directory. A damaged one counts as empty: the voters
+    /// have the uses too.
     pub(crate) fn open(folder: &Path) -> Self {
         let path = folder.join(FILE);
         let uses: Uses = cache_file::read_json(&path).unwrap_or_default();

@@ -9,7 +9,7 @@ use std::sync::{Arc, Mutex, PoisonError};
 use hivemind_core::time::Timestamp;
 use tokio::task::spawn_blocking;
 
-/// The name of the file in the data folder. The number is the version of its format.
+/// The name of the file in the data directory. The number is the version of its format.
 const FILE: &str = "last-backup-1";
 /// The time may be this far in the future, in milliseconds. One from a clock that is further ahead
 /// would hide that backups have stopped.
@@ -24,7 +24,7 @@ pub(crate) struct LastBackup {
 }
 
 impl LastBackup {
-    /// Continues with the file in this data folder. A damaged one counts as no backup.
+    /// Continues with the file in this data directory. A damaged one counts as no backup.
     pub(crate) fn open(folder: &Path) -> Self {
         let path = folder.join(FILE);
         let time = std::fs::read_to_string(&path)

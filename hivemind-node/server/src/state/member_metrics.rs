@@ -17,7 +17,7 @@ pub(crate) const PATH: &str = "/members/figures";
 pub(crate) struct MemberMetrics {
     pub(crate) disk: Option<DiskSpace>,
     pub(crate) last_backup: Option<Timestamp>,
-    /// The regions of which it has a copy, by name.
+    /// The regions of which it has a replica, by name.
     pub(crate) regions: BTreeMap<String, RegionMetrics>,
     /// `None` unless it knows the services of all hosts.
     pub(crate) services: Option<Limited<ServiceMetrics>>,

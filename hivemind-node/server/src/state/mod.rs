@@ -54,8 +54,8 @@ use crate::tls::browser_certificate::CertificateFiles;
 const RESERVED_FILES: u64 = 2_048;
 /// The number of streams that is possible with any limit of open files.
 const MIN_STREAMS: u64 = 192;
-/// The number of calls that streams and waiting requests can have at once, apart from their waits
-/// and their [`RecordReads`].
+/// The number of calls that streams and long polls can have at once, apart from their waits and
+/// their [`RecordReads`].
 const WATCHER_READS: usize = 256;
 
 /// Lets this process open as many files as the system allows it, up to 65,536. Each stream needs
@@ -114,7 +114,7 @@ pub(crate) struct AppState {
     pub(crate) has_former_names: bool,
     /// Whether clients on loopback may use plain HTTP, although the main address has TLS.
     pub(crate) has_plain_loopback: bool,
-    /// Whether the rate limit also applies to programs on this machine.
+    /// Whether the rate limit also applies to applications on this machine.
     pub(crate) limits_loopback: bool,
     pub(crate) last_backup: Arc<LastBackup>,
     pub(crate) scrape_cache: ScrapeCache,

@@ -22,7 +22,7 @@ const SCRAPE_WAIT: Duration = Duration::from_secs(1);
 const TIMEOUT: Duration = Duration::from_secs(10);
 /// The pause after a failure. Each attempt needs a new connection, and members limit those.
 const RETRY_DELAY: Duration = Duration::from_secs(3);
-/// An older answer counts as unknown. This is twice the default interval of Prometheus.
+/// An older response counts as unknown. This is twice the default interval of Prometheus.
 const MAX_AGE: Duration = Duration::from_mins(2);
 
 #[derive(Default)]
@@ -33,7 +33,7 @@ pub(crate) struct ScrapeCache {
     pub(crate) members: Mutex<BTreeMap<NodeId, Arc<CachedFetch<MemberMetrics>>>>,
 }
 
-/// What the voters of all groups have answered.
+/// The responses of the voters of all groups.
 #[derive(Default)]
 pub(crate) struct GroupMetrics {
     pub(crate) groups: Vec<VoterGroup>,
@@ -88,7 +88,7 @@ impl<T> CachedFetch<T> {
         })
     }
 
-    /// The answer of the running attempt if it comes soon, or else the one before.
+    /// The response of the running attempt if it comes soon, or else the one before.
     pub(crate) async fn answer(&self) -> Option<Arc<T>> {
         let running_since = self.0.borrow().running_since;
         if let Some(start) = running_since {
@@ -107,7 +107,7 @@ impl<T> CachedFetch<T> {
         state.answer.clone()
     }
 
-    /// When the last attempt has ended, unless it had a useful answer.
+    /// When the last attempt has ended, unless it had a useful response.
     pub(crate) fn failed_at(&self, is_useful: impl Fn(&T) -> bool) -> Option<Instant> {
         let state = self.0.borrow();
         if state.answer.as_deref().is_some_and(is_useful) {

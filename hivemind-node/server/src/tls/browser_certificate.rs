@@ -110,7 +110,7 @@ impl ResolvesServerCert for Resolver {
                 .server_name()
                 .is_some_and(|name| is_valid_for(own, name))
         };
-        // The tool and the Rust client offer only Ed25519. They trust the cluster's CA, whatever
+        // The CLI and the Rust client offer only Ed25519. They trust the cluster's CA, whatever
         // name they use.
         let schemes = hello.signature_schemes();
         let own = self
@@ -135,7 +135,7 @@ fn is_valid_for(own: &CertifiedKey, name: &str) -> bool {
 /// The TLS configuration with the node's certificate, and a self-signed one for these names and
 /// addresses. It blocks.
 ///
-/// Users import the latter into their browsers. So it stays in the data folder for as long as it
+/// Users import the latter into their browsers. So it stays in the data directory for as long as it
 /// has all names.
 pub fn tls_for_browsers(
     node: &NodeHandle,

@@ -125,7 +125,7 @@ pub struct CreateArgs {
     ensure: EnsureArgs,
 }
 
-/// The lifetime of a credential in seconds. `None`: it does not expire.
+/// The TTL of a credential in seconds. `None`: it does not expire.
 #[derive(Clone, Copy, Debug)]
 pub struct Ttl(Option<u64>);
 
@@ -246,8 +246,8 @@ async fn ensure(
         Some(path) if !args.ensure.dry_run => Some(SecretFile::lock(path)?),
         _ => None,
     };
-    // The shell empties the file before this program starts, so only a refusal of the first run
-    // comes in time.
+    // The shell empties the file before the CLI starts, so only a refusal of the first run comes in
+    // time.
     let prints_secret = args.save_secret.is_none()
         && args.secret_file.is_none()
         && !args.ensure.dry_run
@@ -303,8 +303,8 @@ async fn plan(
             return Err(plan.refusal("it does not exist. Pass --right, --grant or --monitoring"));
         }
         [] => {
-            // The file may have the only copy of that secret, and its readers would get the rights
-            // of the new credential.
+            // The file may have the only copy of that secret, and its readers would get the
+            // permissions of the new credential.
             if let Some(path) = &args.save_secret
                 && let Some(owner) = owner_of_secret(client, path).await?
             {
@@ -356,8 +356,8 @@ async fn owner_of_secret(client: &ApiClient, file: &Path) -> Result<Option<Strin
     Ok(owner.map(|found| found.credential.label))
 }
 
-/// `--right` alone has given the credential that right on all records. A lower right must take that
-/// back.
+/// `--right` alone has given the credential that permission on all records. A lower permission must
+/// take that back.
 fn lowered_grants(found: &Credential, wanted: Right) -> Option<Vec<String>> {
     let on_everything = |right| vec![format!("{} */*", right_name(right))];
     let present = found.right?;
@@ -380,7 +380,7 @@ fn plan_changes(
         right,
         grants,
     } = &found.credential;
-    // A script that revives secrets would defeat their lifetimes.
+    // A script that revives secrets would defeat their expiry.
     if found.expired {
         return Err(plan.refusal(&format!(
             "it has expired. Delete it, or run `hivemind credential rotate {id}`"
@@ -434,7 +434,7 @@ fn plan_changes(
             },
         );
     }
-    // Version 0.1.2 does not tell the length of a lifetime.
+    // Version 0.1.2 does not tell the length of a TTL.
     let is_comparable = found.ttl_s.is_some() || found.expires_ms.is_none() || body.ttl_s.is_none();
     if !is_comparable || (body.secret.is_some() && found.fingerprint.is_none()) {
         plan.warn(format!(
@@ -528,7 +528,7 @@ fn find(
     found.ok_or_else(|| CliError::Refused(format!("no credential has the id {id}")))
 }
 
-/// Changes either the lifetime of a credential, or what it allows.
+/// Changes either the TTL of a credential, or what it allows.
 async fn set(
     client: &ApiClient,
     id_prefix: &str,
@@ -573,7 +573,7 @@ async fn set(
     Ok(())
 }
 
-/// A right and grants, for people.
+/// A permission and grants, for people.
 pub(crate) fn describe(right: Option<&str>, grants: &[String]) -> String {
     let right = right.map(|right| format!("the right {right}"));
     let grants = if grants.is_empty() {
@@ -606,7 +606,7 @@ async fn revoke(client: &ApiClient, id_prefix: &str, printer: &Printer) -> Resul
     Ok(())
 }
 
-/// Names the voters that may still decide by former rights.
+/// Names the voters that may still decide by former permissions.
 pub(crate) fn note_unconfirmed(voters: &[String], printer: &Printer) {
     if let Some(note) = &unconfirmed_note(voters) {
         printer.note(note);

@@ -18,7 +18,7 @@ use crate::terminal::printer::Printer;
 const SESSION_PAUSES: u32 = 4;
 const SESSION_PAUSE: Duration = Duration::from_millis(500);
 
-/// Prints a note for each web-hook, registered host, lease, session and active run. The revocation
+/// Prints a note for each webhook, registered host, lease, session and active run. The revocation
 /// counts even if they cannot be read.
 pub(super) async fn note(client: &ApiClient, id: &str, label: &str, printer: &Printer) {
     let searches = [
@@ -59,7 +59,7 @@ async fn in_registry(client: &ApiClient, id: &str, label: &str) -> Result<Vec<St
         .collect())
 }
 
-/// Only web-hooks have the id of their credential. Other records have its label as their author.
+/// Only webhooks have the id of their credential. Other records have its label as their author.
 fn describe(record: &Record, id: &str, label: &str) -> Option<String> {
     let is_author = record.author == label;
     if let Some(hook) = WebHook::from_parts(

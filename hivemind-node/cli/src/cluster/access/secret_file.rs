@@ -53,7 +53,7 @@ pub(super) struct SecretFile {
 }
 
 impl SecretFile {
-    /// Waits until no other run uses the folder of the file.
+    /// Waits until no other run uses the directory of the file.
     pub(super) fn lock(path: &Path) -> Result<Self, CliError> {
         let lock = || -> io::Result<Self> {
             let path = atomic_file::follow_links(&std::path::absolute(path)?)?;
@@ -74,7 +74,7 @@ impl SecretFile {
     /// The secret for a new credential. The request of an interrupted run may still arrive, so its
     /// secret stays the same.
     pub(super) fn propose(&self) -> Result<AdoptedSecret, CliError> {
-        // In a shared folder, another user could have put a secret there.
+        // In a shared directory, another user could have put a secret there.
         let is_own = |found: fs::Metadata| {
             found.is_file() && found.uid() == rustix::process::geteuid().as_raw()
         };

@@ -257,7 +257,7 @@ pub(crate) fn join_command(roles: &[String], voter: bool) -> String {
 }
 
 /// Warnings for roles that neither `hivemind-node` nor any member has. They may be typing errors,
-/// or roles of a new program.
+/// or roles of a new binary.
 pub(crate) async fn unknown_role_warnings(
     client: &ApiClient,
     roles: &[String],

@@ -34,7 +34,7 @@ pub(crate) async fn problems(
     Ok(())
 }
 
-/// A lost service is a problem only on a member that knows the services.
+/// `hivemind problems` reports a lost service only on a member that knows the services.
 async fn require_known_services(client: &ApiClient) -> Result<(), CliError> {
     if client
         .get::<Services>("/api/v1/services?limit=1")
@@ -74,7 +74,7 @@ pub(crate) async fn reported_by_others(
     client: &ApiClient,
     status: &Status,
 ) -> Result<Vec<String>, CliError> {
-    // Without a voter, the answer would be late and empty.
+    // Without a voter, the response would be late and empty.
     if status.condition.degraded || status.condition.stale {
         return Ok(Vec::new());
     }

@@ -1,5 +1,5 @@
-//! `hivemind ui`: a proxy on loopback through which a browser uses the console with the rights of
-//! the CLI.
+//! `hivemind ui`: a proxy on loopback through which a browser uses the console with the permissions
+//! of the CLI.
 //!
 //! The printed link has a secret that works once. The console exchanges it for a pass, which it
 //! sends with each request. So other users of the machine get nothing, and the browser never sees
@@ -126,7 +126,7 @@ pub(crate) async fn ui(
 }
 
 /// Opens a private file that leads to the link, because all users can read the arguments of a
-/// program.
+/// process.
 fn open_browser(link: &str) -> Option<tempfile::NamedTempFile> {
     std::env::var_os("DISPLAY").or_else(|| std::env::var_os("WAYLAND_DISPLAY"))?;
     let page = tempfile::NamedTempFile::with_suffix(".html").ok()?;

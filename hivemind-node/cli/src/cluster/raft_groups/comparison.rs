@@ -1,4 +1,4 @@
-//! `hivemind region verify`: lets the voters compare their copies, and waits for the result.
+//! `hivemind region verify`: lets the voters compare their replicas, and waits for the result.
 
 use std::time::Duration;
 
@@ -23,9 +23,9 @@ use crate::terminal::progress::ProgressLine;
 
 const COMPARE_PATH: &str = "/api/v1/voters/compare";
 const POLL_INTERVAL: Duration = Duration::from_millis(250);
-/// A new leader does not know the request. It is repeated if no leader has had it for this time.
+/// A new leader does not know the request. It is retried if no leader has had it for this time.
 const REPEAT_DELAY: Duration = Duration::from_secs(2);
-/// The tool gives up if no comparison runs for this time. The leader itself ends one that makes no
+/// The CLI gives up if no comparison runs for this time. The leader itself ends one that makes no
 /// progress.
 const IDLE_TIMEOUT: Duration = Duration::from_secs(30);
 
@@ -87,8 +87,8 @@ impl Comparisons {
     }
 }
 
-/// The titles of the groups that have a wrong copy on some voter. With a region, it asks only about
-/// that one.
+/// The titles of the groups that have a wrong replica on some voter. With a region, it asks only
+/// about that one.
 pub(crate) async fn disputed_groups(
     client: &ApiClient,
     region: Option<&RegionName>,
@@ -98,12 +98,12 @@ pub(crate) async fn disputed_groups(
     Ok(Comparisons::fetch(client, &body).await?.disputed())
 }
 
-/// The group whose copies are compared.
+/// The group whose replicas are compared.
 struct Compared<'a> {
     /// `None` for the control plane.
     name: Option<&'a str>,
     title: String,
-    /// Its voters compare the results of commands, and only an operator replaces a copy.
+    /// Its voters compare the results of commands, and only an operator replaces a replica.
     is_state_machine: bool,
 }
 

@@ -1,4 +1,4 @@
-//! Shows how far hosts are with the transfers and repairs of their copies of regions.
+//! Shows how far hosts are with the transfers and repairs of their replicas of regions.
 
 use std::io::{self, IsTerminal as _};
 use std::time::Duration;
@@ -20,7 +20,7 @@ const POLL_INTERVAL: Duration = Duration::from_millis(500);
 /// The CLI stops waiting for new voters if none gets any further for this time.
 const STALL_TIMEOUT: Duration = Duration::from_secs(10);
 
-/// One line for each copy.
+/// One line for each replica.
 pub(crate) fn describe_progress(
     copies: &[CopyProgress],
     machines: &[StateMachineReport],

@@ -18,8 +18,8 @@ use crate::terminal::printer::{Printer, counted};
 /// The maximum number of [`Neighbors`] that are kept for a note.
 const MAX_NEIGHBORS: usize = 10_000;
 
-/// The folders and keys that a prefix selects although it may be meant as one folder: `test` also
-/// selects `test2/`.
+/// The directories and keys that a prefix selects although it may be meant as one directory: `test`
+/// also selects `test2/`.
 struct Neighbors {
     prefix: String,
     names: BTreeSet<String>,
@@ -133,7 +133,8 @@ impl Table {
         Ok(())
     }
 
-    /// The first folders and keys with a prefix. A cluster with older voters refuses this request.
+    /// The first directories and keys with a prefix. A cluster with older voters refuses this
+    /// request.
     async fn names_with_prefix(&self, prefix: &str) -> Result<KeyNames, CliError> {
         self.client
             .get_current_records(&routes::folder(&self.name).with("prefix", stored_prefix(prefix)))
@@ -141,7 +142,7 @@ impl Table {
     }
 
     /// Names what a user may not expect, and asks on a terminal. Scripts have always run the
-    /// command without a question.
+    /// command without a prompt.
     async fn announce(
         &self,
         selection: &Route,

@@ -9,8 +9,8 @@ use super::Table;
 use crate::error::CliError;
 use crate::terminal::printer::{Printer, counted};
 
-/// Each request works for some seconds. Without a limit, the purge of a key that a program keeps
-/// writing might never end.
+/// Each request works for some seconds. Without a limit, the purge of a key that an application
+/// keeps writing might never end.
 const MAX_REQUESTS: usize = 20;
 
 impl Table {

@@ -19,9 +19,9 @@ use crate::connection::event_follower::{as_outage, until_answered};
 use crate::error::CliError;
 use crate::terminal::printer::Printer;
 
-/// How long the node waits for records before it answers.
+/// How long the node waits for records before it responds.
 const WAIT: Duration = Duration::from_secs(10);
-/// The time between attempts while the node does not answer.
+/// The time between attempts while the node does not respond.
 const RETRY_DELAYS: Backoff = Backoff::new(Duration::from_secs(1), Duration::from_secs(1));
 /// The maximum number of results in one request.
 const MAX_SETTLED: usize = 1_000;
@@ -43,8 +43,8 @@ pub(super) struct Reader<'a> {
     /// Results that the node does not know yet.
     settled: RefCell<Vec<(u64, Settlement)>>,
     has_settled: Notify,
-    /// The request that takes records. It outlives a cancelled fetch, because its records must go
-    /// back.
+    /// The request that takes records. It outlives a cancelled fetch, because its records must be
+    /// returned.
     taking: RefCell<Option<Taking>>,
 }
 
@@ -143,7 +143,7 @@ impl<'a> Reader<'a> {
         self.taking.borrow().is_some()
     }
 
-    /// Returns the records of a cancelled fetch. Without an answer, they come again after the
+    /// Returns the records of a cancelled fetch. Without a response, they come again after the
     /// timeout. Cancel safe.
     pub(super) async fn return_late_records(&self) {
         if self.is_taking() {
@@ -160,7 +160,7 @@ impl<'a> Reader<'a> {
         }
     }
 
-    /// Ends the work on a record. With `None`, another program must settle it.
+    /// Ends the work on a record. With `None`, another client must settle it.
     pub(super) fn settle(&self, revision: u64, settlement: Option<Settlement>) {
         self.held.borrow_mut().remove(&revision);
         self.settled

@@ -15,7 +15,7 @@ pub(crate) struct AgentFiles {
     pub(crate) checks: Vec<Definition>,
     /// All else in each file.
     pub(crate) settings: Vec<Definition>,
-    /// What else the folders have.
+    /// What else the directories have.
     pub(crate) skipped: Vec<PathBuf>,
 }
 
@@ -35,8 +35,8 @@ pub(crate) fn invalid(file: &Path, reason: &str) -> CliError {
 }
 
 impl AgentFiles {
-    /// Reads files and folders. One that cannot be read is an error, because it may have the check
-    /// of a service in another file.
+    /// Reads files and directories. One that cannot be read is an error, because it may have the
+    /// check of a service in another file.
     pub(crate) fn read(paths: &[PathBuf]) -> Result<Self, CliError> {
         let mut all = AgentFiles::default();
         for path in paths {

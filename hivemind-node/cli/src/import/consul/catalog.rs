@@ -137,7 +137,7 @@ impl Node {
         }
     }
 
-    /// Whether a program reports the result of a check that counts for an instance.
+    /// Whether an application reports the result of a check that counts for an instance.
     pub(crate) fn has_ttl_check(&self, instance: &Instance) -> bool {
         self.checks.iter().any(|check| {
             check.kind == "ttl" && (check.instance.is_empty() || check.instance == instance.id)

@@ -25,9 +25,9 @@ use tokio_rustls::TlsConnector;
 use crate::connection::client::with_parameter;
 use crate::error::CliError;
 
-/// The time for a connection and the head of an answer, and again for each part of its body.
+/// The time for a connection and the head of a response, and again for each part of its body.
 const TIMEOUT: Duration = Duration::from_mins(1);
-/// The maximum size of an answer. All keys come in one, so that they are from one moment.
+/// The maximum size of a response. All keys come in one, so that they are from one moment.
 const MAX_ANSWER_BYTES: usize = 2 << 30;
 /// The delays after a request that a rate limit has refused. They end after [`TIMEOUT`].
 const WHILE_LIMITED: Backoff = Backoff::new(Duration::from_millis(100), Duration::from_secs(5));
@@ -70,7 +70,7 @@ enum Transport {
     Unix,
 }
 
-/// An answer with any status.
+/// A response with any status.
 pub(crate) struct Answer {
     pub(crate) status: StatusCode,
     pub(crate) body: Vec<u8>,
@@ -96,7 +96,7 @@ fn variable(name: &str) -> Option<String> {
 }
 
 impl Consul {
-    /// Takes what the arguments lack from the variables that Consul's own tool reads.
+    /// Takes what the arguments lack from the variables that Consul's own CLI reads.
     pub(crate) fn new(args: &ConnectionArgs) -> Result<Self, CliError> {
         let token = read_token(args)?;
         let written = args
@@ -214,7 +214,7 @@ impl Consul {
         self.request(method, path, body.into()).await
     }
 
-    /// Repeats the request while a rate limit refuses it. Such a request has had no effect.
+    /// Retries the request while a rate limit refuses it. Such a request has had no effect.
     async fn request(&self, method: Method, path: &str, body: Bytes) -> Result<Answer, CliError> {
         let deadline = Instant::now() + TIMEOUT;
         let mut backoff = WHILE_LIMITED;

@@ -53,7 +53,7 @@ impl Fields {
             .collect())
     }
 
-    /// Programs that generate JSON may write `8080.0`. Consul drops the fraction.
+    /// Applications that generate JSON may write `8080.0`. Consul drops the fraction.
     pub(crate) fn number(&mut self, name: &str) -> Result<u32, String> {
         let expected = "a number that is not negative";
         let number: f64 = self.typed(name, expected)?;

@@ -359,7 +359,7 @@ impl Site {
 }
 
 fn agent_in(description: Description, consul: &Consul) -> Result<Agent, CliError> {
-    // After the move, hivemind itself answers at the address of the agent.
+    // After the move, hivemind itself listens at the address of the agent.
     description
         .debug_config
         .filter(|agent| !agent.datacenter.is_empty())

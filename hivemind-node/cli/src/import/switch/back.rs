@@ -60,8 +60,8 @@ pub(super) async fn run(mut sites: Sites<'_>, copies_keys: bool) -> Result<(), C
         .wait_for_hosts(has_left)
         .await
         .map_err(|error| error.after(UNFINISHED))?;
-    // A program may have taken a lock before its host has closed the port. No agent runs yet, so
-    // the decision is free to undo.
+    // An application may have taken a lock before its host has closed the port. No agent runs yet,
+    // so the decision is free to undo.
     if !sites.is_forced()
         && let Err(refusal) = sites.pass(&key_obstacles(&sites, &in_use, copies_keys).await)
     {

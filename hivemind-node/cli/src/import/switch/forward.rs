@@ -61,13 +61,13 @@ pub(super) async fn run(mut sites: Sites<'_>) -> Result<(), CliError> {
             );
         }
         sites.pass(&obstacles)?;
-        // A missing right must show while the agents still run.
+        // A missing permission must show while the agents still run.
         sites.save().await?;
         wait_for_agents(&mut sites, &mut all).await?;
         for keys in &all {
             if !sites.has_switched_part(&keys.space.datacenter) {
                 let here = match keys.space.here().await {
-                    // Going back then counts all keys as changed.
+                    // A rollback then counts all keys as changed.
                     Err(_) if sites.is_forced() => Default::default(),
                     here => here?,
                 };
@@ -128,7 +128,7 @@ async fn hosts_with_agents(sites: &Sites<'_>) -> Option<String> {
     sites.awaited(|host| !running.contains(&host.name))
 }
 
-/// The programs beside such an agent would stay with Consul.
+/// The applications beside such an agent would stay with Consul.
 async fn agents_without_host(sites: &Sites<'_>) -> Result<Option<String>, CliError> {
     let agents = running_agents(sites).await;
     let mut known = BTreeSet::new();
@@ -170,7 +170,7 @@ async fn wait_for_agents(sites: &mut Sites<'_>, all: &mut [WatchedKeys]) -> Resu
         .iter()
         .any(|host| host.ports == PortOwner::Agent && host.consul_index.is_none())
     {
-        // A busy agent may not have answered its host yet.
+        // A busy agent may not have responded to its host yet.
         sleep(ROUND).await;
         sites.ask_again().await?;
     }
@@ -244,7 +244,7 @@ async fn follow_index(consul: Consul, newest: watch::Sender<Option<u64>>) {
             .await;
         match answer.ok().and_then(|answer| answer.index) {
             index if index > known => drop(newest.send_replace(index)),
-            // A query that has waited is repeated at once.
+            // A long poll is sent again at once.
             _ => sleep(ROUND.saturating_sub(start.elapsed())).await,
         }
     }

@@ -31,7 +31,7 @@ impl KeySpace {
         let space = |(datacenter, region): (&String, &String)| {
             Some(KeySpace {
                 datacenter: datacenter.clone(),
-                // A host without an answer may have none. It is an obstacle anyway.
+                // A host without a response may have none. It is an obstacle anyway.
                 region: RegionName::new(region).ok()?,
                 consul: sites.consul.in_datacenter(datacenter),
                 client: sites.client.clone().with_exact_texts(),

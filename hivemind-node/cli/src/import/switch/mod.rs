@@ -1,8 +1,8 @@
 //! `hivemind consul`: gives the ports of Consul's agents to hivemind, and back.
 //!
 //! A site is on standby, or has switched. One conditional write changes that, and each host follows
-//! it by itself. So a command that is interrupted has changed nothing, or has decided for all
-//! hosts; its repetition only waits for them.
+//! it automatically. So a command that is interrupted has changed nothing, or has decided for all
+//! hosts; running it again only waits for them.
 
 mod back;
 mod forward;

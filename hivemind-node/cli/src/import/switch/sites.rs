@@ -54,7 +54,7 @@ pub(super) struct Sites<'a> {
     pub(super) printer: &'a Printer,
     args: &'a SwitchArgs,
     names: BTreeSet<Option<String>>,
-    /// Their hosts, with the last answers.
+    /// Their hosts, with the last responses.
     pub(super) hosts: Vec<ConsulHost>,
     other_hosts: Vec<ConsulHost>,
     /// Whether the cluster knows the datacenters of all their hosts.
@@ -148,7 +148,7 @@ pub(super) fn some_names(names: impl IntoIterator<Item = impl AsRef<str>>) -> Op
     }
 }
 
-/// Whether the programs of a site use hivemind.
+/// Whether the applications of a site use hivemind.
 pub(crate) async fn has_switched(client: &ApiClient, site: Option<&str>) -> Result<bool, CliError> {
     Ok(read_decision(client).await?.0.includes(site))
 }
@@ -250,7 +250,7 @@ impl<'a> Sites<'a> {
             .any(|host| host.datacenter == datacenter && self.is_switched(host))
     }
 
-    /// What the hosts have against a switch, or with `switches` false against going back.
+    /// What the hosts have against a switch, or with `switches` false against a rollback.
     pub(super) fn obstacles(&self, switches: bool) -> Vec<String> {
         let mut obstacles = Vec::new();
         for host in &self.hosts {
@@ -388,7 +388,7 @@ impl<'a> Sites<'a> {
     }
 
     /// The hosts for which the command still waits, with their problems. A forced command does not
-    /// wait for a host without an answer.
+    /// wait for a host without a response.
     pub(super) fn awaited(&self, is_done: impl Fn(&ConsulHost) -> bool) -> Option<String> {
         let hosts = self.hosts.iter().filter(|host| {
             if host.ports == PortOwner::Unknown {

@@ -16,7 +16,7 @@ use crate::error::CliError;
 pub(super) struct UnwatchedAgents {
     /// The host of the command's agent.
     own_host: String,
-    /// The other hosts whose agents ran at their last answers.
+    /// The other hosts whose agents ran at their last responses.
     running: BTreeSet<String>,
 }
 
@@ -54,7 +54,7 @@ impl UnwatchedAgents {
     ///
     /// Fails if the agent of the command has stopped, and one of them has run since the last call.
     pub(super) async fn awaited(&mut self, sites: &Sites<'_>) -> Result<Option<String>, CliError> {
-        // The command waits for a host without an answer anyway.
+        // The command waits for a host without a response anyway.
         let is_concerned = |host: &&ConsulHost| {
             host.name != self.own_host
                 && host.ports != PortOwner::Unknown

@@ -1,4 +1,4 @@
-//! Receives a backup from a node or from data folders, and checks it on the way.
+//! Receives a backup from a node or from data directories, and checks it on the way.
 
 use std::fmt::Display;
 use std::io::{self, Write as _};

@@ -17,7 +17,7 @@ const MAGIC: &[u8] = b"age-encryption.org/";
 const ARMOR_MAGIC: &[u8] = b"-----BEGIN AGE ENCRYPTED FILE-----";
 /// The minimum length of a new passphrase, in characters.
 const MIN_PASSPHRASE: usize = 12;
-/// The binary logarithm of the work of scrypt, as in the program `age`. It takes 256 MiB. The
+/// The binary logarithm of the work of scrypt, as in the `age` binary. It takes 256 MiB. The
 /// defaults of the library depend on the speed of the machine, so a slow one could refuse the
 /// backup of a fast one.
 const WORK_FACTOR: u8 = 18;

@@ -136,7 +136,7 @@ struct Findings {
     regions_on_ships: Vec<String>,
     /// The regions that it should have, but does not.
     missing: Vec<String>,
-    /// What was damaged in data folders, or left out.
+    /// What was damaged in data directories, or left out.
     warnings: Vec<String>,
 }
 
@@ -167,7 +167,7 @@ impl Findings {
         let mut missing = missing_regions(backup, state);
         let mut warnings = Vec::new();
         match source {
-            // A copy of `global` is set aside without the other regions.
+            // A replica of `global` is set aside without the other regions.
             Source::Node(_, options, _) if options.copy.is_some() => missing.clear(),
             Source::Node(..) | Source::Region(..) => {}
             Source::Folders(folders) => {
@@ -363,8 +363,8 @@ fn lacks_regions(source: &Source, missing: &[String], location: &str) -> CliErro
     ))
 }
 
-/// A backup has the copy of one voter. While copies differ, it must not displace the last backup
-/// that is known to be right.
+/// A backup has the replica of one voter. While replicas differ, it must not displace the last
+/// backup that is known to be correct.
 async fn report_disputes(source: &Source, printer: &Printer) -> Option<String> {
     let disputed = match source {
         Source::Node(client, ..) => disputed_groups(client, None).await,

@@ -1,4 +1,4 @@
-//! `hivemind backup FILE --data-dir DIR`: creates the backup from the data folders of stopped
+//! `hivemind backup FILE --data-dir DIR`: creates the backup from the data directories of stopped
 //! nodes, and changes nothing there.
 
 use std::fs::Permissions;
@@ -52,7 +52,7 @@ impl OfflineArgs {
         !self.data_dir.is_empty()
     }
 
-    /// Refuses a new file within one of the folders.
+    /// Refuses a new file within one of the directories.
     pub(super) fn check_target(&self, file: &Path) -> Result<(), CliError> {
         let Some(parent) = std::path::absolute(file)
             .ok()
@@ -98,7 +98,7 @@ pub(super) struct OfflineSource {
 }
 
 impl OfflineSource {
-    /// Reads the folders, and tells the user what the backup has and lacks.
+    /// Reads the directories, and tells the user what the backup has and lacks.
     pub(super) fn read(
         args: &OfflineArgs,
         options: BackupOptions,
@@ -191,11 +191,11 @@ fn note_sources(offline: &OfflineBackup, printer: &Printer) {
     printer.note("other voters may have later entries. To include these, add their data directories with --data-dir");
 }
 
-/// The data folders of one cluster.
+/// The data directories of one cluster.
 #[derive(Default)]
 struct Folders {
     all: Vec<StoppedFolder>,
-    /// The copies of the folders that needed a conversion.
+    /// The copies of the directories that needed a conversion.
     converted: Vec<TempDir>,
 }
 

@@ -20,7 +20,7 @@ pub(super) struct OfflineFiles {
     scratch: Arc<Scratch>,
 }
 
-/// The folder for replacements.
+/// The directory for replacements.
 #[derive(Debug)]
 struct Scratch {
     folder: PathBuf,

@@ -225,7 +225,7 @@ impl PartialBackup {
 
     fn is_intact(&mut self) -> io::Result<bool> {
         self.file.sync_all()?;
-        // Otherwise, the page cache would answer. Not every file system takes the advice.
+        // Otherwise, the page cache would serve the read. Not every file system takes the advice.
         let _ignored = rustix::fs::fadvise(&self.file, 0, None, rustix::fs::Advice::DontNeed);
         self.file.rewind()?;
         if let Some(written) = self.written {

@@ -1,4 +1,4 @@
-//! Keeps current copies of sources, across restarts of the node.
+//! Keeps current caches of sources, across restarts of the node.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::convert::Infallible;
@@ -113,7 +113,7 @@ struct Follower {
 impl Follower {
     /// Updates the list until the node refuses the request. Reconnects whenever the connection is
     /// lost, and keeps the last list meanwhile. With `--once`, returns an error instead if the node
-    /// does not answer.
+    /// does not respond.
     async fn run(self) -> CliError {
         let args = &self.shared.args;
         let printer = Printer::new(false);
@@ -156,7 +156,7 @@ impl Follower {
         }
     }
 
-    /// Asks for the own host again and again, until the node does not answer.
+    /// Asks for the own host again and again, until the node does not respond.
     async fn poll_own_host(
         &self,
         reconnection: &mut Reconnection<'_>,
@@ -170,7 +170,7 @@ impl Follower {
         }
     }
 
-    /// Requests each new state until the node does not answer. If the object does not exist, the
+    /// Requests each new state until the node does not respond. If the object does not exist, the
     /// last state stays.
     async fn poll(
         &self,

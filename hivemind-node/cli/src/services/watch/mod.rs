@@ -111,7 +111,7 @@ impl Watcher<'_> {
                         .send("READY=1\nSTATUS=The output is up to date.");
                 }
                 Err(NoOutput::WaitsFor(source)) => {
-                    // If the node has answered, the source does not exist.
+                    // If the node has responded, the source does not exist.
                     let time = if answered.contains(&source) {
                         Duration::ZERO
                     } else {

@@ -137,7 +137,7 @@ fn keys(reader: &Reader, prefix: &str, _: Option<&Value>) -> Result<Value, Strin
     let mut values = Map::new();
     for record in reader.items(Source::Keys(prefix.to_owned()), "")? {
         let key = record["subject"].as_str().unwrap_or_default();
-        // Consul stores a folder as an empty key. Neither that nor the mark of a protection is a
+        // Consul stores a directory as an empty key. Neither that nor the mark of a protection is a
         // setting.
         let is_folder = key.ends_with('/') && record["text"] == "";
         let is_mark = key.starts_with(PROTECTED) && prefix.is_empty();

@@ -1,4 +1,4 @@
-//! Tells the node that the output is stuck, so that it is a problem of the cluster.
+//! Tells the node that the output is stuck, so that `hivemind problems` reports it.
 
 use std::convert::Infallible;
 use std::path::PathBuf;
@@ -99,7 +99,7 @@ impl StuckReport {
     }
 
     /// Sends one report. Returns the reason if the node refuses it. The followers already say if it
-    /// does not answer.
+    /// does not respond.
     pub(super) async fn send(&self) -> Option<String> {
         let mut body = self.body.clone()?;
         body.waits = *self.state.borrow() == OutputState::Waiting;

@@ -1,4 +1,4 @@
-//! Checks the data folder: owner, content, free space and disk latency.
+//! Checks the data directory: owner, content, free space and disk latency.
 
 use std::fs;
 use std::io::{self, Write as _};
@@ -51,7 +51,7 @@ pub(super) fn check(settings: &NodeSettings) -> Vec<CheckResult> {
             )];
         }
     };
-    // The check of the disk would write to the folder.
+    // The check of the disk would write to the directory.
     if let Err(error) = hivemind_storage::refuse_newer_data(folder) {
         return vec![fail("data", error.to_string())];
     }
@@ -63,7 +63,7 @@ pub(super) fn check(settings: &NodeSettings) -> Vec<CheckResult> {
     checks
 }
 
-/// Checks the free space and the latency of the disk with this folder.
+/// Checks the free space and the latency of the disk with this directory.
 pub(super) fn check_disk(folder: &Path) -> [CheckResult; 2] {
     [check_space(folder), sync_result(measure_sync(folder))]
 }

@@ -121,7 +121,7 @@ fn port_result(
     }
 }
 
-/// At most this many known members are asked if the seeds do not answer.
+/// At most this many known members are asked if the seeds do not respond.
 const MAX_ASKED_MEMBERS: usize = 5;
 
 /// The members that this node knew last, except those on other ships. Their addresses may belong to
@@ -275,7 +275,7 @@ pub(super) async fn check_other_instance(
     None
 }
 
-/// Has members that this node knew last check its membership. `None` if none of them answers.
+/// Has members that this node knew last check its membership. `None` if none of them responds.
 async fn ask_known_members(
     settings: &NodeSettings,
     identity: &NodeIdentity,

@@ -22,7 +22,7 @@ pub(super) fn check() -> Vec<CheckResult> {
     checks
 }
 
-/// Checks the data folder, or the existing folder in which it would be created.
+/// Checks the data directory, or the existing directory in which it would be created.
 fn check_data_folder(folder: &Path) -> Vec<CheckResult> {
     let shown = folder.display();
     let Some(existing) = folder.ancestors().find(|ancestor| ancestor.exists()) else {
@@ -42,7 +42,7 @@ fn check_data_folder(folder: &Path) -> Vec<CheckResult> {
             ),
         )];
     }
-    // The check of the disk would write to the folder.
+    // The check of the disk would write to the directory.
     if let Err(error) = hivemind_storage::refuse_newer_data(folder) {
         return vec![fail("data", error.to_string())];
     }

@@ -95,7 +95,7 @@ async fn foreseen_refusal(
             .steps
             .iter()
             .any(|(_, step)| matches!(step, Step::Acquire(..)));
-    // Only the log can repeat the answer for an `Idempotency-Key`, and the read checks no locks.
+    // Only the log can replay the response for an `Idempotency-Key`, and the read checks no locks.
     if !may_wait
         || region.client.retry().is_some()
         || fenced.has_locks()

@@ -106,7 +106,7 @@ fn consumer_name(request: &RequestContext) -> Result<StreamName, ApiError> {
     StreamName::new(request.path_parameter(1)).map_err(bad_path)
 }
 
-/// The stream and the consumer in the path, if clients may change it. A web-hook would lose changes
+/// The stream and the consumer in the path, if clients may change it. A webhook would lose changes
 /// otherwise.
 fn changeable_consumer(request: &RequestContext) -> Result<(StreamName, StreamName), ApiError> {
     let stream = stream_name(request)?;

@@ -33,7 +33,7 @@ use crate::state::record_reads::bytes_of;
 
 /// The maximum number of keys that one request deletes.
 const MAX_DELETED: usize = 1_000;
-/// The maximum size of these keys together. It leaves room for the rest of a command.
+/// The maximum size of these keys together. It leaves space for the rest of a command.
 const MAX_DELETED_BYTES: usize = 512 << 10;
 /// For this time, a node does not ask again whether a stream is a table.
 const KNOWN_TABLE_TIME: Duration = Duration::from_secs(5);
@@ -138,7 +138,7 @@ async fn keys(request: &RequestContext, query: &KeysQuery) -> Result<Response, A
             None => region.records(&read).await,
         }?;
         // The page counts while the other query is on its way, and is converted only if there is
-        // room.
+        // memory for it.
         request.reserve(bytes_of(&page))?;
         Ok::<_, ApiError>(page)
     };

@@ -52,7 +52,7 @@ const KEY_PATTERN: &str = r"^([^/*>\s\x00-\x1f\x7f-\x9f][^/\s\x00-\x1f\x7f-\x9f]
 pub(super) struct RegionAccess<'a> {
     request: &'a RequestContext,
     pub(super) client: RegionClient,
-    /// Whether the client gets what this host knows if no voter answers.
+    /// Whether the client gets what this host knows if no voter responds.
     pub(super) reads_copies: bool,
     /// What the client wants, for the error about a missing feature.
     purpose: &'static str,
@@ -78,7 +78,7 @@ impl<'a> RegionAccess<'a> {
     }
 
     /// The secret of the credential, or the user. It is the same if a client on another machine
-    /// repeats the request at another node.
+    /// retries the request at another node.
     fn sender(&self) -> &str {
         match &self.request.credential {
             Some(credential) => &credential.secret,
@@ -88,7 +88,7 @@ impl<'a> RegionAccess<'a> {
         }
     }
 
-    /// If no voter answers, the client gets what this host knows, unless it has asked for the
+    /// If no voter responds, the client gets what this host knows, unless it has asked for the
     /// latest data.
     pub(super) fn or_copies(self) -> Self {
         RegionAccess {
@@ -138,7 +138,7 @@ impl<'a> RegionAccess<'a> {
 
     fn consistency(&self) -> Consistency {
         let accepts_stale = self.request.options.record_consistency == Some(Consistency::Stale);
-        // Once no voter has answered, further attempts would take too long.
+        // Once no voter has responded, further attempts would take too long.
         let is_stale =
             accepts_stale || (self.reads_copies && self.request.stale_since.get().is_some());
         if is_stale {
@@ -281,7 +281,7 @@ impl<'a> RegionAccess<'a> {
     pub(super) async fn records(&self, query: &Query) -> Result<Records, ApiError> {
         let read = |consistency| self.page(query, consistency);
         let mut first = read(self.consistency()).await;
-        // The client has seen more than this copy has. It gets older data only without a quorum,
+        // The client has seen more than this replica has. It gets older data only without a quorum,
         // and the response says so.
         let is_older = |records: &Records| {
             records.through < self.request.options.after_revision && records.stale_since.is_none()
@@ -296,7 +296,7 @@ impl<'a> RegionAccess<'a> {
             Err(error)
                 if (self.reads_copies || is_behind) && error.kind == ApiErrorKind::NoQuorum =>
             {
-                // A voter without a majority does not mark its own copy.
+                // A voter without a majority does not mark its own replica.
                 let time = self.last_contact();
                 read(Consistency::Stale).await.map(|records| Records {
                     stale_since: records.stale_since.or(Some(time)),
@@ -370,7 +370,7 @@ impl<'a> RegionAccess<'a> {
     }
 
     /// The first records that a client reads. If it has a position that the region has never
-    /// reached, for example because it is from another cluster, the answer starts with the oldest
+    /// reached, for example because it is from another cluster, the response starts with the oldest
     /// record after a gap.
     async fn read_first(
         &self,
@@ -423,7 +423,7 @@ impl<'a> RegionAccess<'a> {
     }
 
     /// Writes records. `guard` is a revision that this server expects, not the client. It can
-    /// differ if the client repeats its request.
+    /// differ if the client retries its request.
     pub(super) async fn write_guarded(
         &self,
         stream: &StreamName,
@@ -437,7 +437,7 @@ impl<'a> RegionAccess<'a> {
         self.write_as(stream, records, batch).await
     }
 
-    /// The id by which a region recognizes a repeated write of these records, also without
+    /// The id by which a region recognizes a retried write of these records, also without
     /// `records-3`. `None` without an `Idempotency-Key`.
     pub(super) fn batch_of(&self, stream: &StreamName, records: &[NewRecord]) -> Option<u128> {
         let key = idempotency_key(&self.request.headers).ok()??;
@@ -464,7 +464,7 @@ impl<'a> RegionAccess<'a> {
     }
 
     /// The revision of a batch that is written already, or else `refusal`. A check that precedes a
-    /// write must not refuse its repetition.
+    /// write must not refuse its retry.
     pub(super) async fn written_or(
         &self,
         stream: &StreamName,
@@ -512,7 +512,7 @@ impl<'a> RegionAccess<'a> {
 struct Selection {
     stream: StreamName,
     filter: SubjectFilter,
-    /// The maximum number of records in one answer.
+    /// The maximum number of records in one response.
     limit: usize,
 }
 

@@ -84,7 +84,7 @@ async fn add_copies(
             .iter()
             .map(|copy| describe_copy(&host.host, copy))
     });
-    // A copy without a name may be of this region.
+    // A replica without a name may be of this region.
     purged.set_aside_copies = copies
         .filter(|copy| copy.set_aside && copy.region.as_deref().is_none_or(|name| name == region))
         .collect();

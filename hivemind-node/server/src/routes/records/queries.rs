@@ -13,7 +13,7 @@ route_query! {
 }
 
 route_query! {
-    /// The lifetime of what a request writes.
+    /// The TTL of what a request writes.
     pub(crate) struct LifetimeQuery {
         lifetime_ms: Option<u64> = TTL_MS,
     }

@@ -30,7 +30,7 @@ use crate::query::parameter::{QUEUE_IDEMPOTENCY_KEY, REGION};
 use crate::query::route_query;
 use crate::request::context::{RequestContext, bad_body};
 
-/// A host can also leave while the region with the reports does not answer.
+/// A host can also leave while the region with the reports does not respond.
 const REPORTS_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// An operation on the events that are set aside. Each credential may use it for its own.

@@ -115,7 +115,7 @@ async fn start(
 ) -> Result<Response, ApiError> {
     let view = request.view()?;
     let region = RegionAccess::new(request);
-    // Answers invalid requests with an error, and finds the position of this response.
+    // Responds to invalid requests with an error, and finds the position of this response.
     let first = region.read_first(&selection, from).await?;
     request.reserve(memory_of(&first))?;
     let needs_list = keys.is_some() && from == ReadStart::Newest;
@@ -156,7 +156,7 @@ struct Follower {
     is_table: bool,
     /// The number of records since the start of a list, until the event `synced`.
     unsynced: Option<u64>,
-    /// Whether the client knows that no voter answers.
+    /// Whether the client knows that no voter responds.
     is_stale: bool,
 }
 
@@ -256,7 +256,7 @@ impl Follower {
         WatchCursor::retry_delay(error)
     }
 
-    /// Tells the client when no voter answers any more, and when one answers again.
+    /// Tells the client when no voter responds any more, and when one responds again.
     async fn report_age(
         &mut self,
         stale_since: Option<Timestamp>,

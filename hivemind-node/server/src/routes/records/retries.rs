@@ -35,7 +35,7 @@ use crate::request::context::RequestContext;
 use crate::request::region_clients::user_of;
 use crate::state::AppState;
 
-/// The maximum size of a saved answer, which must fit in one command.
+/// The maximum size of a saved response, which must fit in one command.
 const MAX_ANSWER_BYTES: usize = 1 << 20;
 /// The refusals that depend on the state of the region.
 const SAVED_PROBLEMS: [ApiErrorKind; 3] = [
@@ -148,7 +148,7 @@ pub(crate) fn identify(
     let view = app.view()?;
     let sender = match (credential, client) {
         (Some(credential), _) => Sender::Credential(credential.id),
-        // A client on another machine may repeat its request at another node.
+        // A client on another machine may retry its request at another node.
         (None, ClientAddr::Plaintext(_)) => Sender::Anyone,
         // The users of two machines are different clients.
         (None, _) => Sender::Host(
@@ -166,7 +166,7 @@ pub(crate) fn identify(
         .map(Arc::new))
 }
 
-/// Calls the handler of a request, unless the region has its answer.
+/// Calls the handler of a request, unless the region has its response.
 pub(crate) async fn call(
     route: &BoundRoute,
     request: &mut RequestContext,
@@ -199,7 +199,7 @@ async fn call_once(
         answer: codec::encode(&saved).into(),
         has_values: answer.is_ok(),
     };
-    // If saving fails, the answer is still true, and a repetition still has no effect.
+    // If saving fails, the response is still true, and a retry still has no effect.
     if RegionAccess::new(request)
         .propose(save)
         .await

@@ -382,8 +382,7 @@ async fn transact(request: &RequestContext, query: &TableQuery) -> Result<Respon
     let TransactionBody { steps } = request.body()?;
     let mut transaction = FencedTransaction::new(query.table.clone());
     for (index, step) in steps.into_iter().enumerate() {
-        // Programs repeat a transaction after a conflict, so an invalid step must not look like
-        // one.
+        // Clients retry a transaction after a conflict, so an invalid step must not look like one.
         if let Err(reason) = add_step(&mut transaction, step) {
             return Err(ApiError::new(
                 ApiErrorKind::BadRequest,

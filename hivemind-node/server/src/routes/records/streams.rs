@@ -218,7 +218,7 @@ async fn put_stream(request: &RequestContext) -> Result<Response, ApiError> {
     };
     let region = RegionAccess::new(request);
     let is_new = request.expected.is_some();
-    // A request that only lowers limits still drops the versions. Released programs rely on that to
+    // A request that only lowers limits still drops the versions. Released clients rely on that to
     // remove former values.
     let raises_limit =
         config.max_age_ms > default.max_age_ms || config.max_bytes > default.max_bytes;

@@ -1,8 +1,8 @@
 //! Lets a request wait for a change after the position that its client knows.
 //!
 //! The position can be from another cluster, or from before this cluster was rebuilt. No change
-//! would follow it for a long time, so such a request is answered at once. A wait cannot begin
-//! without that check.
+//! would follow it for a long time, so such a request gets its response at once. A wait cannot
+//! begin without that check.
 
 use hivemind_api::model::ApiErrorKind;
 use hivemind_client::internal::Waiter;
@@ -59,8 +59,8 @@ impl Waiting {
                 .await
             {
                 Ok(has_reached) => has_reached,
-                // Without a quorum, this node may only be behind. An answer at once would make the
-                // client ask in a loop.
+                // Without a quorum, this node may only be behind. An immediate response would make
+                // the client ask in a loop.
                 Err(error) => error.kind != ApiErrorKind::NotFound,
             }
         };

@@ -35,7 +35,7 @@ use crate::request::context::{RequestContext, bad_body};
 /// How long to wait until the node is a member of the new generation.
 const MEMBER_TIMEOUT: Duration = Duration::from_secs(5);
 /// The number of members besides the voters to ask whether the cluster works. This voter may only
-/// be cut off from the other voters.
+/// be partitioned from the other voters.
 const MAX_ASKED_HOSTS: usize = 64;
 
 pub(super) const ROUTES: &[Route] = &[
@@ -242,7 +242,7 @@ async fn check_other_hosts(
     Ok(())
 }
 
-/// A host that has a newer copy of `global` than this host. This host is the first in `hosts`.
+/// A host that has a newer replica of `global` than this host. This host is the first in `hosts`.
 fn host_with_newer_global(hosts: &[HostCopies]) -> Option<&NodeName> {
     let global = |host: &HostCopies| {
         host.copies
@@ -267,7 +267,7 @@ fn other_voters(view: &View) -> impl Iterator<Item = &MemberInfo> {
 }
 
 /// Asks the other voters, and some other members, whether they hear a leader and how much they
-/// know. Returns those that answer.
+/// know. Returns those that respond.
 async fn running_members<'v>(
     request: &RequestContext,
     view: &'v View,

@@ -1,4 +1,4 @@
-//! Lists and deletes the copies of regions, and continues a region with one of them.
+//! Lists and deletes the replicas of regions, and continues a region with one of them.
 
 use std::cmp::Reverse;
 
@@ -178,7 +178,7 @@ pub(crate) async fn continue_region(
         .wait_for_view(|view| !is_about_to_start(&view.cluster_state, &name));
     let view = match timeout_at(request.deadline, started).await {
         Ok(view) => view,
-        // No host has asked for the copy. The other hosts may be lost, so this daemon holds it.
+        // No host has asked for the replica. The other hosts may be lost, so this daemon holds it.
         Err(_) => request.app.handle.view().filter(|view| {
             view.cluster_state
                 .region(&name)
@@ -197,7 +197,7 @@ pub(crate) async fn continue_region(
     )
 }
 
-/// A state machine that a daemon has recovered may wait long for a host with its program.
+/// A state machine that a daemon has recovered may wait long for a host with its application.
 fn is_about_to_start(state: &ClusterState, name: &RegionName) -> bool {
     let Some((_, region)) = state.region(name) else {
         return false;
@@ -224,7 +224,7 @@ pub(crate) async fn refuse_entry_panic(
     }
 }
 
-/// The copies of this host and of the others, and the members that do not answer.
+/// The replicas of this host and of the others, and the members that do not respond.
 pub(crate) async fn all_copies<'a>(
     request: &RequestContext,
     view: &'a View,
@@ -258,7 +258,7 @@ async fn other_copies<'a>(
     .await
 }
 
-/// The copies of the other voters of a region. They tell whether it works.
+/// The replicas of the other voters of a region. They tell whether it works.
 pub(crate) async fn copies_of_voters(
     request: &RequestContext,
     state: &ClusterState,
@@ -313,7 +313,7 @@ fn other_hosts<'a>(state: &'a ClusterState, own: &NodeName) -> Vec<&'a MemberInf
 }
 
 /// What the members of the first release have of the current Raft group of a region. They do not
-/// know the request for all copies.
+/// know the request for all replicas.
 async fn copies_of_released_hosts(
     request: &RequestContext,
     view: &View,

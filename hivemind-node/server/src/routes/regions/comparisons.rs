@@ -1,4 +1,4 @@
-//! Lets the voters compare their copies now.
+//! Lets the voters compare their replicas now.
 
 use axum::response::Response;
 use hivemind_api::model::{ApiErrorKind, CompareBody, ComparisonResult, CopyComparison};
@@ -50,7 +50,7 @@ async fn compare(request: &RequestContext) -> Result<Response, ApiError> {
         ));
     }
 
-    // A leader that cannot answer reads still compares, so that an operator can choose a copy.
+    // A leader that cannot serve reads still compares, so that an operator can choose a replica.
     let health = survey.health(group).filter(|health| {
         health.has_quorum() || surveyed_comparisons(health).len() * 2 > health.hosts().len()
     });
@@ -103,7 +103,7 @@ fn find_group(
     survey.find(request, &name)
 }
 
-/// Why an operator cannot choose this copy.
+/// Why an operator cannot choose this replica.
 fn obstacle_to_choice(
     choice: CopyChoice,
     group: GroupId,
@@ -129,11 +129,11 @@ fn obstacle_to_choice(
     }
     let is_undecided = match comparison.last.as_ref().map(|last| last.result) {
         Some(ComparisonResult::Undecided) => true,
-        // The majority may run the faulty program, so it decides nothing.
+        // The majority may run the faulty application, so it decides nothing.
         Some(ComparisonResult::Outvoted) => group.is_state_machine(),
         _ => !comparison.rewritten.is_empty(),
     };
-    // The voters that have outvoted a copy can fail before it is replaced.
+    // The voters that have outvoted a replica can fail before it is replaced.
     let usable = answers
         .values()
         .filter(|status| !status.has_diverged)

@@ -51,7 +51,7 @@ async fn set_leader_site(request: &RequestContext) -> Result<Response, ApiError>
     let region = region_name(request)?;
     let body: SiteBody = request.body()?;
     let site = parse_site(body.site.as_deref())?;
-    // A refusal of the leader has no room for a long list of sites.
+    // A refusal of the leader has no space for a long list of sites.
     let view = view_for_dry_run(request).await?;
     view.cluster_state
         .check_leader_site(&region, site.as_ref())
@@ -171,7 +171,7 @@ fn choose_target(
     }
 }
 
-/// Repeats the request until `target` answers as the leader. `None` if this node cannot ask any
+/// Repeats the request until `target` responds as the leader. `None` if this node cannot ask any
 /// more.
 async fn move_leader(request: &RequestContext, group: GroupId, target: NodeId) -> Option<()> {
     let mut delays = TRANSFER_DELAYS;

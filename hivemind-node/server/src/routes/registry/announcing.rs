@@ -1,5 +1,5 @@
-//! Changes and reads of instances on a host whose site can be cut off. [`Announcements`] has the
-//! rules.
+//! Changes and reads of instances on a host whose site can be partitioned. [`Announcements`] has
+//! the rules.
 
 use axum::http::{StatusCode, header};
 use axum::response::Response;
@@ -22,7 +22,8 @@ use crate::routes::records::queries::LifetimeQuery;
 use crate::routes::records::{RegionAccess, Waiting, retries};
 
 /// Calls a route that [announces](crate::operation::Operation::announces). This is outside of its
-/// handler, because the search for the first answer to a repeated request already needs the quorum.
+/// handler, because the search for the first response to a retried request already needs the
+/// quorum.
 pub(crate) async fn call(
     route: &BoundRoute,
     request: &mut RequestContext,
@@ -214,7 +215,7 @@ impl RegistryAccess<'_> {
         }
     }
 
-    /// The list as it is now. It fails at once if neither a voter nor a copy can answer.
+    /// The list as it is now. It fails at once if neither a voter nor a cache can serve it.
     async fn list_if_possible(&self, filter: &SubjectFilter) -> Result<List, ApiError> {
         if Announcements::of(&self.request.app.handle).are_all_that_is_known() {
             return Err(api_error(ClientError::Unavailable));

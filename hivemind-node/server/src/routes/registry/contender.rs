@@ -27,7 +27,7 @@ pub(super) struct CurrentLease {
 }
 
 impl RegistryAccess<'_> {
-    /// Reads a lease with a quorum, never from the copy of this host.
+    /// Reads a lease with a quorum, never from the cache of this host.
     pub(super) async fn current_lease(&self, service: &LockName) -> Result<CurrentLease, ApiError> {
         let query = Query::Newest {
             stream: self.table.clone(),
@@ -107,7 +107,7 @@ impl Contender<'_> {
             return Ok(token);
         }
         let before = self.registry.current_lease(self.service).await?;
-        // A repeated request must not wait for its own lease.
+        // A retried request must not wait for its own lease.
         if let Some(token) = self.earlier_token(before.record.as_deref()).await? {
             return Ok(token);
         }
@@ -149,7 +149,7 @@ impl Contender<'_> {
         if lease.and_then(holder).as_deref() != Some(self.host.as_str()) {
             return Ok(None);
         }
-        // This query is not a step of the request. A repetition would get its idempotency record in
+        // This query is not a step of the request. A retry would get its idempotency record in
         // place of an attempt.
         let mut region = RegionAccess::new(self.registry.request);
         region.client = region.client.with_retry(None);

@@ -1,5 +1,5 @@
-//! The leader of a service: a host that holds a lease. It has to renew the lease before its
-//! lifetime ends.
+//! The leader of a service: a host that holds a lease. It has to renew the lease before its TTL
+//! expires.
 
 use std::time::Duration;
 
@@ -26,7 +26,7 @@ use crate::request::context::{RequestContext, bad_body};
 use crate::request::response;
 use crate::routes::records::{Waiting, api_error, bad_path};
 
-/// The shortest lifetime of a lease. Shorter ones count as this one, which is safe for the holder.
+/// The shortest TTL of a lease. Shorter ones count as this one, which is safe for the holder.
 const MIN_LIFETIME: Duration = Duration::from_secs(1);
 /// The longest one. A holder that crashes blocks all others for this time.
 const MAX_LIFETIME: Duration = Duration::from_hours(365 * 24);
@@ -74,7 +74,7 @@ pub(crate) const ROUTES: &[Route] = &[
     .path_parameters(&[LOCK])
     .parameters(&[REGION, IF_MATCH])
     .handled_by(|request| Box::pin(resign(request))),
-    // A waiter delays the others, so it needs the right of a holder.
+    // A waiter delays the others, so it needs the permission of a holder.
     Operation::read_records::<LockTurn>(
         "/srv/{registered}/leader/turn",
         "awaitTurn",
@@ -175,7 +175,7 @@ async fn lead(request: &RequestContext, query: &LeaseQuery) -> Result<Response, 
                 lifetime_ms,
             };
             let token = contender.acquire().await?;
-            // The request may be repeated, and the lease of the first attempt may have ended since.
+            // The request may be retried, and the lease of the first attempt may have ended since.
             if request.headers.contains_key(IDEMPOTENCY_KEY.name) {
                 registry.renew(&service, token, lifetime_ms).await?;
             }
@@ -259,8 +259,8 @@ async fn turn(request: &RequestContext, query: &TurnQuery) -> Result<Response, A
     let has_come = region.join_wait_queue(&mut waiter).await?
         || waiting.until_turn(request, &mut waiter).await?;
     if !has_come && !request.options.wait.is_zero() {
-        // A voter that is cut off has no news either. There, this read fails, and the client goes
-        // to another node.
+        // A voter that is partitioned has no news either. There, this read fails, and the client
+        // goes to another node.
         registry.current_lease(&service).await?;
     }
     let Ticket(ticket) = waiter.ticket().expect("each answer has a ticket");

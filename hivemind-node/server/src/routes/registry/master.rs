@@ -1,8 +1,8 @@
 //! Decides which hosts of a service have the field `master`.
 //!
-//! If a service uses leases, only the holder has it. In another service, each host sets it itself,
-//! as in Nesoi: that is a *claim*. A former holder can send the field back long after its lease has
-//! ended. So a key marks each service that has had both a lease and a host.
+//! If a service uses leases, only the holder has it. In another service, each host sets it itself:
+//! that is a *claim*. A former holder can send the field back long after its lease has ended. So a
+//! key marks each service that has had both a lease and a host.
 
 use hivemind_api::model::ApiErrorKind;
 use hivemind_api::registry::{Entry, EntryName, EntryPath};
@@ -115,7 +115,7 @@ impl RegistryAccess<'_> {
             return Master::AsSent;
         };
         // The service may have had no host when the lease began. If this fails, the next
-        // registration repeats it.
+        // registration retries it.
         if let Err(error) = self.mark(service).await {
             tracing::debug!(error = %error.detail, "cannot mark a service as having a leader");
         }
@@ -167,7 +167,7 @@ impl RegistryAccess<'_> {
     }
 
     async fn uses_leases(&self, service: &EntryName) -> Result<bool, ApiError> {
-        // Without a copy, the host lists only its own instances, and cannot tell whether their
+        // Without a cache, the host lists only its own instances, and cannot tell whether their
         // claims count.
         if self.is_stale() && Announcements::of(&self.request.app.handle).are_all_that_is_known() {
             return Ok(true);

@@ -149,7 +149,7 @@ impl<'a> RegistryAccess<'a> {
             .is_some()
     }
 
-    /// Whether no voter has answered. Then nobody knows which host leads a service.
+    /// Whether no voter has responded. Then nobody knows which host leads a service.
     fn is_stale(&self) -> bool {
         self.request.stale_since.get().is_some()
     }
@@ -164,7 +164,8 @@ impl<'a> RegistryAccess<'a> {
         Ok(lease.and_then(|lease| holder(&lease)))
     }
 
-    /// The lease of a service. It is read as a part of the list of instances, so that the host does not begin to copy it as a lock.
+    /// The lease of a service. It is read as a part of the list of instances, so that the host does
+    /// not begin to cache it as a lock.
     async fn lease_of(&self, service: &EntryName) -> Result<Option<Arc<Record>>, ApiError> {
         if self.is_stale() {
             return Ok(None);
@@ -317,7 +318,7 @@ impl<'a> RegistryAccess<'a> {
         }
     }
 
-    /// The record with this revision. `None` also if the region does not answer.
+    /// The record with this revision. `None` also if the region does not respond.
     async fn record_at(&self, revision: Revision) -> Option<Arc<Record>> {
         let query = Query::Exact {
             stream: self.table.clone(),
@@ -467,7 +468,8 @@ impl<'a> RegistryAccess<'a> {
             .and_then(|mut found| found.records.pop()))
     }
 
-    /// If an entry with a lifetime has not changed, it only gets a new one, and nobody is notified. `None` if it must be written.
+    /// If an entry with a TTL has not changed, it only gets a new one, and nobody is notified.
+    /// `None` if it must be written.
     async fn renew_unchanged(
         &self,
         record: &NewRecord,
@@ -532,7 +534,7 @@ impl<'a> RegistryAccess<'a> {
     }
 }
 
-/// Regions write every record that is not a deletion, so the answer makes no sense.
+/// Regions write every record that is not a deletion, so the response makes no sense.
 fn not_written() -> ApiError {
     api_error(ClientError::Unsupported)
 }
@@ -632,7 +634,9 @@ fn respond(object: &JsonObject, revision: Revision) -> Response {
     response
 }
 
-/// Adds the URL of the web-hooks of `resource`, such as `app/dm`: once as the documentation of Nesoi shows it, and once as RFC 8288 defines it.
+/// Adds the URL of the webhooks of `resource`, such as `app/dm`: once without angle brackets, as
+/// the API of Nesoi has it, and once as RFC 8288 defines it. Nesoi is the service registry on which
+/// `/app` and `/srv` are modeled.
 fn with_subscriptions(
     request: &RequestContext,
     resource: &str,
@@ -669,8 +673,8 @@ fn written(
     response
 }
 
-/// The scheme and host with which the client has reached this server. A client of the Unix socket gets the TCP address, because others read the URL
-/// too, such as the receivers of web-hooks.
+/// The scheme and host with which the client has reached this server. A client of the Unix socket
+/// gets the TCP address, because others read the URL too, such as the receivers of webhooks.
 fn base_url(request: &RequestContext) -> String {
     let settings = &request.app.settings;
     let is_socket = matches!(request.client, ClientAddr::Unix(_));

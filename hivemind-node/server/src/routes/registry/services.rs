@@ -165,8 +165,8 @@ async fn service(request: &RequestContext, query: &ServiceQuery) -> Result<Respo
         &format!("srv/{service}"),
         respond(&hosts, list.through),
     );
-    // A client can have an answer of the same revision without `master`, because no voter answered
-    // at that time.
+    // A client can have a response of the same revision without `master`, because no voter
+    // responded at that time.
     Ok(if lease.is_some() || is_amended {
         response
     } else {
@@ -271,7 +271,7 @@ async fn host(request: &RequestContext) -> Result<Response, ApiError> {
         host,
     };
     let key = path.subject();
-    // The read does not say how new its answer is, so no committed announcement replaces that.
+    // The read does not say how new its response is, so no committed announcement replaces that.
     let read = async {
         registry.record(&key).await.map(|found| List {
             records: Vec::from_iter(found),

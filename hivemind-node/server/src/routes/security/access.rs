@@ -30,7 +30,7 @@ async fn access(request: &RequestContext) -> Result<Response, ApiError> {
     } else {
         Some(&everything)
     };
-    // Without a credential, the right limits the grants of the host.
+    // Without a credential, the permission limits the grants of the host.
     let limit = match right {
         Some(right) if request.credential.is_none() => right,
         _ => Right::Admin,

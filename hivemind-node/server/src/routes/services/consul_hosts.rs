@@ -1,4 +1,4 @@
-//! Lists the hosts with the role `consul_api`, and asks one of them which program has the ports of
+//! Lists the hosts with the role `consul_api`, and asks one of them which process has the ports of
 //! Consul.
 
 use axum::response::Response;
@@ -39,7 +39,7 @@ pub(crate) const ROUTES: &[Route] = &[
     .handled_by(|request| Box::pin(show(request))),
 ];
 
-/// Adds what the cluster knows about a host to its answer.
+/// Adds what the cluster knows about a host to its response.
 fn with_membership(view: &View, member: &MemberInfo, answer: ConsulHost) -> ConsulHost {
     let answer = answer.or_in(view.cluster_state.declared_datacenter(&member.key));
     ConsulHost {

@@ -290,7 +290,7 @@ fn requester(request: &RequestContext, by: Addressing) -> Requester {
         requester.user = Some(uid);
     }
     requester.credential = request.credential.as_ref().map(|credential| credential.id);
-    // The router has checked the right for a route by name.
+    // The router has checked the permission for a route by name.
     if by == Addressing::Id {
         requester.grants = request
             .credential

@@ -107,8 +107,7 @@ fn nearest_others(view: &View) -> Vec<MemberInfo> {
     members.retain(|member| {
         member.node != view.node && view.is_reachable(member.node) && !view.has_failed(member.node)
     });
-    // A plain host does not know the proxies that are down. Any DNS server or proxy does, and so
-    // does a voter.
+    // A non-voter does not know the proxies that are down, unless it is a DNS server or a proxy.
     if members.is_empty() && !view.cluster_state.is_full() {
         return responders(Responder::KnowsMembers, view)
             .into_iter()

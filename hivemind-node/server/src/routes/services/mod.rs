@@ -1,4 +1,4 @@
-//! Lists the services that hosts publish or that programs have registered, and streams their
+//! Lists the services that hosts publish or that applications have registered, and streams their
 //! changes.
 
 pub(crate) mod acme;

@@ -1,5 +1,5 @@
 //! Renders the status page: the state of the cluster as HTML, without scripts. Browsers get the
-//! console instead, if the program has it.
+//! console instead, if the binary has it.
 
 use std::fmt::{self, Write as _};
 
