@@ -61,20 +61,50 @@ impl From<SupervisorError> for ActionError {
     }
 }
 
+/// What the web console can do with a node.
+#[derive(Clone, Copy)]
+enum NodeAction {
+    Kill,
+    Start,
+    Isolate,
+    Heal,
+}
+
+impl NodeAction {
+    /// The actions that fit the current state of a node.
+    fn possible_for(supervisor: &SupervisorHandle) -> Vec<Self> {
+        let state = supervisor.state();
+        let network = if state.is_isolated {
+            Self::Heal
+        } else {
+            Self::Isolate
+        };
+        match state.node_state {
+            // The console would end with this node, and could not start it again.
+            NodeState::Running if supervisor.definition.name == voter_name(1) => vec![network],
+            NodeState::Running => vec![Self::Kill, network],
+            NodeState::Killed | NodeState::Left | NodeState::Failed(_) => vec![Self::Start],
+            NodeState::Starting | NodeState::Removed => Vec::new(),
+        }
+    }
+
+    /// Its name in the HTTP API.
+    fn name(self) -> &'static str {
+        match self {
+            Self::Kill => "kill",
+            Self::Start => "start",
+            Self::Isolate => "isolate",
+            Self::Heal => "heal",
+        }
+    }
+}
+
 impl LiteNodes for Cluster {
     fn nodes(&self) -> BTreeMap<String, Vec<&'static str>> {
         let actions = |supervisor: SupervisorHandle| {
-            let name = &supervisor.definition.name;
-            let state = supervisor.state();
-            let network = if state.is_isolated { "heal" } else { "isolate" };
-            let actions = match state.node_state {
-                // The console would end with this node, and could not start it again.
-                NodeState::Running if *name == voter_name(1) => vec![network],
-                NodeState::Running => vec!["kill", network],
-                NodeState::Killed | NodeState::Left | NodeState::Failed(_) => vec!["start"],
-                NodeState::Starting | NodeState::Removed => Vec::new(),
-            };
-            (name.to_string(), actions)
+            let possible = NodeAction::possible_for(&supervisor);
+            let names = possible.into_iter().map(NodeAction::name).collect();
+            (supervisor.definition.name.to_string(), names)
         };
         self.supervisors().into_iter().map(actions).collect()
     }
@@ -82,22 +112,25 @@ impl LiteNodes for Cluster {
     fn change<'a>(&'a self, node: &'a str, action: &'a str) -> BoxFuture<'a, Result<(), String>> {
         Box::pin(async move {
             let supervisor = self.find(node).map_err(|error| error.to_string())?;
-            let possible = self.nodes().remove(node).unwrap_or_default();
-            let result = match action {
-                _ if !possible.contains(&action) => {
-                    return Err(format!(
-                        "the actions for {node} are now: {}",
-                        possible.join(", ")
-                    ));
-                }
-                "kill" => supervisor.request(SupervisorRequest::Kill).await,
-                "start" => supervisor.request(SupervisorRequest::Start).await,
-                _ => {
-                    supervisor
-                        .request(|reply| SupervisorRequest::SetIsolated(action == "isolate", reply))
-                        .await
-                }
+            let possible = NodeAction::possible_for(&supervisor);
+            let Some(action) = possible
+                .iter()
+                .copied()
+                .find(|known| known.name() == action)
+            else {
+                let names: Vec<_> = possible.into_iter().map(NodeAction::name).collect();
+                return Err(format!(
+                    "the actions for {node} are now: {}",
+                    names.join(", ")
+                ));
             };
+            let request = |reply| match action {
+                NodeAction::Kill => SupervisorRequest::Kill(reply),
+                NodeAction::Start => SupervisorRequest::Start(reply),
+                NodeAction::Isolate => SupervisorRequest::SetIsolated(true, reply),
+                NodeAction::Heal => SupervisorRequest::SetIsolated(false, reply),
+            };
+            let result = supervisor.request(request).await;
             result.map_err(|error| error.to_string())
         })
     }

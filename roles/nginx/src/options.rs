@@ -67,12 +67,23 @@ pub(crate) struct Build {
     pub(crate) lacks_split_clients: bool,
 }
 
-/// The variables of the template that follow from both.
+/// How the configuration switches HTTP/2 on. The template sees the name in lower case.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
+#[serde(rename_all = "lowercase")]
+enum Http2 {
+    /// With the directive `http2 on`.
+    Directive,
+    /// With a parameter of `listen`.
+    Listen,
+    /// HTTP/2 stays off.
+    None,
+}
+
+/// The variables of the template that follow from [`ClientSettings`] and [`Build`].
 #[derive(Clone, Debug, PartialEq, Serialize)]
 pub(crate) struct TemplateOptions {
     trusted_proxies: Vec<String>,
-    /// How HTTP/2 is switched on: by a `directive`, as a parameter of `listen`, or `none`.
-    http2: &'static str,
+    http2: Http2,
     /// Whether nginx reuses its connections to instances unless an upstream says `keepalive 0`.
     /// Older versions refuse that.
     has_default_keepalive: bool,
@@ -91,9 +102,9 @@ impl TemplateOptions {
     ) -> Self {
         // Before 1.19.7, HTTP/2 has lower limits for headers.
         let http2 = match settings.http2 && has_http2 {
-            true if version >= [1, 25, 1] => "directive",
-            true if version >= [1, 19, 7] => "listen",
-            true | false => "none",
+            true if version >= [1, 25, 1] => Http2::Directive,
+            true if version >= [1, 19, 7] => Http2::Listen,
+            true | false => Http2::None,
         };
         let trusted_proxies = settings
             .trusted_proxies
@@ -110,6 +121,6 @@ impl TemplateOptions {
 
     #[cfg(feature = "io")]
     pub(crate) fn has_http2(&self) -> bool {
-        self.http2 != "none"
+        self.http2 != Http2::None
     }
 }
