@@ -73,7 +73,10 @@ impl Summary<'_> {
     /// The `dig` commands to try. `zone` is the cluster's own zone.
     pub(crate) fn queries(&self, zone: &str) -> String {
         let queries = example_queries(self.hosts, zone.trim_end_matches('.'));
-        let Some(server) = self.dns_servers.first().filter(|_| !queries.is_empty()) else {
+        if queries.is_empty() {
+            return String::new();
+        }
+        let Some(server) = self.dns_servers.first() else {
             return String::new();
         };
         queries.iter().fold("\ntry:\n".to_owned(), |text, query| {

@@ -279,7 +279,11 @@ impl Start<'_> {
             ));
         }
         // The demo has web servers of its own.
-        let servers = self.proxy.filter(|_| self.demo.is_none());
+        let servers = if self.demo.is_some() {
+            None
+        } else {
+            self.proxy
+        };
         if let Some(servers) = servers {
             servers.update(&files);
         }

@@ -353,6 +353,10 @@ impl Role for ConsulApi {
         {
             return self.desired(view);
         }
+        // Only an event can change the voters.
+        if !changed.position {
+            return last.clone().with_hosts(view, changed.nodes());
+        }
         let former_voters = last
             .services
             .get(VOTER_SERVICE)
@@ -364,8 +368,7 @@ impl Role for ConsulApi {
             .raft_members()
             .keys()
             .chain(former_voters)
-            .copied()
-            .filter(|_| changed.position);
+            .copied();
         last.clone().with_hosts(view, changed.nodes().chain(voters))
     }
 }

@@ -166,10 +166,10 @@ fn set_members(
 ) {
     let (present, gone): (Vec<_>, Vec<_>) = nodes.partition(|node| is_present(view, *node));
     for node in present.into_iter().chain(gone) {
-        let voter = view
-            .member(node)
-            .filter(|_| voters.contains(&node))
-            .and_then(|member| member.addresses.first().copied());
+        let voter = match view.member(node) {
+            Some(member) if voters.contains(&node) => member.addresses.first().copied(),
+            _ => None,
+        };
         let has_old_results = view
             .configs
             .get(&node)
@@ -198,8 +198,11 @@ fn set_members(
                     .map(|member| Viewpoint::from(view).placement_of(member))
                     .unwrap_or_default();
                 // A voter is an instance of the service `consul`, even if it publishes nothing.
-                let host = host_of(view, node)
-                    .filter(|_| voter.is_some() || view.configs.contains_key(&node));
+                let host = if voter.is_some() || view.configs.contains_key(&node) {
+                    host_of(view, node)
+                } else {
+                    None
+                };
                 let datacenter = datacenters.of_host(view, node);
                 edit.set_host_with(
                     node,

@@ -235,10 +235,10 @@ fn config_settings(settings: &RoleSettings) -> Result<ConfigSettings, SettingErr
         zone: zone.trim_end_matches('.').to_owned(),
         max_upload: settings.get("max_upload", |value| {
             let bytes = value.size(1 << 20, MAX_MAX_UPLOAD)?;
-            u32::try_from(bytes >> 20)
-                .ok()
-                .filter(|_| bytes.is_multiple_of(1 << 20))
-                .ok_or_else(|| "choose a whole number of MiB".to_owned())
+            match u32::try_from(bytes >> 20) {
+                Ok(mebibytes) if bytes.is_multiple_of(1 << 20) => Ok(mebibytes),
+                _ => Err("choose a whole number of MiB".to_owned()),
+            }
         })?,
         idle_timeout: settings
             .get("idle_timeout", |value| value.duration(IDLE_TIMEOUTS))?

@@ -412,10 +412,10 @@ impl AsyncUdpSocket for StallingSocket {
         meta: &mut [RecvMeta],
     ) -> Poll<io::Result<usize>> {
         let received = self.0.poll_recv(cx, buffers, meta);
-        for buffer in buffers
-            .iter_mut()
-            .filter(|_| matches!(received, Poll::Ready(Ok(_))))
-        {
+        if !matches!(received, Poll::Ready(Ok(_))) {
+            return received;
+        }
+        for buffer in buffers {
             if buffer.first().is_some_and(|first| first & 0xf0 != 0xf0) {
                 buffer[0] = 0;
             }

@@ -66,12 +66,10 @@ fn voters(views: &Views) -> Vec<String> {
     let of_view = |view: &hivemind_node::View| -> Option<Vec<String>> {
         let (_, region) = view.cluster_state.region(&eu())?;
         let name = |node: &NodeId| view.member(*node).map(|member| member.name.to_string());
-        region
-            .voters
-            .iter()
-            .filter(|_| region.leaving.is_empty())
-            .map(name)
-            .collect()
+        if !region.leaving.is_empty() {
+            return None;
+        }
+        region.voters.iter().map(name).collect()
     };
     let mut all = views.values().map(|view| of_view(view).unwrap_or_default());
     let first = all.next().unwrap_or_default();

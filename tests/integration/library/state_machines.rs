@@ -35,10 +35,10 @@ impl<const VERSION: u8> StateMachine for Text<VERSION> {
     }
 
     fn restore(snapshot: &[u8]) -> Option<Self> {
-        String::from_utf8(snapshot.into())
-            .ok()
-            .filter(|_| VERSION > 0)
-            .map(Text)
+        if VERSION == 0 {
+            return None;
+        }
+        String::from_utf8(snapshot.into()).ok().map(Text)
     }
 }
 

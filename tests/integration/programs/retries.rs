@@ -177,7 +177,9 @@ impl Bank {
         let attempt = || {
             let number = self.requests.fetch_add(1, Ordering::Relaxed);
             let socket = &self.sockets[number / 2 % self.sockets.len()];
-            exchange(socket, &request).filter(|_| !number.is_multiple_of(5))
+            let response = exchange(socket, &request);
+            let is_lost = number.is_multiple_of(5);
+            if is_lost { None } else { response }
         };
         until(|| format!("an answer to {steps}"), attempt)
     }

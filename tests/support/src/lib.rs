@@ -1,5 +1,5 @@
-//! What the test binaries in `tests/integration` and `tests/system` share. Every function panics if
-//! it fails.
+//! What the test binaries in `tests/integration` and `tests/system` share. A function panics if it
+//! fails, except in `daemon_host`.
 #![allow(
     clippy::unwrap_used,
     clippy::new_without_default,
@@ -11,6 +11,7 @@ pub mod blocking_http;
 pub mod cluster;
 pub mod command_output;
 pub mod content;
+pub mod daemon_host;
 pub mod dns;
 pub mod host;
 pub mod http;

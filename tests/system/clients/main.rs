@@ -8,4 +8,5 @@ mod manuals;
 mod nginx;
 mod prometheus;
 mod strict_certificates;
+mod web_hook_failover;
 mod web_hooks;

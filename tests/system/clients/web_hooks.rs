@@ -1,6 +1,5 @@
 //! Webhooks with receivers in Python, and on an address that is not loopback.
 
-use std::path::Path;
 use std::process::Stdio;
 
 use hivemind_node::Node;
@@ -8,32 +7,36 @@ use hivemind_node::http::model::KeyPage;
 use hivemind_node::http::{Anonymous, HttpListener, HttpSettings};
 use hivemind_test_support::cluster::{Cluster, loopback};
 use hivemind_test_support::http::{get, send_request};
+use hivemind_test_support::paths::workspace;
 use hivemind_test_support::wait::within;
 use hivemind_test_support::web_hook_receiver::{own_address, put_app, read_request};
 use tokio::io::{AsyncBufReadExt as _, BufReader};
 use tokio::net::TcpListener;
+use tokio::process::Command;
 
-/// The receiver verifies each request with the reference library of Standard Webhooks, which
-/// `./test full` installs.
-#[tokio::test]
-async fn the_reference_library_accepts_the_signatures() {
-    let python =
-        Path::new(env!("CARGO_MANIFEST_DIR")).join("../target/standardwebhooks-1.4.2/bin/python");
+pub(crate) const SECRET: &str = "whsec_MfKQ9r8GKYqrTwjUPD8ILPZIo2LaLaSw";
+
+/// The command of a receiver that verifies each request with the reference library of Standard
+/// Webhooks, which `./test full` installs. A further argument sets its address.
+pub(crate) fn verifying_receiver() -> Command {
+    let python = workspace("target/standardwebhooks-1.4.2/bin/python");
     assert!(
         python.exists(),
         "run ./test full once: it installs {}",
         python.display()
     );
-    let secret = "whsec_MfKQ9r8GKYqrTwjUPD8ILPZIo2LaLaSw";
-    let mut receiver = tokio::process::Command::new(python);
-    receiver
-        .arg(Path::new(env!("CARGO_MANIFEST_DIR")).join("../benches/src/web_hook_receiver.py"))
-        .arg(secret);
-    let mut receiver = receiver
+    let mut command = Command::new(python);
+    command
+        .arg(workspace("tests/system/clients/web_hook_receiver.py"))
+        .arg(SECRET)
         .stdout(Stdio::piped())
-        .kill_on_drop(true)
-        .spawn()
-        .unwrap();
+        .kill_on_drop(true);
+    command
+}
+
+#[tokio::test]
+async fn the_reference_library_accepts_the_signatures() {
+    let mut receiver = verifying_receiver().spawn().unwrap();
     let mut lines = BufReader::new(receiver.stdout.take().unwrap()).lines();
     let port = within("the receiver listens", lines.next_line())
         .await
@@ -42,7 +45,7 @@ async fn the_reference_library_accepts_the_signatures() {
 
     let cluster = Cluster::open_for_writes().await;
     let endpoint = format!("http://user:pass@localhost:{port}/");
-    let body = format!(r#"{{"name":"a","endpoint":"{endpoint}","secret":"{secret}"}}"#);
+    let body = format!(r#"{{"name":"a","endpoint":"{endpoint}","secret":"{SECRET}"}}"#);
     let created = send_request(cluster.at, "POST", "/app/dm/web-hooks", &[], &body).await;
     assert_eq!(created.status, 201, "{created:?}");
     let revision = put_app(&cluster, "dm", 0).await;

@@ -106,10 +106,12 @@ impl Site {
             ])
             .timed_output();
         let text = String::from_utf8(output.unwrap().stdout).unwrap();
+        if !text.starts_with("one ") {
+            return None;
+        }
         text.lines()
             .find_map(|line| line.strip_prefix("Serial Number:"))
             .map(str::to_owned)
-            .filter(|_| text.starts_with("one "))
     }
 
     /// The copies, each with its extension.

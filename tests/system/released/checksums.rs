@@ -42,6 +42,7 @@ fn no_frozen_file_was_changed_added_or_removed() {
     let mut folders: Vec<_> = fs::read_dir(tests_folder().join("released"))
         .unwrap()
         .map(|entry| entry.unwrap().file_name())
+        .filter(|name| name != "README.md")
         .collect();
     folders.sort();
     let mut listed: Vec<&str> = RELEASES.iter().map(|(commit, _)| *commit).collect();

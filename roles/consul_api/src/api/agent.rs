@@ -32,16 +32,16 @@ fn leader_address(request: &Request<'_>, view: &View) -> String {
     // response for an outage.
     let is_plain_host = !state.raft_members().contains_key(&view.node);
     let running_voter = || {
-        state
-            .voters()
-            .find(|voter| is_up(view, *voter))
-            .filter(|_| is_plain_host && !view.condition.stale)
+        if !is_plain_host || view.condition.stale {
+            return None;
+        }
+        state.voters().find(|voter| is_up(view, *voter))
     };
-    let leader = request
-        .node
-        .leader()
-        .or_else(running_voter)
-        .filter(|_| !view.condition.degraded);
+    let leader = if view.condition.degraded {
+        None
+    } else {
+        request.node.leader().or_else(running_voter)
+    };
     leader
         .or_else(|| request.local_voter(view))
         .and_then(|leader| address(view, leader))
@@ -229,13 +229,11 @@ pub(super) async fn service(request: &Request<'_>, id: &str) -> Reply {
     let mut directory = request.directory.clone();
     loop {
         let known_host = directory.borrow_and_update().host(own_id).cloned();
-        let instance = own_host(request)
-            .await?
-            .instances
-            .remove(id)
-            .filter(|_| id != VOTER_SERVICE);
-        let instance =
-            instance.ok_or_else(|| Refusal::missing(format!("unknown service ID: {id}")))?;
+        let instance = match own_host(request).await?.instances.remove(id) {
+            // The service of the voters is in the catalog, but not among the agent's services.
+            Some(instance) if id != VOTER_SERVICE => instance,
+            _ => return Err(Refusal::missing(format!("unknown service ID: {id}"))),
+        };
         let mut service = objects::service(id, &instance);
         let content_hash = HEXLOWER.encode(&hash(&[service.to_string().as_bytes()]).0[..8]);
         if request.text("hash") == Some(&content_hash) {

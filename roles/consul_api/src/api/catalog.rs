@@ -89,18 +89,21 @@ impl Query {
             datacenter: None,
             near: None,
         };
-        let pairs = request
-            .all("node-meta")
-            .filter(|_| !list.is_of_one_node())
-            .map(|pair| pair.split_once(':').unwrap_or((pair, "")));
+        let node_meta = if list.is_of_one_node() {
+            Vec::new()
+        } else {
+            request
+                .all("node-meta")
+                .map(|pair| pair.split_once(':').unwrap_or((pair, "")))
+                .map(|(name, value)| (name.to_owned(), value.to_owned()))
+                .collect()
+        };
         Ok(Query {
             list,
             name: name.to_lowercase(),
             tags: request.all("tag").map(str::to_owned).collect(),
             only_passing: request.boolean("passing")?.unwrap_or(false),
-            node_meta: pairs
-                .map(|(name, value)| (name.to_owned(), value.to_owned()))
-                .collect(),
+            node_meta,
             filter: Filter::parse(request.text("filter"), || {
                 all.rows(&sample_host(&all.name), "").into()
             })?,

@@ -70,7 +70,10 @@ impl Parser<'_> {
             .map(str::to_owned)
             .collect();
         while self.takes("[") {
-            path.push(self.value().filter(|_| self.takes("]"))?);
+            path.push(self.value()?);
+            if !self.takes("]") {
+                return None;
+            }
         }
         Some(path)
     }
@@ -99,7 +102,11 @@ impl Parser<'_> {
             return Some(Filter::Not(Box::new(self.operand()?)));
         }
         if self.takes("(") {
-            return self.expression().filter(|_| self.takes(")"));
+            let inner = self.expression()?;
+            if !self.takes(")") {
+                return None;
+            }
+            return Some(inner);
         }
         if matches!(self.0, [_, "in", ..] | [_, "not", "in", ..]) {
             let value = self.value()?;
@@ -186,10 +193,10 @@ impl Filter {
                 "Invalid filter: this API knows ==, !=, in, contains, is empty, not, and, or, in at most {MAX_TOKENS} words"
             ))
         };
-        let filter = parser
-            .expression()
-            .filter(|_| parser.0.is_empty() && rest.is_empty())
-            .ok_or_else(invalid)?;
+        let filter = parser.expression().ok_or_else(invalid)?;
+        if !parser.0.is_empty() || !rest.is_empty() {
+            return Err(invalid());
+        }
         filter.check(&sample()).map(|()| filter)
     }
 

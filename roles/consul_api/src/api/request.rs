@@ -457,9 +457,8 @@ impl<'a> Request<'a> {
                 .copied()
                 .filter(|voter| view.is_reachable(*voter))
         };
-        running()
-            .next()
-            .filter(|_| 2 * running().count() > voters.len())
+        let has_majority = 2 * running().count() > voters.len();
+        if has_majority { running().next() } else { None }
     }
 
     /// Adds the headers of a read.

@@ -180,12 +180,11 @@ pub(crate) fn mirrored(
         .mirrors()
         .filter(|(_, apex)| settings.has_datacenter(apex, datacenter))
     {
-        let moved = |record: &Record| match record
-            .data
-            .strip_suffix(settings.cluster().wire())
-            .filter(|_| record.rtype == Rtype::SRV)
-        {
-            Some(start) if start.ends_with(b"\x04node") || start.ends_with(b"\x04addr") => {
+        let moved = |record: &Record| match record.data.strip_suffix(settings.cluster().wire()) {
+            Some(start)
+                if record.rtype == Rtype::SRV
+                    && (start.ends_with(b"\x04node") || start.ends_with(b"\x04addr")) =>
+            {
                 Record::new(Rtype::SRV, record.ttl, [start, zone.wire()].concat())
             }
             _ => record.clone(),

@@ -122,8 +122,11 @@ impl Zone {
             let kinds = self.rejected_kinds(node).map(|(_, kind)| kind);
             self.hosts.get(&node)?.last_valid_sections(kinds)
         });
+        if self.complete {
+            return hosts.collect();
+        }
         // A host whose config has not arrived yet may still need its restored sections.
-        let awaited = self.restored_hosts.values().filter(|_| !self.complete);
+        let awaited = self.restored_hosts.values();
         let kinds = [
             HostSection::kind(),
             ServiceSection::kind(),

@@ -83,8 +83,10 @@ impl ProbeTask {
         check.notes.clear();
         check.first_status = None;
         check.remove_after = None;
+        // Only a program is told which service it checks.
+        let is_program = matches!(check.probe, Probe::Program(_));
         ProbeTask {
-            service: service.filter(|_| matches!(check.probe, Probe::Program(_))),
+            service: if is_program { service } else { None },
             check,
         }
     }

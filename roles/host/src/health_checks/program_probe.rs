@@ -78,10 +78,13 @@ fn programs(command: &[String]) -> Vec<PathBuf> {
         .next()
         .unwrap_or_default()
         .trim_end_matches(|char: char| char.is_ascii_digit() || char == '.');
-    let script = arguments
-        .iter()
-        .position(|argument| !argument.starts_with('-'))
-        .filter(|_| INTERPRETERS.contains(&name));
+    let script = if INTERPRETERS.contains(&name) {
+        arguments
+            .iter()
+            .position(|argument| !argument.starts_with('-'))
+    } else {
+        None
+    };
     // The working directory is `/`.
     let files = arguments
         .iter()

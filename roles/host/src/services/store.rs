@@ -500,11 +500,10 @@ impl Store {
         (name, bytes): (&'static str, Vec<u8>),
     ) -> Result<(), ServiceRequestError> {
         let digest = hash(&[&bytes]);
-        let Some(folder) = self
-            .folder
-            .as_ref()
-            .filter(|_| self.written.get(name) != Some(&digest))
-        else {
+        if self.written.get(name) == Some(&digest) {
+            return Ok(());
+        }
+        let Some(folder) = &self.folder else {
             return Ok(());
         };
         // After an error, the file can have either content.

@@ -166,9 +166,11 @@ pub fn reversed_address(name: &str) -> Option<IpAddr> {
         return bytes.join(".").parse::<Ipv4Addr>().ok().map(IpAddr::V4);
     }
     let digits: String = name.strip_suffix(".ip6.arpa.")?.split('.').rev().collect();
-    let number = u128::from_str_radix(&digits, 16)
-        .ok()
-        .filter(|_| digits.len() == 32)?;
+    // A shorter name stands for a network, not for an address.
+    if digits.len() != 32 {
+        return None;
+    }
+    let number = u128::from_str_radix(&digits, 16).ok()?;
     Some(IpAddr::V6(number.into()))
 }
 

@@ -414,9 +414,13 @@ impl HttpRoute {
         let mut parts = self.path.split('%');
         let mut bytes = parts.next()?.as_bytes().to_vec();
         for part in parts {
-            let is_hexadecimal = part.as_bytes().get(..2)?.iter().all(u8::is_ascii_hexdigit);
-            bytes.push(u8::from_str_radix(part.get(..2).filter(|_| is_hexadecimal)?, 16).ok()?);
-            bytes.extend_from_slice(part.get(2..)?.as_bytes());
+            let (digits, rest) = part.split_at_checked(2)?;
+            // `from_str_radix` would also accept a sign.
+            if !digits.bytes().all(|digit| digit.is_ascii_hexdigit()) {
+                return None;
+            }
+            bytes.push(u8::from_str_radix(digits, 16).ok()?);
+            bytes.extend_from_slice(rest.as_bytes());
         }
         let decoded = String::from_utf8(bytes).ok()?;
         (is_normal_path(&decoded)

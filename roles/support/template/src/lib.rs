@@ -124,9 +124,11 @@ impl TemplateError {
             .map(|source| format!(" in `{}`", source.trim()))
             .unwrap_or_default();
         // The text around the tags may have any characters.
-        let tags = source
-            .and_then(|source| source.get(source.find('{')?..))
-            .filter(|_| error.kind() == ErrorKind::SyntaxError);
+        let tags = if error.kind() == ErrorKind::SyntaxError {
+            source.and_then(|source| source.get(source.find('{')?..))
+        } else {
+            None
+        };
         let advice = tags
             .and_then(lookalike_advice)
             .map(|advice| format!("; {advice}"))

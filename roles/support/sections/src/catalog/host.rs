@@ -117,12 +117,10 @@ impl CatalogHost {
     /// Like [`last_known`](Self::last_known), for clients in any site.
     pub fn last_seen_from(viewpoint: Viewpoint<'_>, node: NodeId) -> Option<Self> {
         let view = viewpoint.view();
-        let member = view
-            .cluster_state
-            .absent_by_id()
-            .get(&node)
-            .filter(|_| is_absent(view, node))
-            .map(|host| &host.member)?;
+        let member = &view.cluster_state.absent_by_id().get(&node)?.member;
+        if !is_absent(view, node) {
+            return None;
+        }
         Some(CatalogHost {
             readiness: None,
             ..Self::last_heard(viewpoint, member, view.last_configs().get(&node))?
@@ -287,7 +285,11 @@ impl CatalogHost {
             } else {
                 entry.addresses(&self.name, &self.addresses)
             };
-            let host_name = entry.host_name().filter(|_| addresses.is_empty());
+            let host_name = if addresses.is_empty() {
+                entry.host_name()
+            } else {
+                None
+            };
             let withheld_addresses = addresses
                 .extract_if(.., |address| self.placement.withholds(*address))
                 .collect();
