@@ -36,7 +36,7 @@ fn commit_of_package() -> Option<String> {
 
 fn main() {
     println!("cargo::rerun-if-changed=build.rs");
-    // Otherwise each commit would rebuild the programs, and all tests that use them.
+    // Otherwise each commit would rebuild the binaries, and all tests that use them.
     if std::env::var("PROFILE").as_deref() == Ok("debug") {
         println!("cargo::rustc-env=HIVEMIND_COMMIT=debug build");
         return;

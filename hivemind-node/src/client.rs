@@ -1,8 +1,8 @@
 //! Keys, locks, streams and services, through a running node or over HTTP. Start at
 //! [`RegionClient`].
 //!
-//! The node finds the voters of the region, and repeats requests that were lost. If it is a voter
-//! itself, it answers queries from its own copy.
+//! The node finds the voters of the region, and retries requests that were lost. If it is a voter
+//! itself, it responds to queries from its own replica.
 //!
 //! ```no_run
 //! # async fn example(node: &hivemind_node::NodeHandle) -> Result<(), hivemind_node::Error> {
@@ -21,7 +21,8 @@
 //! # }
 //! ```
 //!
-//! Programs without a node use an [`HttpClient`] instead. Its clients of regions are the same type.
+//! Applications without a node use an [`HttpClient`] instead. Its clients of regions are the same
+//! type.
 
 #[doc(inline)]
 pub use hivemind_client::{

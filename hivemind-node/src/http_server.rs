@@ -1,4 +1,4 @@
-//! The HTTP server together with the deliveries of web-hooks, for programs that embed a node.
+//! The HTTP server together with the deliveries of webhooks, for applications that embed a node.
 
 use std::net::SocketAddr;
 use std::path::Path;
@@ -20,8 +20,8 @@ impl HttpListener {
         hivemind_server::HttpListener::bind(settings).map(HttpListener)
     }
 
-    /// Also serves a Unix socket. Its clients have all rights; only root, this user and its group
-    /// can open it. Replaces the socket file of a process that has ended, but no other file.
+    /// Also serves a Unix socket. Its clients have all permissions; only root, this user and its
+    /// group can open it. Replaces the socket file of a process that has ended, but no other file.
     ///
     /// # Errors
     /// [`UnixSocketError`].
@@ -46,8 +46,8 @@ impl HttpListener {
         self.0.settings().plaintext.clone()
     }
 
-    /// Serves a node and delivers its web-hooks, until the server is stopped or dropped. If the
-    /// node stops first, the server reports that.
+    /// Serves a node and delivers its webhooks, until the server is stopped or dropped. If the node
+    /// stops first, the server reports that.
     pub fn serve(self, handle: NodeHandle) -> HttpServer {
         let WebHookDeliverer(web_hooks) =
             WebHookDeliverer::start(handle.clone(), self.0.settings());
@@ -78,9 +78,9 @@ impl HttpServer {
     }
 }
 
-/// Delivers web-hooks on a node without an [`HttpServer`]. Dropping it stops it without waiting.
+/// Delivers webhooks on a node without an [`HttpServer`]. Dropping it stops it without waiting.
 ///
-/// The voters share the web-hooks of nodes that have failed. So each voter needs either a server or
+/// The voters share the webhooks of nodes that have failed. So each voter needs either a server or
 /// this.
 #[derive(Debug)]
 pub struct WebHookDeliverer(WebHookTask);

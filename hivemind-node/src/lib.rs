@@ -127,7 +127,7 @@ pub mod transport {
     };
 }
 
-/// The manual for programs that embed a node. Its examples are compiled and run as doctests.
+/// The manual for applications that embed a node. Its examples are compiled and run as doctests.
 #[cfg(all(doctest, feature = "testing"))]
 #[doc = include_str!("../../docs/guides/embedding.md")]
 mod embedding {}

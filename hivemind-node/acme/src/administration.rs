@@ -166,7 +166,7 @@ impl Administration {
     /// Lets the proxies replace the account and all certificates. These stay in use until then.
     ///
     /// # Errors
-    /// [`AdministrationError`]. The request can be repeated.
+    /// [`AdministrationError`]. The request can be retried.
     pub async fn rotate(&mut self) -> Result<(), AdministrationError> {
         self.allowed_domains()?;
         // The account comes first, so that no new certificate is ordered with the former one.

@@ -12,7 +12,7 @@ use tokio::time::sleep;
 
 /// The pauses after errors of the region.
 const RETRIES: Backoff = Backoff::new(Duration::from_millis(250), Duration::from_secs(5));
-/// An error is a problem after this many in a row.
+/// `hivemind problems` reports an error after this many in a row.
 const TOLERATED_ERRORS: u32 = 5;
 
 /// Pauses after errors of the region, and reports a lasting one.
@@ -44,7 +44,7 @@ impl LastingError {
             Err(error) if !error.is_conflict() => {
                 tracing::debug!(%error, "cannot use the table of the certificates");
                 self.count = self.count.saturating_add(1);
-                // A missing quorum is a problem of its own.
+                // `hivemind problems` reports a missing quorum separately.
                 if self.count > TOLERATED_ERRORS && !error.is_temporary() {
                     let message =
                         format!("this proxy cannot renew automatic certificates: {error}");

@@ -46,7 +46,7 @@ impl Session {
     /// Does what is due for a name, and writes the result. A fault of the CA is such a result.
     pub(crate) async fn work_on(&self, name: &str) -> Result<(), ClientError> {
         let key = name_key(name);
-        // The proxy's copy of the table may lack the result of the last job.
+        // The proxy's cache of the table may lack the result of the last job.
         let mut record: Stored<NameRecord> = self.store.get(&key).await?;
         match record.value.due_job(&self.directory, now()) {
             None => return Ok(()),

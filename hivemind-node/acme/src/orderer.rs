@@ -190,7 +190,7 @@ impl Orderer {
     }
 
     async fn round(&mut self, lock: Revision) -> Result<(), ClientError> {
-        // A copy with this lock has all that the last holder has written.
+        // A cache with this lock has all that the last holder has written.
         let current = self.tables.wait_for(|table| table.lock == Some(lock));
         let Ok(Ok(table)) = timeout(LOCK_TTL, async { current.await.map(|one| one.clone()) }).await
         else {

@@ -27,7 +27,7 @@ pub(crate) struct Settings {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
 pub(crate) struct AccountRecord {
-    /// PKCS #8 in base64. It is stored before the CA sees it, so a repetition finds the same account.
+    /// PKCS #8 in base64. It is stored before the CA sees it, so a retry finds the same account.
     pub(crate) key: Option<PrivateKey>,
     /// `None` until the CA has the account.
     pub(crate) url: Option<String>,

@@ -98,7 +98,7 @@ impl Store {
     }
 
     /// Returns the revision of the lock. The locks of the registry would need a grant, and any
-    /// program with that grant could stop the renewals.
+    /// client with that grant could stop the renewals.
     pub(crate) async fn lock(&self, holder: &str) -> Result<Revision, ClientError> {
         let mut record = new_record(LOCK_KEY, &holder)?;
         record.expected = Some(Revision(0));

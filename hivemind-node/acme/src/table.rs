@@ -1,4 +1,4 @@
-//! The keys of the table, and a node's copy of it.
+//! The keys of the table, and a node's cache of it.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -13,7 +13,7 @@ use serde::de::DeserializeOwned;
 use crate::records::{AccountRecord, Failure, NameRecord, Settings};
 
 pub(crate) const SETTINGS_KEY: &str = "settings";
-/// It has a lifetime, and exists while a proxy works.
+/// It has a TTL, and exists while a proxy works.
 pub(crate) const LOCK_KEY: &str = "lock";
 const ACCOUNTS: &str = "accounts";
 const NAMES: &str = "names";

@@ -41,7 +41,7 @@ pub(super) async fn changed(
     }
 }
 
-/// Whether the node could stay a member with a lost address. A node that is cut off goes down
+/// Whether the node could stay a member with a lost address. A node that is partitioned goes down
 /// anyway, and still serves its own machine.
 fn misleads_others(in_use: &[SocketAddr], node: &NodeHandle) -> bool {
     if in_use.iter().all(|address| is_local_address(address.ip())) {

@@ -6,7 +6,7 @@ use clap::Parser;
 
 use crate::settings_file::DEFAULT_CONFIG;
 
-/// The version of the programs, and their commit.
+/// The version of the binaries, and their commit.
 pub const VERSION: &str = concat!(
     env!("CARGO_PKG_VERSION"),
     " (",

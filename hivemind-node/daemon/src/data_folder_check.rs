@@ -1,4 +1,4 @@
-//! Notices if files of the data folder disappear while the daemon runs. It would go on with its
+//! Notices if files of the data directory disappear while the daemon runs. It would go on with its
 //! open files, and lose them at its next start.
 
 use std::collections::BTreeSet;

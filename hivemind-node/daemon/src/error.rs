@@ -18,7 +18,7 @@ pub enum DaemonError {
     /// The settings file is unreadable or invalid. Nothing was started.
     #[error(transparent)]
     SettingsFile(#[from] SettingsFileError),
-    /// The data folder has no certificate.
+    /// The data directory has no certificate.
     #[error(
         "this host has not joined a cluster; run `hivemind join TOKEN`, or `hivemind init --name NAME` to create one. To wait for a token file, set `token_file`"
     )]
@@ -51,8 +51,7 @@ pub enum DaemonError {
     },
 }
 
-/// The exit status of a daemon that failed. The statuses 3 and 4 have another meaning for the tool
-/// `hivemind`.
+/// The exit status of a daemon that failed. The statuses 3 and 4 have another meaning for the CLI.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[repr(u8)]
 pub enum ExitStatus {
@@ -64,9 +63,9 @@ pub enum ExitStatus {
     /// The host is not a member of a cluster: it has not joined, left, was evicted, or the cluster
     /// refuses it.
     NotAMember = 5,
-    /// Another process runs with a copy of the data folder.
+    /// Another process runs with a copy of the data directory.
     DuplicateIdentity = 6,
-    /// The data folder is damaged, or belongs to another node, cluster, user or program.
+    /// The data directory is damaged, or belongs to another node, cluster, user or program.
     UnusableData = 7,
 }
 

@@ -1,5 +1,5 @@
-//! What only other crates of hivemind need. It is not offered to programs, and may change with any
-//! version.
+//! What only other crates of hivemind need. It is not offered to applications, and may change with
+//! any version.
 
 pub use crate::mistaken_files::mistaken_files;
 pub use crate::settings_file::interfaces::lasting_addresses;

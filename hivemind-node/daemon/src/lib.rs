@@ -229,7 +229,7 @@ async fn run_node(
         never = backup_timer::report_failures(node.handle(), notifier) => match never {},
         never = unused_host_files::report(node.handle(), config, &settings) => match never {},
         never = site_notices => match never {},
-        // No restart is announced, because the cluster would keep the old address in its answers
+        // No restart is announced, because the cluster would keep the old address in rotation
         // meanwhile.
         () = address_change => {
             has_moved = true;
@@ -265,7 +265,7 @@ async fn run_node(
     }
 }
 
-/// Saves what the daemon has detected for the next start. A failure becomes a problem of the node.
+/// Saves what the daemon has detected for the next start. `hivemind problems` reports a failure.
 fn save_name_and_addresses(prepared: &EffectiveSettings, node: &NodeHandle) {
     let problem = prepared
         .keep_found()
@@ -431,7 +431,7 @@ impl Daemon<'_> {
     ) -> StopSignal {
         let member = async {
             // A script that restarts one DNS server after the other must not go on before this one
-            // answers.
+            // responds.
             drop(
                 timeout(
                     MEMBER_TIMEOUT,
@@ -483,7 +483,7 @@ impl Daemon<'_> {
                     self.notifier.send("STATUS=Member of the cluster.\nREADY=1");
                 }
                 () = watchdog_timer.tick() => {
-                    // Wait for an answer of the node first: a node that hangs must miss the
+                    // Wait for a response from the node first: a node that hangs must miss the
                     // watchdog timeout.
                     let _ = handle.tokens().await;
                     self.notifier.send("WATCHDOG=1");

@@ -7,7 +7,7 @@ use std::time::Duration;
 use tokio::sync::oneshot;
 use tokio::time::timeout;
 
-/// This folder exists if the machine runs systemd (`sd_booted(3)`).
+/// This directory exists if the machine runs systemd (`sd_booted(3)`).
 const SYSTEMD_FOLDER: &str = "/run/systemd/system";
 /// systemd creates this file early in a shutdown (`systemd-user-sessions(8)`).
 const NO_LOGIN_FILE: &str = "/run/nologin";

@@ -28,7 +28,7 @@ const INTERVAL: Duration = Duration::from_millis(500);
 /// the name meanwhile.
 const REFUSAL_DELAY: Duration = Duration::from_secs(30);
 /// The same for an ephemeral host that waits for a name or a use of its token. The cluster frees
-/// both by itself.
+/// both automatically.
 const VACANCY_DELAY: Duration = Duration::from_secs(3);
 
 /// The result of one attempt.
@@ -115,7 +115,7 @@ async fn attempt(
     let is_returning = is_ephemeral(data_dir) && !has_certificate(data_dir);
     let may_enroll = is_returning || matches!(identity, Ok(None | Some((None, _))));
     if !has_token || is_admitted || !may_enroll {
-        // Leaves the folder as it is, so that `hivemind init` accepts it.
+        // Leaves the directory as it is, so that `hivemind init` accepts it.
         if matches!(identity, Ok(None)) && !has_certificate(data_dir) {
             return Err(DaemonError::NotJoined);
         }
@@ -226,7 +226,7 @@ async fn join(
 /// Creates the settings file and the directories of the roles, if possible.
 fn create_default_files(config: &Path, sources: &SettingsSources, settings: &NodeSettings) {
     if !sources.has_config() && !sources.keeps_options_in_data_dir() {
-        // With it, the daemon also starts after the token file is deleted. The folder may be
+        // With it, the daemon also starts after the token file is deleted. The directory may be
         // read-only.
         let template = settings_template::<&str>(&[]);
         let written = hivemind_atomic_file::replace_with_mode(config, template.as_bytes(), 0o644);
@@ -239,7 +239,7 @@ fn create_default_files(config: &Path, sources: &SettingsSources, settings: &Nod
         .values()
         .filter_map(|role| role.get("folder", SettingValue::path).ok())
     {
-        // The role reports a missing folder.
+        // The role reports a missing directory.
         let _ = std::fs::create_dir_all(folder);
     }
 }
@@ -261,7 +261,7 @@ fn default_options(
     } else if settings.roles.is_empty() && !sources.has_edited_config() {
         options.push(Assignment::role(HOST_ROLE));
     }
-    // systemd names the folder that it has created for the service.
+    // systemd names the directory that it has created for the service.
     let is_service = std::env::var_os("RUNTIME_DIRECTORY")
         .is_some_and(|folder| Path::new(SERVICE_SOCKET).parent() == Some(folder.as_ref()));
     if is_service && sources.origin_of("http.socket").is_none() {

@@ -37,10 +37,11 @@ pub const DNS_ROLE: &str = "dns_processor";
 const PROXY_ROLE: &str = "nginx";
 /// The setting of roles that a reload applies.
 pub(super) const PUBLISHERS: &str = "publishers";
-/// The port of a DNS server for other hosts, in the commands that the tool suggests.
+/// The port of a DNS server for other hosts, in the commands that the CLI suggests.
 pub const DNS_PORT: u16 = 5300;
-/// The roles that a join token admits, unless the operator chooses others. A program that embeds a
-/// node has them too: it may publish the services of its machine, and read those of others.
+/// The roles that a join token admits, unless the operator chooses others. An application that
+/// embeds a node has them too: it may publish the services of its machine, and read those of
+/// others.
 pub const DEFAULT_TOKEN_ROLES: [&str; 2] = [HOST_ROLE, FIRST_NODE_ROLE];
 /// The role of a voter, unless the operator chooses others. With it, the services stay known while
 /// any voter runs.

@@ -107,7 +107,7 @@ impl RunningSettings {
         Ok(new)
     }
 
-    /// The texts with which the node starts again by itself. An edit that a reload would refuse
+    /// The texts with which the node starts again automatically. An edit that a reload would refuse
     /// must not end the daemon.
     pub(super) fn sources_for_next_start(&self) -> SettingsSources {
         match EffectiveSettings::load(&self.config) {
@@ -213,7 +213,7 @@ impl RunningSettings {
         }
     }
 
-    /// Applies what needs no restart. The rest, or an error, becomes a problem of the node.
+    /// Applies what needs no restart. `hivemind problems` reports the rest, or an error.
     pub(super) async fn reload(
         &mut self,
         log: &LogHandle,

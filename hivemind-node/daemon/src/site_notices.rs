@@ -92,7 +92,7 @@ pub(crate) async fn log(node: &Node, wanted: Option<SiteName>) -> Infallible {
     pending().await
 }
 
-/// A plain host knows only the sites of the voters, the subscribers and its neighbors.
+/// A non-voter may know only the sites of the voters, the subscribers and its neighbors.
 fn log_if_alone(view: &View) {
     let Some(site) = view.site() else { return };
     let others = view

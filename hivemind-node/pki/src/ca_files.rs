@@ -1,5 +1,5 @@
-//! Saves a CA to a folder and loads it again: the certificate in `ca.pem`, and the private key in
-//! `ca.key` with mode 0600.
+//! Saves a CA to a directory and loads it again: the certificate in `ca.pem`, and the private key
+//! in `ca.key` with mode 0600.
 
 use std::path::{Path, PathBuf};
 use std::{fs, io};
@@ -27,7 +27,7 @@ pub enum CertificateFileError {
          user"
     )]
     Io {
-        /// The file or folder.
+        /// The file or directory.
         path: PathBuf,
         /// The error of the operating system.
         source: io::Error,
@@ -215,7 +215,7 @@ fn write(path: PathBuf, text: &[u8]) -> Result<(), CertificateFileError> {
     atomic_file::replace(&path, text).map_err(|source| CertificateFileError::Io { path, source })
 }
 
-/// Creates a folder and its missing parents. Syncs every folder that got a new entry.
+/// Creates a directory and its missing parents. Syncs every directory that got a new entry.
 fn create_folder(folder: &Path, mut sync: impl FnMut(&Path) -> io::Result<()>) -> io::Result<()> {
     let missing = folder
         .ancestors()

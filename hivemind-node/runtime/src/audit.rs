@@ -7,7 +7,7 @@
 
 /// All these targets begin with this.
 pub const PREFIX: &str = "hivemind::audit::";
-/// A change that needs the right `admin`, or that drains a host.
+/// A change that needs the permission `admin`, or that drains a host.
 pub const CHANGE: &str = hivemind_client::later::AUDIT_CHANGE;
 /// Any other request that may change something, such as records or services.
 pub const WRITE: &str = "hivemind::audit::write";

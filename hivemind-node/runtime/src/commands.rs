@@ -28,7 +28,7 @@ pub struct Commands {
     pub allow: Vec<AllowRule>,
     /// The labels by which runs select this host.
     pub labels: Vec<String>,
-    /// The folder whose executables are methods.
+    /// The directory whose executables are methods.
     pub(crate) folder: Option<PathBuf>,
     /// The socket of the root service. It runs the commands if it exists and `allow` is empty.
     pub service: Option<PathBuf>,
@@ -85,7 +85,7 @@ impl Commands {
         self
     }
 
-    /// Makes each executable in this folder a method with its name. No other user than root and
+    /// Makes each executable in this directory a method with its name. No other user than root and
     /// this one may be able to change them.
     #[must_use]
     pub fn methods_in(self, folder: impl Into<PathBuf>) -> Self {

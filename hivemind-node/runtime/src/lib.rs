@@ -123,7 +123,7 @@ pub struct NodeHandle {
     seeds: Arc<[Seed]>,
     /// The CA keys of this node; `None` if it cannot have any.
     ca_keys: Option<Arc<CaKeyStore>>,
-    /// The copies of tables that programs read through this node.
+    /// The caches of tables that clients read through this node.
     table_copies: TableCopies,
     queues: Arc<Queues>,
     announcements: Arc<SharedAnnouncements>,
@@ -142,8 +142,8 @@ pub struct NodeHandle {
     regions_knowing_boot: watch::Sender<BTreeSet<String>>,
 }
 
-/// What only other crates of hivemind need. It is not offered to programs, and may change with any
-/// version.
+/// What only other crates of hivemind need. It is not offered to applications, and may change with
+/// any version.
 #[doc(hidden)]
 pub mod internal {
     pub use crate::announcements::Announcements;
@@ -180,12 +180,12 @@ pub mod internal {
         node.stored_member.as_ref()
     }
 
-    /// The budget that each writer to the data folder of a node must ask.
+    /// The budget that each writer to the data directory of a node must ask.
     pub fn disk_budget(node: &crate::NodeHandle) -> DiskBudget {
         node.disk_budget.clone()
     }
 
-    /// The data folder of a node. `None` if it keeps everything in memory.
+    /// The data directory of a node. `None` if it keeps everything in memory.
     pub fn data_folder(node: &crate::NodeHandle) -> Option<std::path::PathBuf> {
         node.disk_budget.folder()
     }

@@ -68,7 +68,7 @@ pub struct LogLatencies {
     pub regions: Histogram,
 }
 
-/// The file system with the data folder.
+/// The file system with the data directory.
 #[derive(Clone, Copy, Debug, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct DiskSpace {
@@ -97,7 +97,7 @@ struct SlowSyncs {
 }
 
 impl Measurements {
-    /// The free space a few seconds ago. `None` if the node has no data folder.
+    /// The free space a few seconds ago. `None` if the node has no data directory.
     pub fn disk(&self) -> Option<DiskSpace> {
         *self.disk.lock().unwrap_or_else(PoisonError::into_inner)
     }

@@ -123,7 +123,7 @@ impl<'a, T, E> Pipeline<'a, T, E> {
         {
             return None;
         }
-        // Requests that leave together would share one frame, and so would their answers.
+        // Requests that leave together would share one frame, and so would their responses.
         Some(
             last.sent_at
                 + size

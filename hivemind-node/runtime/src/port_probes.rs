@@ -31,7 +31,7 @@ pub(crate) struct PortProber {
 }
 
 impl PortProber {
-    /// Gives the machine its first input, so that the first answers of a node already have the
+    /// Gives the machine its first input, so that the first responses of a node already have the
     /// silent hosts in its cache.
     pub(crate) async fn start(node: NodeHandle) -> Self {
         let mut prober = PortProber {

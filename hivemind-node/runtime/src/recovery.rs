@@ -61,7 +61,7 @@ impl RecoveryKey {
         format!("{KEY_PREFIX}{}", BASE64URL_NOPAD.encode(&self.0))
     }
 
-    /// The public half, which all nodes know.
+    /// The public key, which all nodes know.
     pub fn public(&self) -> PublicKey {
         self.keys().public()
     }
@@ -192,7 +192,7 @@ impl NodeHandle {
     /// node has stopped.
     ///
     /// A node that hears its leader does not follow: [`RecoveryError::HearsLeader`]. A voter does
-    /// not continue with a copy that has differed from the others: [`RecoveryError::Outvoted`].
+    /// not continue with a replica that has differed from the others: [`RecoveryError::Outvoted`].
     pub async fn recover(&self, statement: RecoveryStatement) -> Option<Result<(), RecoveryError>> {
         let recovery = statement.0.recovery.clone();
         if self

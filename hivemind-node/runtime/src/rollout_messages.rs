@@ -156,7 +156,7 @@ pub(crate) struct ServiceState {
     /// A drain that only waits for the next turn counts only in the reply to [`Action::Resume`].
     /// So if that turn halts, it resumes the service instead of abandoning it.
     pub(crate) has_rollout_drain: bool,
-    /// After a survey: the readers that have answered.
+    /// After a survey: the readers that have responded.
     pub(crate) readers: Vec<ReaderState>,
     /// After a survey: the names of the other readers that were asked.
     pub(crate) silent_readers: Vec<String>,

@@ -69,7 +69,7 @@ async fn follow_proxy(node: &NodeHandle) -> Infallible {
                     && let Some(delivery) = deliveries.get_mut(&host)
                 {
                     delivery.due = Instant::now() + delivery.retries.next_delay();
-                    // Not supervised: one call, which this task repeats.
+                    // Not supervised: one call, which this task retries.
                     calls.spawn(send(node.clone(), host, delivery.uses.clone()));
                 }
             }

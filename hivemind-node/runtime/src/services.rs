@@ -1,4 +1,4 @@
-//! The role that passes the services of the whole cluster to a function of the program.
+//! The role that passes the services of the whole cluster to a function of the application.
 
 use std::sync::{Arc, Mutex, PoisonError};
 
@@ -76,12 +76,12 @@ impl Role for ServiceList {
     }
 }
 
-/// The error of a program's function.
+/// The error of an application's function.
 #[derive(Debug, Error)]
 #[error(transparent)]
 struct FunctionError(BoxError);
 
-/// Calls the program's function.
+/// Calls the application's function.
 struct CallFunction<F> {
     function: Arc<Mutex<F>>,
 }

@@ -1,7 +1,7 @@
 //! A part of `hivemind-node`, which chooses what is public: depend on that crate, not on this one.
 //!
 //! What needs only the handle of a node: the lists of members and services, the history with the
-//! timeline, web-hooks, and syslog.
+//! timeline, webhooks, and syslog.
 
 pub mod cache_file;
 pub mod catalog;

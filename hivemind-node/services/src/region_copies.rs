@@ -1,4 +1,4 @@
-//! Describes the copies of regions in the types of the API, for a running node and for a restore.
+//! Describes the replicas of regions in the types of the API, for a running node and for a restore.
 
 use hivemind_api::model::{RegionCopy, RegionPlan};
 use hivemind_api::rfc3339;
@@ -7,7 +7,7 @@ use hivemind_core::ids::NodeName;
 use hivemind_core::machine::{CopyInfo, HostCopies, region_outlooks};
 
 /// What becomes of the regions if the cluster continues with this state. `hosts` lists the hosts
-/// that answer.
+/// that respond.
 pub fn region_plans(state: &ClusterState, hosts: &[HostCopies]) -> Vec<RegionPlan> {
     let plans = region_outlooks(state, hosts)
         .into_iter()
@@ -25,7 +25,7 @@ pub fn region_plans(state: &ClusterState, hosts: &[HostCopies]) -> Vec<RegionPla
     plans.collect()
 }
 
-/// The copy of a region on one host.
+/// The replica of a region on one host.
 pub fn describe_copy(host: &NodeName, copy: &CopyInfo) -> RegionCopy {
     RegionCopy {
         id: copy.id(),

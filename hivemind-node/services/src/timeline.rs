@@ -3,7 +3,7 @@
 //!
 //! - Voters and observers write their [`History`] to a [`Journal`] of their own.
 //! - Changes of keys and runs are in the regions already. [`RecordChanges`] reads them there, with
-//!   the rights of the reader.
+//!   the permissions of the reader.
 
 use std::sync::Arc;
 

@@ -5,9 +5,9 @@
 //! `body length (8, LE) | CRC-32 of the body (4, LE) | body`. The body is a sequence of encoded
 //! [`Change`]s.
 //!
-//! A broken cache never stops a node, and is moved aside. A node that is cut off cannot fetch the
-//! data again, so a spare file has the same content. The cache of a newer version stays as it is,
-//! and the node runs without one.
+//! A broken cache never stops a node, and is moved aside. A node that is partitioned cannot fetch
+//! the data again, so a spare file has the same content. The cache of a newer version stays as it
+//! is, and the node runs without one.
 //!
 //! While the disk has no space, the content is in memory. The files keep an earlier state, like
 //! those of a node that was switched off.

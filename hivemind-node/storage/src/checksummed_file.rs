@@ -4,7 +4,7 @@
 //! Layout:
 //! `magic (8) | version (4, LE) | body length (8, LE) | SHA-256 of everything else (32) | body`
 //!
-//! Only the body may change with the version. So every program can tell a newer file from a damaged
+//! Only the body may change with the version. So every binary can tell a newer file from a damaged
 //! one.
 
 use std::io::{self, Read};

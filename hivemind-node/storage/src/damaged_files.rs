@@ -1,5 +1,5 @@
-//! Keeps damaged Raft data in the folder `damaged`, so that the node can continue without it. Only
-//! an operator removes anything from there.
+//! Keeps damaged Raft data in the directory `damaged`, so that the node can continue without it.
+//! Only an operator removes anything from there.
 
 use std::path::{Path, PathBuf};
 use std::time::SystemTime;
@@ -15,7 +15,7 @@ pub(crate) const FOLDER: &str = "damaged";
 /// The file next to a damaged log that names the lost entries.
 pub(crate) const LOST: &str = "lost";
 
-/// Moves those of `paths` that exist, in their order, to a new folder below `damaged`. `why`
+/// Moves those of `paths` that exist, in their order, to a new directory below `damaged`. `why`
 /// describes the damage.
 ///
 /// # Errors
@@ -42,8 +42,8 @@ pub(crate) fn set_aside(data_folder: &Path, paths: &[PathBuf], why: &str) -> Res
     Ok(())
 }
 
-/// Moves a log that has lost entries to a new folder below `damaged`. Its snapshots stay in use, so
-/// that folder gets links to them.
+/// Moves a log that has lost entries to a new directory below `damaged`. Its snapshots stay in use,
+/// so that directory gets links to them.
 pub(crate) fn set_log_aside(folders: &RaftFolders, lost: &str, why: &str) -> io::Result<()> {
     let target = create_unique_folder(&folders.data_folder().join(FOLDER))?;
     let kept = match folders {
@@ -63,7 +63,7 @@ pub(crate) fn set_log_aside(folders: &RaftFolders, lost: &str, why: &str) -> io:
     Ok(())
 }
 
-/// Keeps the files of a folder with hard links, because the node deletes those that it does not
+/// Keeps the files of a directory with hard links, because the node deletes those that it does not
 /// need any more.
 fn link_files(from: &Path, to: &Path) -> io::Result<()> {
     if !from.exists() {
@@ -107,7 +107,7 @@ fn create_unique_folder(parent: &Path) -> io::Result<PathBuf> {
     Ok(path)
 }
 
-/// Names the newest folder with damaged files, if there is one.
+/// Names the newest directory with damaged files, if there is one.
 pub fn damaged_files_problem(data_folder: &Path) -> Option<String> {
     let parent = data_folder.join(FOLDER);
     let mut names = data_folder::file_names(&parent).ok()?;

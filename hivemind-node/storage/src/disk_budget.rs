@@ -1,4 +1,4 @@
-//! One budget for the disk of a data folder. A writer whose files can grow asks it before each
+//! One budget for the disk of a data directory. A writer whose files can grow asks it before each
 //! write.
 //!
 //! Each writer has a rank, and each rank a *floor*: the free space that it must leave. So the
@@ -21,10 +21,10 @@ const MAX_START_BYTES: u64 = 16 << 20;
 const MAX_HOST_BYTES: u64 = 64 << 20;
 const MAX_ALLOWANCE: u64 = 1 << 20;
 
-/// What writes to the data folder, and can grow.
+/// What writes to the data directory, and can grow.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum DiskUse {
-    /// Events that programs queue.
+    /// Events that applications queue.
     Queue,
     /// The outboxes of syslog messages.
     Syslog,
@@ -41,7 +41,7 @@ pub enum DiskUse {
     /// What a queue writes to get past its oldest events: it sets refused ones aside, and remembers
     /// delivered requests.
     QueueProgress,
-    /// The copies of tables.
+    /// The caches of tables.
     TableCopies,
     /// The Raft logs and snapshots of regions.
     RegionLogs,
@@ -162,7 +162,7 @@ struct State {
 pub struct DiskBudget(Arc<Mutex<State>>);
 
 impl DiskBudget {
-    /// The budget for the disk with this folder, with the default settings.
+    /// The budget for the disk with this directory, with the default settings.
     pub fn of(folder: &Path) -> Self {
         let floors = Floors {
             min_free_bytes: RegionSettings::default().min_free_bytes,
@@ -178,7 +178,7 @@ impl DiskBudget {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// The folder whose disk it measures.
+    /// The directory whose disk it measures.
     pub fn folder(&self) -> Option<std::path::PathBuf> {
         match &self.state().disk {
             Disk::Of(folder) => Some(folder.to_path_buf()),
@@ -191,7 +191,7 @@ impl DiskBudget {
         self.state().floors.min_free_bytes = bytes;
     }
 
-    /// Only a node with a copy of a region needs space for keys.
+    /// Only a node with a replica of a region needs space for keys.
     pub(super) fn set_has_regions(&self, has_regions: bool) {
         self.state().floors.has_regions = has_regions;
     }

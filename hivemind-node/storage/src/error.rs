@@ -1,4 +1,4 @@
-//! Errors of opening a data folder and of writing to it.
+//! Errors of opening a data directory and of writing to it.
 
 use std::io;
 use std::path::{Path, PathBuf};
@@ -6,81 +6,81 @@ use std::path::{Path, PathBuf};
 use hivemind_atomic_file::internal::lacks_descriptor;
 use thiserror::Error;
 
-/// Why a data folder cannot be opened. No acknowledged data is changed.
+/// Why a data directory cannot be opened. No acknowledged data is changed.
 #[derive(Debug, Error)]
 #[non_exhaustive]
 pub enum OpenError {
-    /// This user has no write permission for the folder or a file in it, or the file system is
+    /// This user has no write permission for the directory or a file in it, or the file system is
     /// read-only.
     #[error("cannot write to the data directory: {} is read-only or belongs to another user; \
              make it writable or choose another directory", path.display())]
     NotWritable {
-        /// The file or folder.
+        /// The file or directory.
         path: PathBuf,
     },
-    /// The path is not a folder.
+    /// The path is not a directory.
     #[error("{} is not a directory; choose another path for the data", path.display())]
     NotADirectory {
         /// The path of the file or device.
         path: PathBuf,
     },
-    /// The folder has files that do not belong to a node.
+    /// The directory has files that do not belong to a node.
     #[error("{} is not a data directory: it contains {found:?}; choose an empty or a new \
              directory", path.display())]
     NotADataFolder {
-        /// Path of the data folder.
+        /// Path of the data directory.
         path: PathBuf,
         /// Name of one of these files.
         found: String,
     },
-    /// This process runs as root, but the folder belongs to another user.
+    /// This process runs as root, but the directory belongs to another user.
     #[error(
         "the data directory {} belongs to user {owner}, and you are root; run this as that user: \
          setpriv --reuid {owner} --regid {group} --clear-groups COMMAND",
         path.display()
     )]
     OtherOwner {
-        /// Path of the data folder.
+        /// Path of the data directory.
         path: PathBuf,
         /// The id of its owner.
         owner: u32,
         /// The id of its group.
         group: u32,
     },
-    /// Another process, or another node in this process, uses the folder.
+    /// Another process, or another node in this process, uses the directory.
     #[error("the data directory {} is in use{}; stop that node first, or choose another \
              directory", path.display(), process_suffix(*by))]
     InUse {
-        /// Path of the data folder.
+        /// Path of the data directory.
         path: PathBuf,
         /// Id of that process, if known.
         by: Option<u32>,
     },
-    /// A newer version of this program created the folder.
+    /// A newer version of this binary created the directory.
     #[error(
         "the data directory has format {found}, but this program supports only format \
          {supported}; start the newer version that created the directory"
     )]
     NewerFormat {
-        /// Format version of the folder.
+        /// Format version of the directory.
         found: u32,
-        /// Format version of this program.
+        /// Format version of this binary.
         supported: u32,
     },
-    /// A newer version of this program wrote a file in the folder.
+    /// A newer version of this binary wrote a file in the directory.
     #[error("{} has format {found}, but this program supports only format {supported}; start the newer version that wrote it", file.display())]
     NewerFile {
         /// Path of the file.
         file: PathBuf,
         /// Format version of the file, or of its content.
         found: u32,
-        /// Format version of this program.
+        /// Format version of this binary.
         supported: u32,
     },
     /// A file does not have the content that was written.
     #[error("{} is damaged: {why}. To repair: {repair}", file.display())]
     Damaged {
-        /// The damaged file or folder.
+        /// The damaged file or directory.
         file: PathBuf,
         /// Description of the damage.
         why: String,
@@ -96,7 +96,7 @@ pub enum OpenError {
     /// The disk failed.
     #[error("{}: {source}; check the disk, then start the node again", path.display())]
     Io {
-        /// The file or folder.
+        /// The file or directory.
         path: PathBuf,
         /// The error of the operating system.
         source: io::Error,
@@ -130,9 +130,9 @@ impl OpenError {
         }
     }
 
-    /// Damage to `file`, which only a new data folder repairs.
+    /// Damage to `file`, which only a new data directory repairs.
     pub(crate) fn damaged(file: &Path, folder: &Path, why: impl Into<String>) -> Self {
-        // The folder itself may be a mount point, which cannot be renamed.
+        // The directory itself may be a mount point, which cannot be renamed.
         let repair = format!(
             "find '{0}/' -mindepth 1 -maxdepth 1 ! -name '.*' ! -name lost+found -exec mv -t \
              \"$(mktemp -d '{0}/.aside-XXXX')\" {{}} + (sets the content of the data directory \
@@ -179,7 +179,7 @@ pub enum WriteError {
     /// The disk or the quota is full. Acknowledged data is not lost.
     #[error("no space left for {}; free some space, then start the node again", path.display())]
     DiskFull {
-        /// The file or folder.
+        /// The file or directory.
         path: PathBuf,
     },
     /// The file system became read-only, usually because the kernel found a disk failure.
@@ -189,13 +189,13 @@ pub enum WriteError {
         path.display()
     )]
     ReadOnly {
-        /// The file or folder.
+        /// The file or directory.
         path: PathBuf,
     },
     /// The disk failed.
     #[error("{}: {source}; check the disk, then start the node again", path.display())]
     Io {
-        /// The file or folder.
+        /// The file or directory.
         path: PathBuf,
         /// The error of the operating system.
         source: io::Error,

@@ -14,7 +14,7 @@ use super::error::{OpenError, WriteError};
 
 const LIMIT: usize = 64 << 10;
 
-/// A node's private key as PKCS#8. It is generated once for each data folder.
+/// A node's private key as PKCS#8. It is generated once for each data directory.
 #[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct NodeKey(Vec<u8>);
 
@@ -52,10 +52,11 @@ pub(super) struct IdentityFile {
 impl IdentityFile {
     const NAME: &str = "identity";
 
-    /// Reads the file. In a new data folder, creates it with a new key.
+    /// Reads the file. In a new data directory, creates it with a new key.
     ///
     /// # Errors
-    /// [`OpenError`]: the file is damaged, or missing although the folder has other data, or the disk failed.
+    /// [`OpenError`]: the file is damaged, or missing although the directory has other data, or the
+    /// disk failed.
     pub(super) fn open(
         folder: &DataFolder,
         new_key: &dyn Fn() -> Vec<u8>,
@@ -90,7 +91,7 @@ impl IdentityFile {
         Ok(new)
     }
 
-    /// Reads the identity and the key without opening the data folder. Returns `None` if the
+    /// Reads the identity and the key without opening the data directory. Returns `None` if the
     /// identity file does not exist.
     pub(super) fn read_identity(
         folder: &std::path::Path,

@@ -54,8 +54,8 @@ use raft_store::group_logs::Logs;
 use record_files::in_memory::FilesInMemory;
 use snapshot_files::LogOwner;
 
-/// What only other crates of hivemind need. It is not offered to programs, and may change with any
-/// version.
+/// What only other crates of hivemind need. It is not offered to applications, and may change with
+/// any version.
 #[doc(hidden)]
 pub mod internal {
     pub use crate::data_folder::start_reserve::keep_start_reserve;
@@ -64,7 +64,7 @@ pub mod internal {
     pub use crate::raft_store::group_logs::SnapshotWriter;
     pub use crate::stopped_folder::{StoppedFolder, StoppedFolderError};
 
-    /// The budget of the data folder. It has no limit without one.
+    /// The budget of the data directory. It has no limit without one.
     pub fn disk_budget(storage: &crate::Storage) -> DiskBudget {
         match &storage.backend {
             crate::Backend::Disk(disk) => disk.budget.clone(),
@@ -73,11 +73,11 @@ pub mod internal {
     }
 }
 
-/// Reads the identity and the key from a data folder without locking it, so that this also works
-/// while a daemon runs. Returns `None` if the folder has no identity file yet.
+/// Reads the identity and the key from a data directory without locking it, so that this also works
+/// while a daemon runs. Returns `None` if the directory has no identity file yet.
 ///
 /// # Errors
-/// [`OpenError`]: the folder has another format, a file is damaged, or the disk failed.
+/// [`OpenError`]: the directory has another format, a file is damaged, or the disk failed.
 pub fn read_identity(dir: &Path) -> Result<Option<(Option<Identity>, NodeKey)>, OpenError> {
     refuse_newer_data(dir)?;
     if !data_folder::has_format(dir)? {
@@ -87,8 +87,8 @@ pub fn read_identity(dir: &Path) -> Result<Option<(Option<Identity>, NodeKey)>, 
         .map_or_else(|| IdentityFile::read_identity(dir), |old| Ok(Some(old)))
 }
 
-/// The members that the node of this data folder knew last, without locking the folder. Empty if it
-/// has no usable cache.
+/// The members that the node of this data directory knew last, without locking the directory. Empty
+/// if it has no usable cache.
 pub fn read_last_members(dir: &Path) -> Vec<MemberInfo> {
     let Some(state) = cached_cluster_state(&read_cache(&dir.join("cache")).unwrap_or_default())
     else {
@@ -101,7 +101,7 @@ pub fn read_last_members(dir: &Path) -> Vec<MemberInfo> {
         .collect()
 }
 
-/// Persistent state of one node, in a data folder or in memory.
+/// Persistent state of one node, in a data directory or in memory.
 #[derive(Debug)]
 pub struct Storage {
     backend: Backend,
@@ -114,12 +114,12 @@ enum Backend {
 }
 
 impl Storage {
-    /// Opens the data folder `dir`, creates what is missing, and reads the persisted state.
-    /// `new_key` generates the node's private key as PKCS#8. It is called only if the data folder
-    /// has no key yet.
+    /// Opens the data directory `dir`, creates what is missing, and reads the persisted state.
+    /// `new_key` generates the node's private key as PKCS#8. It is called only if the data
+    /// directory has no key yet.
     ///
     /// A damaged Raft log is rebuilt from what is left. If data is lost, the damaged files are
-    /// moved to the folder `damaged`.
+    /// moved to the directory `damaged`.
     ///
     /// # Errors
     /// [`OpenError`]. No acknowledged data is changed.
@@ -150,7 +150,7 @@ impl Storage {
         )
     }
 
-    /// The files of records in the data folder. `None` without one.
+    /// The files of records in the data directory. `None` without one.
     pub fn record_files(&self) -> Option<RecordFiles> {
         match &self.backend {
             Backend::Disk(disk) => Some(disk.records.clone()),
@@ -158,8 +158,8 @@ impl Storage {
         }
     }
 
-    /// Where the machine keeps the files of records. Without a data folder, each call returns new,
-    /// empty ones.
+    /// Where the machine keeps the files of records. Without a data directory, each call returns
+    /// new, empty ones.
     pub fn files_for_machine(&self) -> Arc<dyn Files> {
         self.record_files().map_or_else(
             || Arc::new(FilesInMemory::default()) as _,
@@ -175,7 +175,7 @@ impl Storage {
         }
     }
 
-    /// Set this when the node knows that a feature is enabled. The folder then gets the newest
+    /// Set this when the node knows that a feature is enabled. The directory then gets the newest
     /// format number before the next write.
     #[deprecated(since = "0.1.2", note = "use `needed_format`")]
     pub fn has_enabled_feature(&self) -> Arc<AtomicBool> {
@@ -186,7 +186,7 @@ impl Storage {
     }
 
     /// Keep this at [`Machine::stored_format`](hivemind_core::machine::Machine::stored_format). The
-    /// folder gets that number before the next write.
+    /// directory gets that number before the next write.
     pub fn needed_format(&self) -> Arc<AtomicU32> {
         match &self.backend {
             Backend::Disk(disk) => disk.needed_format.clone(),
@@ -203,7 +203,7 @@ impl Storage {
         }
     }
 
-    /// The logs of the Raft groups other than the control plane's. `None` without a data folder.
+    /// The logs of the Raft groups other than the control plane's. `None` without a data directory.
     pub fn group_logs(&self) -> Option<GroupLogs> {
         match &self.backend {
             Backend::Disk(disk) => Some(disk.groups.clone()),
@@ -211,7 +211,7 @@ impl Storage {
         }
     }
 
-    /// The checks of the Raft logs. Not offered to programs.
+    /// The checks of the Raft logs. Not offered to applications.
     #[doc(hidden)]
     pub fn log_checks(&self) -> Vec<internal::LogScrubber> {
         match &self.backend {
@@ -273,7 +273,7 @@ struct Disk {
     has_enabled_feature: Arc<AtomicBool>,
     /// See [`Storage::needed_format`].
     needed_format: Arc<AtomicU32>,
-    /// The folder has at least this format.
+    /// The directory has at least this format.
     format: u32,
 }
 

@@ -1,4 +1,4 @@
-//! Finds data of a newer version in a data folder, before anything in it is changed.
+//! Finds data of a newer version in a data directory, before anything in it is changed.
 
 use std::fs::{self, File};
 use std::io::Read as _;
@@ -15,8 +15,8 @@ use crate::{data_folder, slot_files, snapshot_files};
 /// its latest commands.
 const BEGINNING: u64 = 4 << 20;
 
-/// Refuses a data folder that a newer version has written to. Changes nothing, and ignores all
-/// other faults: opening the folder reports them.
+/// Refuses a data directory that a newer version has written to. Changes nothing, and ignores all
+/// other faults: opening the directory reports them.
 ///
 /// # Errors
 /// [`OpenError::NewerFormat`] or [`OpenError::NewerFile`].

@@ -1,4 +1,4 @@
-//! The places of Raft logs and snapshots in a data folder.
+//! The places of Raft logs and snapshots in a data directory.
 
 use std::path::{Path, PathBuf};
 
@@ -10,9 +10,9 @@ use crate::snapshot_files::SnapshotFiles;
 /// Where a store keeps its data.
 #[derive(Clone, Debug)]
 pub(crate) enum RaftFolders {
-    /// The store of the control plane, in this data folder.
+    /// The store of the control plane, in this data directory.
     Control(PathBuf),
-    /// The store of all other groups, in this data folder.
+    /// The store of all other groups, in this data directory.
     Others(PathBuf),
 }
 
@@ -62,7 +62,7 @@ impl RaftFolders {
         groups
     }
 
-    /// The files and folders that contain the data.
+    /// The files and directories that contain the data.
     pub(crate) fn all(&self) -> Vec<PathBuf> {
         match self {
             RaftFolders::Control(folder) => vec![folder.join("raft"), folder.join("snapshots")],

@@ -1,5 +1,5 @@
-//! The copies of regions that the node has set aside: one file for each [slot](GroupId::slot). They
-//! belong to no member id.
+//! The replicas of regions that the node has set aside: one file for each [slot](GroupId::slot).
+//! They belong to no member id.
 
 use std::collections::BTreeMap;
 use std::io;
@@ -26,7 +26,7 @@ pub(super) fn path(folder: &Path, slot: GroupId) -> PathBuf {
     }
 }
 
-/// Reads the slots of a data folder. A file that is damaged, or of a newer version, counts as a
+/// Reads the slots of a data directory. A file that is damaged, or of a newer version, counts as a
 /// slot without content, so that it is not replaced.
 pub(super) fn read(folder: &Path) -> Result<BTreeMap<GroupId, RecoveredRaftLog>, OpenError> {
     let copies = folder.join(COPIES);

@@ -1,5 +1,5 @@
-//! Reads the data folder of a stopped node, with all that is damaged or set aside. It opens nothing
-//! for writing.
+//! Reads the data directory of a stopped node, with all that is damaged or set aside. It opens
+//! nothing for writing.
 
 use std::collections::BTreeSet;
 use std::fs::{self, File, TryLockError};
@@ -20,13 +20,13 @@ use crate::raft_log::salvage;
 use crate::snapshot_files::{self, LogOwner, SnapshotFiles, SnapshotId};
 use crate::{legacy, record_files, slot_files};
 
-/// Why a folder cannot be read at all.
+/// Why a directory cannot be read at all.
 #[derive(Debug, Error)]
 pub enum StoppedFolderError {
     /// Its node runs.
     #[error("a running node uses {}; stop it, or omit --data-dir to let it create the backup", .0.display())]
     InUse(PathBuf),
-    /// The folder is missing, or this user may not read a part of it.
+    /// The directory is missing, or this user may not read a part of it.
     #[error("cannot read {}: {}; name a data directory, and run this as root or as its owner", .0.display(), .1)]
     Inaccessible(PathBuf, io::Error),
     /// It is of a newer version, or cannot be converted.
@@ -34,10 +34,10 @@ pub enum StoppedFolderError {
     Open(#[from] OpenError),
 }
 
-/// What a data folder has for a backup. Its node cannot start while this value lives.
+/// What a data directory has for a backup. Its node cannot start while this value lives.
 #[derive(Debug)]
 pub struct StoppedFolder {
-    /// The folder, or its converted copy.
+    /// The directory, or its converted copy.
     pub path: PathBuf,
     /// `None` if the identity is damaged.
     pub name: Option<NodeName>,
@@ -53,7 +53,7 @@ pub struct StoppedFolder {
 }
 
 impl StoppedFolder {
-    /// Locks a folder. A copy without a lock file needs no lock.
+    /// Locks a directory. A copy without a lock file needs no lock.
     ///
     /// # Errors
     /// [`StoppedFolderError`].
@@ -91,7 +91,7 @@ impl StoppedFolder {
         legacy::read_identity(&self.path).is_some()
     }
 
-    /// Continues with a converted copy in an empty folder.
+    /// Continues with a converted copy in an empty directory.
     ///
     /// # Errors
     /// [`OpenError`].
@@ -147,8 +147,8 @@ impl StoppedFolder {
         Ok(())
     }
 
-    /// Reads the data folder, or a folder in `damaged`. That can also have the snapshots of one
-    /// region without their parent.
+    /// Reads the data directory, or a directory in `damaged`. That can also have the snapshots of
+    /// one region without their parent.
     fn read_stores(&mut self, folder: &Path) -> Result<(), StoppedFolderError> {
         self.read_group(
             GroupId::CONTROL,
@@ -259,7 +259,7 @@ fn add_entries(
     Ok(())
 }
 
-/// Copies files and folders without their modes, because the original may be read-only.
+/// Copies files and directories without their modes, because the original may be read-only.
 fn copy_content(from: &Path, to: &Path) -> io::Result<()> {
     for name in content_names(from)? {
         let source = from.join(&name);

@@ -30,7 +30,7 @@ fn open(dir: &Path) -> Result<(Storage, RecoveredState, NodeKey), OpenError> {
     Storage::open(dir, &new_key)
 }
 
-/// Opens a data folder that must be valid.
+/// Opens a data directory that must be valid.
 fn reopen(dir: &Path) -> (Storage, RecoveredState) {
     let (storage, recovered, _) = open(dir).expect("the folder is valid");
     (storage, recovered)
@@ -136,7 +136,7 @@ fn cached(key: &str, value: &str) -> Write {
     Write::Cache(vec![(key, Some(value))])
 }
 
-/// Creates the data folder of a voter with a snapshot at index 1, and the entries 2 to 10 of
+/// Creates the data directory of a voter with a snapshot at index 1, and the entries 2 to 10 of
 /// term 1.
 fn create_voter(dir: &Path) -> Storage {
     let (mut storage, _) = reopen(dir);

@@ -39,7 +39,7 @@ impl Acknowledgements {
 /// The round trip of a connection, at most 10 s.
 ///
 /// A pause of the peer inflates QUIC's smoothed value for dozens of packets. This value falls with
-/// the first fast answer.
+/// the first fast response.
 pub fn round_trip(connection: &Connection) -> Duration {
     let last = Acknowledgements::of(connection)
         .last_round_trip
@@ -47,8 +47,8 @@ pub fn round_trip(connection: &Connection) -> Duration {
     connection.rtt().min(last).min(MAX_ROUND_TRIP)
 }
 
-/// Extends a timeout that suits a fast network. An exchange takes one round trip, and QUIC repeats
-/// a lost packet within three more.
+/// Extends a timeout that suits a fast network. An exchange takes one round trip, and QUIC
+/// retransmits a lost packet within three more.
 pub fn extended_timeout(timeout: Duration, round_trip: Duration) -> Duration {
     timeout.saturating_add(round_trip * 4)
 }

@@ -1,7 +1,7 @@
-//! Notices that a peer does not answer any more.
+//! Notices that a peer no longer responds.
 //!
-//! QUIC repeats unanswered data at longer and longer intervals. So after an outage, a connection
-//! would stay unusable for about as long again. A new connection works at once.
+//! QUIC retransmits unanswered data at longer and longer intervals. So after an outage, a
+//! connection would stay unusable for about as long again. A new connection works at once.
 
 use std::time::Duration;
 
@@ -11,7 +11,7 @@ use super::acknowledgements::extended_timeout;
 
 /// The peer is checked at most this often.
 const CHECK_INTERVAL: Duration = Duration::from_secs(1);
-/// A peer that has not acknowledged anything for this long, and some round trips, does not answer.
+/// A peer that has not acknowledged anything for this long, and some round trips, does not respond.
 const MAX_SILENCE: Duration = Duration::from_secs(4);
 
 /// Compares the packets of a peer with the frames that were sent to it.
@@ -33,7 +33,7 @@ impl AnswerCheck {
         }
     }
 
-    /// Call this before each frame is sent. Returns whether the peer does not answer. `received`
+    /// Call this before each frame is sent. Returns whether the peer does not respond. `received`
     /// counts its packets.
     pub(super) fn is_silent(
         &mut self,
@@ -53,7 +53,7 @@ impl AnswerCheck {
         };
         self.checked_at = now;
         self.received = received;
-        // After a single check, the answer may still wait in the socket, for example because this
+        // After a single check, the response may still wait in the socket, for example because this
         // process was suspended.
         before.is_some()
             && self.silent_since.is_some_and(|since| {

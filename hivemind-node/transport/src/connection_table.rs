@@ -112,7 +112,7 @@ impl PeerConnection {
             .decode(&datagram)
     }
 
-    /// Whether the peer does not answer. Call this before each frame is sent.
+    /// Whether the peer does not respond. Call this before each frame is sent.
     pub(super) fn is_silent(&self) -> bool {
         let mut answers = self.answers.lock().unwrap_or_else(PoisonError::into_inner);
         answers.is_silent(
@@ -197,7 +197,7 @@ pub enum SendOutcome {
     /// The frame was not sent yet, or was dropped because of a local limit. This says nothing about
     /// the recipient.
     NotSent,
-    /// The frame was dropped: the recipient did not answer recently, has no known address, or is
+    /// The frame was dropped: the recipient did not respond recently, has no known address, or is
     /// blocked by the filter.
     Dropped,
 }
@@ -494,7 +494,7 @@ impl ConnectionTable {
             .unwrap_or_default()
     }
 
-    /// Starts or extends the backoff of an address that did not answer with the expected key.
+    /// Starts or extends the backoff of an address that did not respond with the expected key.
     pub(super) fn start_backoff(&mut self, address: SocketAddr, settings: &TransportSettings) {
         let now = Instant::now();
         if self.backoffs.len() >= MAX_BACKOFFS {
@@ -524,7 +524,7 @@ impl ConnectionTable {
             .retain(|address, _| !addresses.contains(address));
     }
 
-    /// An address has answered after this time. Ends its backoff.
+    /// An address has responded after this time. Ends its backoff.
     pub(super) fn note_answer(&mut self, address: SocketAddr, round_trip: Duration) {
         self.backoffs.remove(&address);
         if round_trip < SLOW_ROUND_TRIP {
@@ -557,7 +557,7 @@ impl ConnectionTable {
         }
     }
 
-    /// Whether an address must answer a path probe before it gets a handshake. The time between
+    /// Whether an address must respond to a path probe before it gets a handshake. The time between
     /// other handshakes doubles.
     pub(super) fn needs_path_probe(&self, address: SocketAddr) -> bool {
         let failures = self

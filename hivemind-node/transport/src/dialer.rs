@@ -27,14 +27,14 @@ const SERVER_NAME: &str = "hivemind";
 /// quick dialers would leave it none for the handshakes that it has begun.
 const BUSY_DELAYS: Backoff =
     Backoff::new(Duration::from_millis(50), Duration::from_secs(3)).with_jitter(50, 150);
-/// Time limit for an answer of another process with this node's key. It takes a few round trips.
+/// Time limit for a response from another process with this node's key. It takes a few round trips.
 const INSTANCE_SEARCH_TIMEOUT: Duration = Duration::from_secs(1);
 
 enum DialRound {
     Connected,
-    /// No connection, but these addresses answered that they are busy.
+    /// No connection, but these addresses responded that they are busy.
     Busy(Vec<SocketAddr>),
-    /// No address answered with the right key.
+    /// No address responded with the right key.
     Unanswered,
 }
 
@@ -77,7 +77,7 @@ pub(super) async fn dial(shared: Arc<Shared>, target: DialTarget, mut addresses:
     }
 }
 
-/// Dials the addresses one after another until one answers with the expected key.
+/// Dials the addresses one after another until one responds with the expected key.
 async fn try_addresses(
     shared: &Arc<Shared>,
     target: &DialTarget,
@@ -157,9 +157,9 @@ fn first_answer_limit(shared: &Shared, address: SocketAddr) -> Duration {
         .saturating_add(shared.connection_table().round_trip_at(address) * 2)
 }
 
-/// Waits for the first answer of an address.
+/// Waits for the first response from an address.
 ///
-/// A dead address must fail soon, and looks like a slow one until then. So a late answer still
+/// A dead address must fail soon, and looks like a slow one until then. So a late response still
 /// counts: it prolongs the next dial.
 async fn first_answer<T: Send + 'static>(
     shared: &Arc<Shared>,
@@ -168,7 +168,7 @@ async fn first_answer<T: Send + 'static>(
 ) -> Result<T, ConnectionRefusal> {
     let started = Instant::now();
     let mut answer = Box::pin(answer);
-    // The late answer to the last dial may arrive during this one.
+    // The late response to the last dial may arrive during this one.
     while let Some(rest) = first_answer_limit(shared, address)
         .checked_sub(started.elapsed())
         .filter(|rest| !rest.is_zero())
@@ -177,7 +177,7 @@ async fn first_answer<T: Send + 'static>(
             return result;
         }
     }
-    // With the default timeout, this ends before QUIC repeats its packets again, after 7 s.
+    // With the default timeout, this ends before QUIC retransmits its packets again, after 7 s.
     let deadline = Instant::now() + shared.settings.handshake_timeout * 5 / 4;
     let waiting = shared.clone();
     // Not supervised: the next dial measures again.
@@ -245,7 +245,7 @@ async fn connect_from_ship(
     {
         tokio::time::sleep(shared.settings.handshake_timeout).await;
     }
-    // All dials of an outage get their answers together, but one connection is enough. The frames
+    // All dials of an outage get their responses together, but one connection is enough. The frames
     // of the others were only attempts to reach any voter, and their handshakes would fill the
     // first seconds of the contact.
     let _turn = if follows_silence {
@@ -270,7 +270,7 @@ async fn probe_path(
     uplink_dial: Option<UplinkDial>,
 ) -> Result<(), ConnectionRefusal> {
     let probing = Arc::clone(shared);
-    // A dial that has failed still listens for a late answer, but must leave the few probes of a
+    // A dial that has failed still listens for a late response, but must leave the few probes of a
     // ship to the next one.
     let ends_at = Instant::now() + first_answer_limit(shared, address);
     let probe = async move {
@@ -304,7 +304,7 @@ async fn shake_hands(
         .map_err(|_| ConnectionRefusal::Handshake)?;
     let (answered, answer) = oneshot::channel();
     let (finished, result) = oneshot::channel();
-    // Not supervised: one handshake, which the next dial repeats.
+    // Not supervised: one handshake, which the next dial retries.
     shared.tasks.spawn(run_handshake(
         shared.clone(),
         *target,
@@ -325,10 +325,10 @@ async fn received<T>(
     step.await.unwrap_or(Err(ConnectionRefusal::Handshake))
 }
 
-/// Runs a handshake, and reports the first answer and the result to its dial.
+/// Runs a handshake, and reports the first response and the result to its dial.
 ///
 /// A dial fails soon, because failure detection waits for it. But an overloaded peer has paid for
-/// the handshake by then, and a new one would be just as late. So an answered handshake
+/// the handshake by then, and a new one would be just as late. So a handshake that got a response
 /// continues without its dial.
 async fn run_handshake(
     shared: Arc<Shared>,

@@ -30,8 +30,8 @@ pub enum TransportEvent {
         /// Public key of the peer.
         peer: PublicKey,
     },
-    /// Follows [`TransportEvent::Disconnected`] if no address answered with this key in time, and
-    /// none answered that it is busy.
+    /// Follows [`TransportEvent::Disconnected`] if no address responded with this key in time, and
+    /// none responded that it is busy.
     DialUnanswered {
         /// Public key of the peer.
         peer: PublicKey,

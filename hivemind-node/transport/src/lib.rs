@@ -94,7 +94,7 @@ const CLOSE_TIMEOUT: Duration = Duration::from_millis(50);
 #[derive(Debug, Error)]
 #[non_exhaustive]
 pub enum BindError {
-    /// The address is in use, does not belong to this machine, or needs more rights.
+    /// The address is in use, does not belong to this machine, or needs more privileges.
     #[error(
         "cannot listen on {address} (UDP): {source}; stop the program that uses it, or choose another address or port (0 for any free port)"
     )]
@@ -238,7 +238,7 @@ impl Transport {
         reason.clone().unwrap_or_default()
     }
 
-    /// The last address at which a copy of this node's data folder was started and refused.
+    /// The last address at which a copy of this node's data directory was started and refused.
     pub fn refused_copy(&self) -> watch::Receiver<Option<SocketAddr>> {
         self.shared.copy.subscribe()
     }
@@ -329,7 +329,7 @@ impl Transport {
     }
 
     /// Returns the first of `addresses` at which another process with this node's key listens. It
-    /// then runs on the same data folder, or one of the two on a copy.
+    /// then runs on the same data directory, or one of the two on a copy.
     pub async fn find_other_instance(&self, addresses: &[SocketAddr]) -> Option<SocketAddr> {
         dialer::find_other_instance(&self.shared, addresses).await
     }

@@ -77,7 +77,7 @@ pub(super) async fn accept(shared: Arc<Shared>) {
         let address = canonical(incoming.remote_address());
         let is_known = shared.connection_table().is_known_address(&address);
         match handshakes.acquire(address, is_known) {
-            // Not supervised: one handshake, which the peer repeats.
+            // Not supervised: one handshake, which the peer retries.
             Some(slot) => shared.tasks.spawn(handle_incoming(
                 shared.clone(),
                 incoming,

@@ -1,7 +1,8 @@
 //! Finds out without a handshake whether packets reach a node.
 //!
-//! A path probe looks like a packet of an unknown connection. Each node answers it with a smaller
-//! stateless reset (RFC 9000 section 10.3). The answer is not authenticated, so it is only a hint.
+//! A path probe looks like a packet of an unknown connection. Each node responds to it with a
+//! smaller stateless reset (RFC 9000 section 10.3). The response is not authenticated, so it is
+//! only a hint.
 
 use std::io;
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
@@ -54,12 +55,12 @@ pub(super) async fn wait_for_path(
     }
 }
 
-/// Whether any node at `address` answers a socket that it has never sent to. Takes at most 1 s.
+/// Whether any node at `address` responds to a socket that it has never sent to. Takes at most 1 s.
 pub async fn has_listener(address: SocketAddr) -> bool {
     matches!(is_answered(address, SMALL, MTU_ATTEMPTS).await, Ok(true))
 }
 
-/// Whether the machine at `address` answers that no program has this port (ICMP). Takes at most 200
+/// Whether the machine at `address` reports that no program has this port (ICMP). Takes at most 200
 /// ms.
 pub async fn is_port_closed(address: SocketAddr) -> bool {
     is_answered(address, SMALL, 1)

@@ -50,10 +50,10 @@ pub struct TransportSettings {
     /// Maximum number of concurrent dials. Default: 128. Others wait. A voter dials up to 96 dead
     /// members at a time, so a lower value delays its dials of the running ones.
     pub max_dials: usize,
-    /// Limit for the concurrent handshakes of all nodes in this process, for programs that run many
-    /// nodes. Default: none.
+    /// Limit for the concurrent handshakes of all nodes in this process, for applications that run
+    /// many nodes. Default: none.
     pub shared_handshake_limit: Option<HandshakeLimit>,
-    /// Backoff of an address that did not answer. It doubles with each failure, with jitter.
+    /// Backoff of an address that did not respond. It doubles with each failure, with jitter.
     /// Default: 100 ms. A higher value reduces traffic. A lower value finds a returning peer
     /// sooner.
     pub backoff_initial: Duration,

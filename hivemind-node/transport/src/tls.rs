@@ -36,7 +36,7 @@ pub(super) const STREAM_WINDOW: u32 = 1 << 20;
 pub(super) const CONNECTION_WINDOW: u32 = 4 << 20;
 /// Maximum size of unread datagrams, and of unsent ones, in bytes. The oldest are dropped.
 const DATAGRAM_BUFFER: usize = 256 << 10;
-/// A peer may leave this many packets unacknowledged for up to 25 ms, so that its answer carries
+/// A peer may leave this many packets unacknowledged for up to 25 ms, so that its response carries
 /// the acknowledgement. With QUIC's default of one, a notice and the next request already cost a
 /// packet more. A higher value would stall a small congestion window.
 const UNACKNOWLEDGED_PACKETS: u32 = 2;
@@ -44,7 +44,7 @@ const UNACKNOWLEDGED_PACKETS: u32 = 2;
 /// its own acknowledgement after 25 ms. QUIC shortens the delay to the round trip.
 const SHIP_UNACKNOWLEDGED_PACKETS: u32 = 3;
 const SHIP_ACKNOWLEDGEMENT_DELAY: Duration = Duration::from_millis(250);
-/// A handshake is repeated after three of these. With QUIC's default, that would happen while its
+/// A handshake is retried after three of these. With QUIC's default, that would happen while its
 /// packets wait for a busy link.
 const SHIP_ROUND_TRIP: Duration = Duration::from_millis(500);
 const CONNECTION_ID_LEN: usize = 8;
@@ -335,7 +335,7 @@ fn transport(settings: &TransportSettings) -> TransportConfig {
 /// Creates the endpoint configuration.
 ///
 /// The key for stateless resets (RFC 9000 section 10.3) is derived from the node's key. So a
-/// restarted process can answer packets of old connections with a reset, and peers notice the
+/// restarted process can respond to packets of old connections with a reset, and peers notice the
 /// restart immediately.
 fn endpoint(identity: &NodeIdentity) -> EndpointConfig {
     let seed = hmac::sign(
@@ -344,14 +344,14 @@ fn endpoint(identity: &NodeIdentity) -> EndpointConfig {
     );
     let mut endpoint =
         EndpointConfig::new(Arc::new(hmac::Key::new(hmac::HMAC_SHA256, seed.as_ref())));
-    // Resets also answer path probes. After an outage, thousands of hosts wait for one, and the
+    // Resets also respond to path probes. After an outage, thousands of hosts wait for one, and the
     // default allows 50 a second.
     endpoint.min_reset_interval(Duration::from_micros(200));
     endpoint.cid_generator(|| Box::new(RandomConnectionIds(SystemRandom::new())));
     endpoint
 }
 
-/// Generates random connection ids. Ids of an earlier process are answered with a stateless reset.
+/// Generates random connection ids. Ids of an earlier process get a stateless reset.
 struct RandomConnectionIds(SystemRandom);
 
 impl ConnectionIdGenerator for RandomConnectionIds {

@@ -4,7 +4,7 @@
 //! | the shore | the host sends |
 //! |---|---|
 //! | is silent | about one path probe a second, and seldom a handshake |
-//! | answers probes, but refuses handshakes | a few handshakes, and then about one in [`REFUSED_INTERVAL`] |
+//! | responds to probes, but refuses handshakes | a few handshakes, and then about one in [`REFUSED_INTERVAL`] |
 //!
 //! Each new connection lifts all limits.
 
@@ -25,7 +25,8 @@ const PROBE_INTERVAL: Duration = Duration::from_secs(1);
 const MINOR_PROBE_INTERVAL: Duration = Duration::from_secs(8);
 /// The number of probes that need not wait.
 const PROBE_BURST: u32 = 8;
-/// The time between two handshakes without an answered probe. A firewall may drop only the probes.
+/// The time between two handshakes without a response to a probe. A firewall may drop only the
+/// probes.
 const BLIND_INTERVAL: Duration = Duration::from_mins(10);
 /// For this time after its start, a host expects a working link, and saves the round trip of a
 /// probe.
@@ -67,7 +68,7 @@ pub(super) struct UplinkPace {
     are_probes_dropped: bool,
     /// When the first handshake with a voter or seed after the last silence has succeeded.
     returned_at: Option<Instant>,
-    /// The kinds of peers of which one has not answered its probes.
+    /// The kinds of peers of which one has not responded to its probes.
     silent: HashSet<PeerKind>,
     /// The failed handshakes with each target, at each of its addresses.
     failures: HashMap<UplinkDial, u32>,
@@ -128,13 +129,13 @@ impl UplinkPace {
         self.silent.insert(dial.kind);
     }
 
-    /// Whether such a peer has not answered its probes since the last handshake.
+    /// Whether such a peer has not responded to its probes since the last handshake.
     pub(super) fn has_met_silence(&self, kind: PeerKind) -> bool {
         self.silent.contains(&kind)
     }
 
     /// Whether a dial that began at this time was only an attempt to reach the shore, and another
-    /// one has got the answer.
+    /// one has got the response.
     pub(super) fn is_superfluous(&self, dial: UplinkDial, started: Instant) -> bool {
         let is_refused = !self.refusing_voters.is_empty()
             && self

@@ -20,7 +20,7 @@ const MAX_LABELS: usize = 64;
 pub struct CommandsTable {
     /// The methods and keys that the host obeys.
     pub allow: Vec<AllowRule>,
-    /// The folder whose executables are methods.
+    /// The directory whose executables are methods.
     pub methods: PathBuf,
     /// The socket of the root service.
     pub service: PathBuf,

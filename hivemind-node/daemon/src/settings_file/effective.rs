@@ -168,8 +168,8 @@ impl EffectiveSettings {
         Some(move || search.run(&mut found.clone()).unwrap_or_default().addresses)
     }
 
-    /// Stores the name and the addresses that were found in the data folder. Call it after the node
-    /// has created that.
+    /// Stores the name and the addresses that were found in the data directory. Call it after the
+    /// node has created that.
     ///
     /// # Errors
     /// A message for the user.

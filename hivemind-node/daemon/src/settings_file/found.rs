@@ -1,4 +1,4 @@
-//! The name and the addresses that a host has found itself. The data folder keeps them, so that
+//! The name and the addresses that a host has found itself. The data directory keeps them, so that
 //! they change only for a reason.
 
 use std::collections::BTreeMap;
@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 
 use hivemind_core::ids::NodeName;
 
-/// The file in the data folder. Each line has what was looked for, and the result.
+/// The file in the data directory. Each line has what was looked for, and the result.
 const FILE: &str = "found";
 const NAME: &str = "name";
 

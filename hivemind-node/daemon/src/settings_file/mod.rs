@@ -36,7 +36,7 @@ pub use schema::{DEFAULT_CONFIG, DEFAULT_DATA_DIR, SERVICE_SOCKET};
 pub use sources::SettingsSources;
 pub use template::{settings_reference, settings_template};
 
-/// The folder of the default settings file, and of the files that roles read.
+/// The directory of the default settings file, and of the files that roles read.
 pub const DEFAULT_CONFIG_DIR: &str = "/etc/hivemind";
 
 #[cfg(test)]

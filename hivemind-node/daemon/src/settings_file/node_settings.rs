@@ -24,10 +24,10 @@ use super::schema::DEFAULT_DATA_DIR;
 use super::toml_document::SettingsDocument;
 use crate::roles::{ROLES, specs};
 
-/// The file name of the Unix socket, by default in the data folder.
+/// The file name of the Unix socket, by default in the data directory.
 pub const SOCKET_FILE: &str = "hivemind.sock";
 
-/// The limits of the time after which a web-hook is parked.
+/// The limits of the time after which a webhook is parked.
 const PARK_WEB_HOOKS_AFTER: RangeInclusive<Duration> =
     Duration::from_mins(1)..=Duration::from_hours(30 * 24);
 /// The largest setting `min_free_space`, in bytes.
@@ -38,7 +38,7 @@ const MAX_MIN_FREE_SPACE: u64 = 1 << 40;
 pub struct NodeSettings {
     /// The name of the node and its host.
     pub name: NodeName,
-    /// The data folder.
+    /// The data directory.
     pub data_dir: PathBuf,
     /// The UDP address for connections from other nodes.
     pub listen: SocketAddr,
@@ -85,7 +85,7 @@ pub struct HttpTable {
     pub allowed_hosts: Vec<String>,
     /// The maximum number of requests per second from one network.
     pub max_rate: u32,
-    /// A web-hook is parked if its receiver has not accepted a change for this long.
+    /// A webhook is parked if its receiver has not accepted a change for this long.
     pub park_web_hooks_after: Duration,
     /// The Unix socket for operators.
     pub socket: PathBuf,

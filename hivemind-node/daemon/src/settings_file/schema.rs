@@ -10,11 +10,11 @@ pub const DEFAULT_CONFIG: &str = "/etc/hivemind/node.toml";
 pub(super) const TOKEN_FILE: &str = "join-token";
 /// The setting whose value can contain a password.
 pub(crate) const WEB_HOOK_PROXY: &str = "http.web_hook_proxy";
-/// The default data folder.
+/// The default data directory.
 pub const DEFAULT_DATA_DIR: &str = "/var/lib/hivemind";
 
 /// The Unix socket of a host that was set up for the systemd service. The group `hivemind` can
-/// enter its folder.
+/// enter its directory.
 pub const SERVICE_SOCKET: &str = "/run/hivemind/hivemind.sock";
 
 /// A table of `node.toml`.

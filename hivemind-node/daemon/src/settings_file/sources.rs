@@ -1,6 +1,6 @@
 //! Collects the settings of a host from all places. A later one wins:
 //!
-//! 1. `settings.toml` in the data folder: the options with which the host has joined
+//! 1. `settings.toml` in the data directory: the options with which the host has joined
 //! 2. `node.toml`, and `conf.d/*.toml` beside it. These must not disagree
 //! 3. environment variables
 
@@ -22,11 +22,11 @@ use super::template::settings_template;
 use super::toml_document::SettingsDocument;
 use crate::mistaken_files::mistaken_files;
 
-/// The file in the data folder with the options of `hivemind join`.
+/// The file in the data directory with the options of `hivemind join`.
 pub(super) const KEPT_FILE: &str = "settings.toml";
-/// The folder with further settings files, beside `node.toml`.
+/// The directory with further settings files, beside `node.toml`.
 const FOLDER: &str = "conf.d";
-/// The container image sets this variable, because only its data folder is in a volume.
+/// The container image sets this variable, because only its data directory is in a volume.
 const VOLUME_VARIABLE: &str = "HIVEMIND_OPTIONS_IN_DATA_DIR";
 /// The origin of options.
 const OPTIONS: &str = "the command line";
@@ -205,8 +205,8 @@ impl SettingsSources {
 
     /// The socket of the daemon if no readable source names one.
     pub(super) fn default_socket(&self, data_dir: &Path) -> PathBuf {
-        // The data folder may name the socket of the service, but the group `hivemind` cannot read
-        // it there.
+        // The data directory may name the socket of the service, but the group `hivemind` cannot
+        // read it there.
         let is_closed = fs::File::open(data_dir.join(KEPT_FILE))
             .is_err_and(|error| error.kind() == io::ErrorKind::PermissionDenied);
         if is_closed
@@ -233,7 +233,7 @@ impl SettingsSources {
         self.given().roles().into_keys().collect()
     }
 
-    /// All but the file in the data folder.
+    /// All but the file in the data directory.
     fn given(&self) -> SettingsDocument {
         let mut document = SettingsDocument::new(&self.config);
         self.files
@@ -245,7 +245,7 @@ impl SettingsSources {
         document
     }
 
-    /// All settings, and the data folder.
+    /// All settings, and the data directory.
     pub(super) fn document(&self) -> (SettingsDocument, PathBuf) {
         let mut document = self.given();
         let data_dir = document
@@ -262,7 +262,7 @@ impl SettingsSources {
             {
                 document.reject_file(&kept, &error)
             }
-            // Other users cannot open the folder. The daemon reports that itself.
+            // Other users cannot open the directory. The daemon reports that itself.
             Err(_) => {}
         }
         (document, data_dir)
@@ -276,7 +276,7 @@ fn unreadable(path: &Path, error: &io::Error) -> SettingsFileError {
     )
 }
 
-/// The files in a folder, by name.
+/// The files in a directory, by name.
 fn files_in(folder: &Path) -> Result<BTreeSet<PathBuf>, SettingsFileError> {
     let entries = match fs::read_dir(folder) {
         Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(BTreeSet::new()),

@@ -232,7 +232,7 @@ fn plain_http_needs_named_addresses_that_are_free() {
     );
 }
 
-/// The settings in these files of a temporary folder. The first one gets the data folder.
+/// The settings in these files of a temporary directory. The first one gets the data directory.
 fn load_files(files: &[(&str, &str)]) -> Result<EffectiveSettings, String> {
     let folder = tempfile::tempdir().unwrap();
     ["conf.d", "data"]

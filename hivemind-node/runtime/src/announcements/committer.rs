@@ -1,5 +1,5 @@
 //! The task that writes announcements to the registry when the link has returned. The voters check
-//! the rights of their callers.
+//! the permissions of their callers.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -43,7 +43,7 @@ pub(super) async fn commit_announcements(node: &NodeHandle) {
     }
 }
 
-/// Returns whether the voters could not take an entry, although they answer.
+/// Returns whether the voters could not take an entry, although they respond.
 async fn commit_all(node: &NodeHandle) -> bool {
     let shared = &node.announcements;
     let mut waiting: Vec<(bool, Subject)> = {
@@ -64,7 +64,7 @@ async fn commit_all(node: &NodeHandle) -> bool {
         let _turn = shared.turns.write().await;
         let mut commits = JoinSet::new();
         for (_, key) in batch {
-            // Not supervised: this task waits for it, and repeats it after a failure.
+            // Not supervised: this task waits for it, and retries it after a failure.
             commits.spawn(settle(node.clone(), key.clone()));
         }
         while let Some(has_failed) = commits.join_next().await {
@@ -101,7 +101,7 @@ async fn settle(node: NodeHandle, key: Subject) -> bool {
     has_failed
 }
 
-/// Whether the caller lacks the right, or the name belongs to another machine.
+/// Whether the caller lacks the permission, or the name belongs to another machine.
 fn is_refusal(error: &ClientError) -> bool {
     matches!(
         error.kind(),

@@ -1,5 +1,5 @@
-//! Decides whether the site of this host is cut off. The voters' mark cannot: it arrives only when
-//! the link returns.
+//! Decides whether the site of this host is partitioned. The voters' mark cannot: it arrives only
+//! when the link returns.
 
 use std::time::Duration;
 
@@ -8,12 +8,12 @@ use tokio::time::{Instant, sleep};
 
 use crate::NodeHandle;
 
-/// A request without an answer makes the node probe the voters at this interval. An election is
+/// A request without a response makes the node probe the voters at this interval. An election is
 /// shorter.
 const DOUBT_INTERVAL: Duration = Duration::from_millis(1_500);
 const CHECK_INTERVAL: Duration = Duration::from_millis(100);
 
-/// A site with most of the voters is never cut off: it has a quorum, or its voters have failed.
+/// A site with most of the voters is never partitioned: it has a quorum, or its voters have failed.
 pub(super) fn can_be_cut_off(node: &NodeHandle) -> bool {
     let Some(view) = node.view() else {
         return false;
@@ -41,7 +41,7 @@ pub(super) fn doubt(node: &NodeHandle) {
     }
 }
 
-/// A request waits for this beside its answer.
+/// A request waits for this beside its response.
 pub(super) async fn until_cut_off(node: &NodeHandle) {
     let mut next_doubt = Instant::now() + DOUBT_INTERVAL;
     while !is_cut_off(node) {

@@ -34,7 +34,7 @@ struct SavedEntries {
 
 pub(super) struct Maintenance {
     node: NodeHandle,
-    /// `None` without a data folder.
+    /// `None` without a data directory.
     file: Option<PathBuf>,
 }
 

@@ -1,8 +1,8 @@
-//! Lets programs register instances on their own host while its site is cut off.
+//! Lets applications register instances on their own host while its site is partitioned.
 //!
 //! Such an *announcement* is data of the host: it goes into a [section] of its config, which needs
 //! no quorum, and which only this host can sign. When the link returns, the [committer] writes it
-//! to the registry. The host also remembers what the quorum has taken through it, because no copy
+//! to the registry. The host also remembers what the quorum has taken through it, because no cache
 //! of the registry sees a renewal. So only this host can tell its site that such an entry has
 //! expired.
 
@@ -92,7 +92,7 @@ impl<'a> Announcements<'a> {
         TAGS.contains(&revision.0)
     }
 
-    /// Continues with the announcements in this data folder.
+    /// Continues with the announcements in this data directory.
     pub(crate) fn start(self, folder: Option<&Path>, tasks: &TaskTracker) {
         let state = (self.node.clone(), Maintenance::load(self.node, folder));
         tasks.supervise(
@@ -371,7 +371,7 @@ fn tag_of(body: &[u8]) -> Revision {
     Revision(TAGS.start + hash(&[body]).prefix() % (TAGS.end - TAGS.start))
 }
 
-/// Lifetimes count by it, because the clock of a ship is often set when its link returns.
+/// TTLs count by it, because the clock of a ship is often set when its link returns.
 fn uptime_ms(node: &NodeHandle) -> u64 {
     u64::try_from(node.uptime().as_millis()).unwrap_or(u64::MAX)
 }

@@ -1,4 +1,4 @@
-//! The entries with a lifetime that programs have registered on this host. These rules have no
+//! The entries with a TTL that applications have registered on this host. These rules have no
 //! clock, disk or network.
 //!
 //! | state | begins when | the site hears of it |
@@ -6,10 +6,10 @@
 //! | committed | the quorum has taken the entry | only if it has waited before |
 //! | waiting | it is announced or withdrawn without the quorum | yes |
 //! | refused | the quorum has refused the announcement | no |
-//! | ended | it expires, or is deleted | if it has waited before, or once the site is cut off |
+//! | ended | it expires, or is deleted | if it has waited before, or once the site is partitioned |
 //!
 //! A commit does not withdraw the notice, because the link can fail again before a reader has the
-//! record. It adds the revision, and each reader changes over when its copy gets there. So DNS has
+//! record. It adds the revision, and each reader changes over when its cache gets there. So DNS has
 //! no gap.
 
 use std::collections::BTreeMap;
@@ -45,7 +45,7 @@ pub(super) struct OwnEntry {
     pub(super) lifetime_ms: u64,
     /// The uptime of the node at which it expires, or after that, at which it is forgotten.
     pub(super) end_ms: u64,
-    /// The rights for its commit, while it waits.
+    /// The permissions for its commit, while it waits.
     pub(super) caller: Option<Caller>,
     pub(super) is_published: bool,
     /// Whether the voters may have a record of it.
@@ -183,7 +183,7 @@ impl OwnEntries {
         self.version += u64::from(self.entries.remove(key).is_some());
     }
 
-    /// A program has deleted an entry. With a `caller`, the deletion waits for its commit.
+    /// An application has deleted an entry. With a `caller`, the deletion waits for its commit.
     pub(super) fn delete(&mut self, key: &Subject, caller: Option<Caller>, now_ms: u64) {
         let Some(entry) = self.entries.get_mut(key) else {
             return;

@@ -22,7 +22,7 @@ use serde_json::{Map, Value, json};
 /// The content of the section, by the keys of the registry. It is JSON.
 pub(crate) type Notices = BTreeMap<Subject, Notice>;
 
-/// The last change of one entry. It counts for a reader whose copy of the registry does not have
+/// The last change of one entry. It counts for a reader whose cache of the registry does not have
 /// this change.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Notice {
@@ -35,7 +35,7 @@ pub(crate) struct Notice {
 }
 
 impl Notice {
-    /// Whether it is newer than a record with this revision, or than a copy that is complete up to
+    /// Whether it is newer than a record with this revision, or than a cache that is complete up to
     /// it.
     pub(crate) fn is_newer_than(&self, known: Revision) -> bool {
         self.revision.is_none_or(|revision| revision > known)
@@ -55,8 +55,8 @@ pub(super) fn publishes_services(host: NodeId, view: &View) -> bool {
         .is_some_and(|host| host.publishes(&ServiceSection::kind()))
 }
 
-/// Whether the notice of a host counts. A reader cannot check the rights of its caller, so the host
-/// must be able to add this instance by itself: with a host file, or with its own grants.
+/// Whether the notice of a host counts. A reader cannot check the permissions of its caller, so the
+/// host must be able to add this instance by itself: with a host file, or with its own grants.
 pub(crate) fn may_announce(host: NodeId, key: &Subject, view: &View) -> bool {
     if publishes_services(host, view) {
         return true;

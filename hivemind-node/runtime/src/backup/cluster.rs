@@ -46,12 +46,12 @@ pub enum NodeBackupError {
     /// The node cannot confirm that its data is current.
     #[error(transparent)]
     Read(#[from] ReadError),
-    /// The voter has just been promoted, or an embedding program manages the CA.
+    /// The voter has just been promoted, or an embedding application manages the CA.
     #[error(
         "this node does not have the CA's key; run this on a voter, or create the backup without the key"
     )]
     NoCaKey,
-    /// No host has the chosen copy.
+    /// No host has the chosen replica.
     #[error(
         "this host has set aside no such copy of the region global with the state of the cluster; see `hivemind region copies`"
     )]
@@ -68,7 +68,8 @@ pub enum StartBackupError {
     /// The node does not have the data or the key.
     #[error(transparent)]
     Node(NodeBackupError),
-    /// A region is damaged on this node. Unless the copy is set aside, its repair begins by itself.
+    /// A region is damaged on this node. Unless the replica is set aside, its repair begins
+    /// automatically.
     #[error(
         "{0}; run the backup again after the repair, or on another voter. `hivemind problems` shows what the repair waits for"
     )]
@@ -103,7 +104,7 @@ impl Fetched {
 
 impl NodeHandle {
     /// The content of a backup file with the current state of the cluster, or with the state in a
-    /// copy of `global` that this node has set aside. If there is a passphrase, it contains the
+    /// replica of `global` that this node has set aside. If there is a passphrase, it contains the
     /// CA's private key, encrypted with it. It lacks the files of records whose hashes are in
     /// `saved`. It has no removed record, so this reads all files that have one.
     pub async fn start_backup(
@@ -210,15 +211,15 @@ impl NodeHandle {
             }
         }
         let mut source = self.query(Machine::backup).await??;
-        // Other copies may lack acknowledged records.
+        // Other replicas may lack acknowledged records.
         source.retain(|group| {
             confirmed.contains(&group) || !(group.is_created_region() || group.is_state_machine())
         });
         Ok(source)
     }
 
-    /// Adds the regions of which this node has no current copy. A region is left out if it has no
-    /// majority, or if none of its voters sends it.
+    /// Adds the regions of which this node has no current replica. A region is left out if it has
+    /// no majority, or if none of its voters sends it.
     async fn add_other_regions(
         &self,
         mut backup: Backup,
@@ -272,7 +273,7 @@ impl NodeHandle {
                 .unwrap_or_default(),
         );
         let mut hosts: BTreeMap<GroupId, Vec<NodeId>> = BTreeMap::new();
-        // The log on a host without the program is the last choice, because it may be old.
+        // The log on a host without the application is the last choice, because it may be old.
         for is_in_use in [true, false] {
             for answer in &answers {
                 for copy in answer

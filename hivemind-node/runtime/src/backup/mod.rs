@@ -2,7 +2,7 @@
 //!
 //! The file is a [checksummed file](hivemind_storage::checksummed_file). Its body is an encoded
 //! `Header`, followed by one snapshot for each Raft group. If the snapshots name files of records,
-//! these follow: see `scanner.rs`. The snapshots can end with an outline for the tool of version
+//! these follow: see `scanner.rs`. The snapshots can end with an outline for the CLI of version
 //! 0.1.2, which repeats their groups.
 
 pub(crate) mod cluster;
@@ -100,7 +100,7 @@ impl From<FileFormatError> for BackupFileError {
 }
 
 impl BackupFile {
-    /// If the cluster `has_enabled_feature`, the file gets a version that older programs refuse.
+    /// If the cluster `has_enabled_feature`, the file gets a version that older binaries refuse.
     pub(crate) fn encode(&self, has_enabled_feature: bool) -> Vec<u8> {
         let outline = backup_outline(&self.backup).unwrap_or_default();
         let snapshots = || self.backup.snapshots.iter().chain(&outline);

@@ -1,4 +1,4 @@
-//! Turns what was read from the data folders of stopped nodes into the bytes of a backup.
+//! Turns what was read from the data directories of stopped nodes into the bytes of a backup.
 
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -15,15 +15,16 @@ use super::{BackupFile, BackupStream, FileSource, SealedText};
 use crate::enroll::CERTIFICATE_FILE;
 use crate::enroll::ca_key_store;
 
-/// The CA with which the node of a data folder has issued certificates. `None` if it is missing or
-/// damaged.
+/// The CA with which the node of a data directory has issued certificates. `None` if it is missing
+/// or damaged.
 fn stored_ca(folder: &Path) -> Option<CertificateAuthority> {
     CertificateAuthority::load(&folder.join(ca_key_store::FOLDER))
         .inspect_err(|error| tracing::debug!(%error, "cannot load the stored CA"))
         .ok()?
 }
 
-/// The CAs that the node of a data folder has trusted. `None` if no certificate of one can be read.
+/// The CAs that the node of a data directory has trusted. `None` if no certificate of one can be
+/// read.
 pub fn stored_trusted_cas(folder: &Path) -> Option<Vec<CertificateDer<'static>>> {
     let certificates = CertificateDer::pem_file_iter(folder.join(CERTIFICATE_FILE))
         .into_iter()
@@ -37,7 +38,7 @@ pub fn stored_trusted_cas(folder: &Path) -> Option<Vec<CertificateDer<'static>>>
     }
 }
 
-/// The key of the CA in a data folder, encrypted with a passphrase. `None` if it cannot be read.
+/// The key of the CA in a data directory, encrypted with a passphrase. `None` if it cannot be read.
 pub fn sealed_ca_key(folder: &Path, passphrase: &str) -> Option<Result<SealedText, KeyError>> {
     Some(SealedText::seal(
         &stored_ca(folder)?.to_pem_with_key(),

@@ -21,7 +21,7 @@ use super::{BackupFile, BackupStream};
 use crate::NodeHandle;
 use crate::handle::ReadError;
 
-/// A voter gives up after this many requests without an answer. That takes a minute, in which a
+/// A voter gives up after this many requests without a response. That takes a minute, in which a
 /// flapping link returns.
 const MAX_SILENT_ATTEMPTS: usize = 8;
 /// The maximum number of saved files that a voter names to a host. The host sends further ones
@@ -177,7 +177,7 @@ pub async fn plan_region_restore(
     name: &RegionName,
     others: Vec<HostCopies>,
 ) -> Result<ControlOperation, RegionBackupError> {
-    // These handles keep the files until the machine has a copy that names them.
+    // These handles keep the files until the machine has a replica that names them.
     let parts = node.backup_uploads.take(name);
     let read = parts.clone();
     let backup = spawn_blocking(move || uploaded_backup(&read))

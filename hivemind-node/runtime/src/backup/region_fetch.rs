@@ -1,8 +1,8 @@
 //! Fetches the backup of one region from a host, over the connections that the members have anyway.
 //!
 //! One chunk is under way at a time. If it is overdue, it may be lost or only slow. So the voter
-//! asks for empty chunks until one arrives. Answers keep their order, so the chunk has then arrived
-//! too, or is lost.
+//! asks for empty chunks until one arrives. Responses keep their order, so the chunk has then
+//! arrived too, or is lost.
 
 use std::time::Duration;
 
@@ -21,7 +21,7 @@ use crate::NodeHandle;
 
 /// A transfer outlasts an outage of the link of this length.
 pub(super) const MAX_SILENCE: Duration = Duration::from_mins(8);
-/// After this time, an answer is overdue.
+/// After this time, a response is overdue.
 const ANSWER_TIME: Duration = Duration::from_secs(8);
 
 /// Why a host sends no backup.
@@ -158,7 +158,7 @@ impl RegionFetch {
                         return Ok(chunk);
                     }
                     BackupStep::Failed => return Err(FetchError::Failed),
-                    // It answers an earlier request.
+                    // It responds to an earlier request.
                     _ => {}
                 }
             }

@@ -1,4 +1,4 @@
-//! Creates the backup of one region from the copy of this node, and sends it to the voters that
+//! Creates the backup of one region from the replica of this node, and sends it to the voters that
 //! ask.
 
 use std::collections::BTreeMap;
@@ -22,8 +22,8 @@ use crate::NodeHandle;
 /// transfer.
 const MAX_TRANSFERS: usize = 4;
 
-/// The backup of this node's copy, without the files whose hashes are in `saved`. `None` if it has
-/// no readable copy.
+/// The backup of this node's replica, without the files whose hashes are in `saved`. `None` if it
+/// has no readable replica.
 pub(super) async fn own_backup(
     node: &NodeHandle,
     group: GroupId,
@@ -123,7 +123,7 @@ impl Outgoing {
     }
 }
 
-/// Answers the voters until the node stops. It also frees the files of abandoned transfers and
+/// Responds to the voters until the node stops. It also frees the files of abandoned transfers and
 /// uploads.
 pub(crate) async fn serve_voters(node: &NodeHandle) {
     let serve = async {

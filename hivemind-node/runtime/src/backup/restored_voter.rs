@@ -1,4 +1,4 @@
-//! Creates the data folder of a new voter that continues the cluster from a backup.
+//! Creates the data directory of a new voter that continues the cluster from a backup.
 
 use std::io;
 use std::net::SocketAddr;
@@ -62,7 +62,7 @@ pub struct NewVoter {
     pub records: (std::fs::File, Vec<(FileId, u64)>),
 }
 
-/// Why the data folder was not created. It may contain some files.
+/// Why the data directory was not created. It may contain some files.
 #[derive(Debug, Error)]
 pub enum RestoredVoterError {
     #[error("the cluster was recovered too often")]
@@ -126,9 +126,9 @@ impl NewVoter {
 }
 
 impl<R: Fn(&mut [u8], u64) -> io::Result<()>> RestoredVoter<R> {
-    /// Creates the data folder, with a new key and a certificate of the CA. Returns the statement
-    /// that makes other members follow. If it is signed with the recovery key, they do so by
-    /// themselves.
+    /// Creates the data directory, with a new key and a certificate of the CA. Returns the
+    /// statement that makes other members follow. If it is signed with the recovery key, they do so
+    /// automatically.
     ///
     /// `trusted_cas` are the CAs at the time of the backup, and `last_generation` is the latest
     /// generation that any member knows.

@@ -108,7 +108,7 @@ pub(super) struct DiskWriter {
     last_write: WriteId,
     /// See [`Storage::needed_format`].
     needed_format: Arc<AtomicU32>,
-    /// The format that the queued batches give the folder.
+    /// The format that the queued batches give the directory.
     format: u32,
     results: mpsc::Receiver<Result<MachineInput, DiskThreadPanic>>,
     /// What a further thread needs, while the first one runs.
@@ -458,7 +458,7 @@ impl DiskThread {
         };
         tokio::task::spawn_blocking(move || {
             disk.report_panic(|| disk.write_all(&mut queue));
-            // Its steps may have the data folder open, so they must go before the disk.
+            // Its steps may have the data directory open, so they must go before the disk.
             drop(queue);
         });
         thread

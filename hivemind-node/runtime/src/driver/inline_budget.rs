@@ -10,7 +10,7 @@ use std::time::Duration;
 
 use tokio::time::Instant;
 
-/// A hand-over and its answer take about this long, so shorter work is an inline task under any
+/// A hand-over and its response take about this long, so shorter work is an inline task under any
 /// load.
 const MIN_BUDGET: Duration = Duration::from_micros(200);
 /// For longer work, a hand-over makes little difference.

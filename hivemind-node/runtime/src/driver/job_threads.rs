@@ -1,4 +1,4 @@
-//! The threads that encode snapshots, and run the queries and clones of programs.
+//! The threads that encode snapshots, and run the queries and clones of applications.
 //!
 //! A job may never end. So it gets no thread of tokio, whose runtime would wait for it, and it
 //! never waits behind another job.

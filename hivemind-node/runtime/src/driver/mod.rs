@@ -69,10 +69,10 @@ use workers::WorkerThreads;
 /// The maximum number of inputs that the state machine gets before the driver performs their
 /// effects.
 const MAX_BATCH: usize = 256;
-/// How long an orderly stop waits for the snapshots of a program, whose code may hang. systemd
+/// How long an orderly stop waits for the snapshots of an application, whose code may hang. systemd
 /// kills a service after 90 s.
 const MAX_STOP_TIME: Duration = Duration::from_secs(60);
-/// The same if no program has anything to store. The worker of a region may hang on its disk.
+/// The same if no application has anything to store. The worker of a region may hang on its disk.
 const MAX_FLUSH_TIME: Duration = Duration::from_secs(2);
 
 /// How to stop a node.
@@ -293,7 +293,7 @@ struct DriverTask {
     machine: Box<Machine>,
     clock: Clock,
     disk: DiskWriter,
-    /// `None` without a data folder.
+    /// `None` without a data directory.
     reopener: Option<LogReopener>,
     leader_probes: LeaderProbes,
     log_checker: LogChecker,
@@ -570,7 +570,7 @@ impl DriverTask {
                 .fetch_max(self.machine.stored_format(), Ordering::Release);
         }
         self.pending.read_clock();
-        // Before the writes, so that no answer waits for the sync of a later entry.
+        // Before the writes, so that no response waits for the sync of a later entry.
         self.workers.add_inline_tasks(&mut self.inline_budget);
         for effect in effects.drain(..) {
             self.perform(effect).await?;

@@ -139,7 +139,7 @@ pub(crate) struct DriverOutputs {
     /// The desired state of each role, in order of installation; `None` for a role without an
     /// `Apply`.
     pub(crate) desired: Vec<Option<watch::Sender<Option<AnyDesiredState>>>>,
-    /// Takes orders and requests for output. Voters repeat those that do not fit.
+    /// Takes orders and requests for output. Voters retry those that do not fit.
     pub(crate) executor: mpsc::Sender<ToExecutor>,
 }
 
@@ -174,7 +174,7 @@ pub enum StopReason {
     /// The state machine cannot continue.
     #[error(transparent)]
     Halted(#[from] HaltReason),
-    /// The state machine, its driver or the disk thread panicked: a bug of this program.
+    /// The state machine, its driver or the disk thread panicked: a bug of this binary.
     /// Acknowledged writes are on disk.
     #[error("the node panicked, which is a bug: {0}; start it again, and report the bug")]
     Panicked(String),

@@ -45,7 +45,7 @@ pub(crate) enum Request {
         operation: Box<ControlOperation>,
         response: oneshot::Sender<Outcome>,
     },
-    /// Waits for a linearizable read. `None` if the control plane did not answer.
+    /// Waits for a linearizable read. `None` if the control plane did not respond.
     Read {
         response: oneshot::Sender<Option<Position>>,
     },
@@ -63,7 +63,7 @@ pub(crate) enum Request {
         group: GroupId,
         response: oneshot::Sender<bool>,
     },
-    /// Asks about the data of such a group. `None`: no voter could answer.
+    /// Asks about the data of such a group. `None`: no voter could respond.
     QueryGroup {
         group: GroupId,
         query: GroupRequest,
@@ -80,7 +80,7 @@ pub(crate) enum Request {
         recovery: Box<SignedRecovery>,
         response: oneshot::Sender<Result<(), RecoveryError>>,
     },
-    /// The problems of the cluster, and whether a voter answered.
+    /// The problems of the cluster, and whether a voter responded.
     ListProblems {
         response: oneshot::Sender<(Vec<MemberProblem>, bool)>,
     },
@@ -89,7 +89,7 @@ pub(crate) enum Request {
         credential: Option<PresentedSecret>,
         response: oneshot::Sender<RunResponse>,
     },
-    /// An input that the state machine answers at once.
+    /// An input that the state machine responds to at once.
     Ask {
         input: Box<MachineInput>,
         response: oneshot::Sender<Option<InputAnswer>>,
@@ -124,7 +124,7 @@ pub(crate) enum MachineQuery {
     },
     /// Any other request.
     Call(Box<dyn FnOnce(&Machine) + Send>),
-    /// The one exception, for released programs that call `NodeHandle::change`.
+    /// The one exception, for released applications that call `NodeHandle::change`.
     ReleasedChange(Box<dyn FnOnce(&mut Machine) + Send>),
 }
 
@@ -159,12 +159,12 @@ impl MachineQuery {
 pub(super) enum AcceptedRequest {
     /// The state machine gets this input and replies later.
     Input(MachineInput),
-    /// The state machine gets this input and answers at once.
+    /// The state machine gets this input and responds at once.
     Ask {
         input: MachineInput,
         response: oneshot::Sender<Option<InputAnswer>>,
     },
-    /// The driver answers it at once.
+    /// The driver responds to it at once.
     Query(MachineQuery),
     /// See [`Request::RecordRouteUses`].
     RecordRouteUses(Vec<RouteUse>),

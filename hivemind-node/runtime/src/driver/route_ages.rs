@@ -1,5 +1,5 @@
 //! Adds their [history](RouteHistory) to the HTTP routes that this node publishes, from host files
-//! or from a program.
+//! or from an application.
 
 use hivemind_core::internal::common_time;
 use hivemind_core::machine::Machine;

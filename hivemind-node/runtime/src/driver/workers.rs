@@ -136,7 +136,7 @@ impl WorkerThreads {
         }
     }
 
-    /// Runs the started tasks inline if they fit into the budget. The code of a program always
+    /// Runs the started tasks inline if they fit into the budget. The code of an application always
     /// runs on its own thread.
     pub(super) fn add_inline_tasks(&self, budget: &mut InlineBudget) {
         let Some(inline_tasks) = &self.inline_tasks else {

@@ -8,18 +8,18 @@ use std::{fs, io};
 use hivemind_core::ids::Digest256;
 use hivemind_pki::{CertificateAuthority, CertificateFileError};
 
-/// Folder of the current CA, in the data folder.
+/// Directory of the current CA, in the data directory.
 pub(crate) const FOLDER: &str = "ca";
-/// Folder of the next CA, in the folder of the current one.
+/// Directory of the next CA, in the directory of the current one.
 const NEXT: &str = "next";
 
 /// The CAs with their private keys, in memory and on disk. Only voters have any.
 #[derive(Debug)]
 pub(crate) struct CaKeyStore {
     stored: RwLock<Held>,
-    /// Folder of the CAs, or `None` if they are only in memory.
+    /// Directory of the CAs, or `None` if they are only in memory.
     folder: Option<PathBuf>,
-    /// Whether the embedding program provided the CA. Such a CA is never changed or rotated.
+    /// Whether the embedding application provided the CA. Such a CA is never changed or rotated.
     is_external: bool,
     file_lock: Mutex<()>,
     /// Held during a rotation request, so that two concurrent requests do not overwrite each
@@ -34,7 +34,7 @@ struct Held {
 }
 
 impl CaKeyStore {
-    /// Creates a store for a CA that the embedding program provides.
+    /// Creates a store for a CA that the embedding application provides.
     pub(crate) fn external(ca: Arc<CertificateAuthority>) -> Self {
         let stored = Held {
             current: Some(ca),
@@ -49,7 +49,7 @@ impl CaKeyStore {
         }
     }
 
-    /// Opens the store in a data folder, or in memory if `data_folder` is `None`.
+    /// Opens the store in a data directory, or in memory if `data_folder` is `None`.
     pub(crate) fn open(data_folder: Option<&PathBuf>) -> Result<Self, CertificateFileError> {
         let folder = data_folder.map(|data_folder| data_folder.join(FOLDER));
         let stored = folder
@@ -70,7 +70,7 @@ impl CaKeyStore {
         self.folder.is_some()
     }
 
-    /// Returns whether the embedding program provided the CA. Such a CA cannot be rotated.
+    /// Returns whether the embedding application provided the CA. Such a CA cannot be rotated.
     pub(crate) fn is_external(&self) -> bool {
         self.is_external
     }
@@ -202,8 +202,8 @@ fn load_stored(folder: &Path) -> Result<Held, CertificateFileError> {
     }
 }
 
-/// Deletes a folder with its content. Deletes the keys first, so that an interruption never leaves
-/// a key behind.
+/// Deletes a directory with its content. Deletes the keys first, so that an interruption never
+/// leaves a key behind.
 fn remove(folder: &Path) -> Result<(), CertificateFileError> {
     for key in [
         CertificateAuthority::key_file(&folder.join(NEXT)),

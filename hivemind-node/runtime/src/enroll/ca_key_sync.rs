@@ -167,7 +167,7 @@ impl CaKeySync {
             })
             .await
         {
-            // After a timeout the report is repeated, which is harmless.
+            // After a timeout the report is retried, which is harmless.
             let _ = timeout(RETRY_DELAY, self.handle.wait_for_view(is_reported)).await;
         } else {
             tokio::time::sleep(RETRY_DELAY).await;

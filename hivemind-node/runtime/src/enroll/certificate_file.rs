@@ -1,5 +1,5 @@
-//! The file `certificate.pem` in the data folder: the node's certificate, cross certificates, and
-//! the certificates of the trusted CAs.
+//! The file `certificate.pem` in the data directory: the node's certificate, cross certificates,
+//! and the certificates of the trusted CAs.
 
 use std::fs;
 use std::net::SocketAddr;
@@ -85,8 +85,8 @@ impl FirstVoters {
     }
 }
 
-/// The addresses through which the node of a data folder has enrolled. Empty if it has created its
-/// cluster.
+/// The addresses through which the node of a data directory has enrolled. Empty if it has created
+/// its cluster.
 pub fn first_voter_addresses(folder: &Path) -> Vec<SocketAddr> {
     FirstVoters::load(folder).addresses
 }
@@ -105,7 +105,7 @@ pub(crate) fn save_ephemeral(
     saved.map_err(|source| CertificateFileError::Io { path, source })
 }
 
-/// Whether a data folder belongs to an ephemeral host.
+/// Whether a data directory belongs to an ephemeral host.
 pub fn is_ephemeral(folder: &Path) -> bool {
     folder.join(EPHEMERAL_FILE).exists()
 }
@@ -137,7 +137,7 @@ pub(crate) fn remove_certificate(folder: &Path) -> Result<(), CertificateFileErr
     atomic_file::remove(&path).map_err(|source| CertificateFileError::Io { path, source })
 }
 
-/// Whether a data folder has a certificate.
+/// Whether a data directory has a certificate.
 pub fn has_certificate(folder: &Path) -> bool {
     fs::exists(folder.join(FILE)).unwrap_or(true)
 }

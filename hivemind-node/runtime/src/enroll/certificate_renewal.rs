@@ -53,7 +53,7 @@ const MAX_RETRY_DELAY: Duration = Duration::from_secs(600);
 /// A ship without a leader waits this long after the shore has refused it. Each attempt costs tens
 /// of kilobytes.
 const REFUSED_DELAY: Duration = Duration::from_mins(15);
-/// It waits this long after an attempt without an answer. A leader or a refused handshake ends the
+/// It waits this long after an attempt without a response. A leader or a refused handshake ends the
 /// wait.
 const OFFLINE_DELAY: Duration = Duration::from_hours(2);
 const DISTRUST_PROBLEM: &str = "this host does not trust the CA of the voters, because it has \
@@ -238,7 +238,7 @@ pub(crate) struct CertificateRenewal {
     pub(crate) ca_keys: Arc<CaKeyStore>,
     pub(crate) handle: NodeHandle,
     pub(crate) transport: Transport,
-    /// Folder of the certificate file, or `None` if the certificate is only in memory.
+    /// Directory of the certificate file, or `None` if the certificate is only in memory.
     pub(crate) folder: Option<PathBuf>,
     /// Where to find voters before the node is a member.
     pub(crate) seeds: Vec<Seed>,
@@ -273,7 +273,7 @@ impl CertificateRenewal {
         let mut paused_until = started;
         let mut failed_handshakes = FailedHandshakes::default();
         // A certificate of an older version is replaced early, but only once: the issuer may have
-        // gone back to that version.
+        // been downgraded to that version.
         let mut may_upgrade = true;
         loop {
             tokio::select! {
@@ -510,8 +510,8 @@ impl CertificateRenewal {
         {
             return false;
         }
-        // Any voter may answer the request. Older nodes accept the new certificate, so the feature
-        // need not be enabled.
+        // Any voter may respond to the request. Older nodes accept the new certificate, so the
+        // feature need not be enabled.
         let is_upgraded = |voter| {
             view.member(voter)
                 .is_some_and(|voter| voter.features.iter().any(|name| name.as_str() == V0_1_3))

@@ -2,7 +2,7 @@
 //! has shown its own certificate.
 //!
 //! So it connects once without verifying the server, and sends only its key and a signature for
-//! this connection. It ignores the answer.
+//! this connection. It ignores the response.
 
 use std::collections::BTreeSet;
 use std::net::SocketAddr;
@@ -46,7 +46,7 @@ pub(super) fn distrusted_server(error: &EnrollError) -> Option<SocketAddr> {
 }
 
 /// Tells a server that this node does not trust its CA. If that fails, the next attempt to renew
-/// repeats it.
+/// retries it.
 pub(super) async fn report(identity: &NodeIdentity, address: SocketAddr) {
     let Ok(client) = RpcClient::anonymous(ExpectedCa::Any) else {
         return;

@@ -24,7 +24,7 @@ use thiserror::Error;
 
 const PREFIX: &str = "hm1-";
 const VERSION: u8 = 1;
-/// The version of a token for ephemeral hosts. It has the same layout, and programs that do not
+/// The version of a token for ephemeral hosts. It has the same layout, and binaries that do not
 /// know such hosts refuse it.
 const EPHEMERAL_VERSION: u8 = 2;
 /// The version of a token that fixes a site.

@@ -55,10 +55,10 @@ pub use trusted_roots::{ca_certificate, is_issued_by};
 
 /// Enrolls a new host with a join token.
 ///
-/// Creates the data folder and a key if they are missing, requests a certificate for `name` and
-/// `roles`, and saves it in the folder. To join the cluster, start a node with this folder.
+/// Creates the data directory and a key if they are missing, requests a certificate for `name` and
+/// `roles`, and saves it in the directory. To join the cluster, start a node with this directory.
 ///
-/// `voter` requests that the node may become a voter. Repeating the call after a failure does not
+/// `voter` requests that the node may become a voter. Retrying the call after a failure does not
 /// consume another use of the token.
 ///
 /// # Errors

@@ -18,7 +18,7 @@ const MAX_SECRET_BYTES: usize = 64 << 10;
 /// An event that waits.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub(super) struct Entry {
-    /// The region recognizes a repetition by it. It stays the same if the event is set aside and
+    /// The region recognizes a retry by it. It stays the same if the event is set aside and
     /// retried.
     pub(super) id: u128,
     pub(super) stream: StreamName,
@@ -28,8 +28,8 @@ pub(super) struct Entry {
     pub(super) event: QueuedEvent,
 }
 
-/// How many events of a request are queued. A crash can interrupt the request, and its repetition
-/// then adds the others.
+/// How many events of a request are queued. A crash can interrupt the request, and its retry then
+/// adds the others.
 #[derive(Clone, Copy, Debug, Serialize, Deserialize)]
 pub(super) struct RequestProgress {
     pub(super) digest: u128,
@@ -77,18 +77,18 @@ impl SetAside {
     }
 }
 
-/// The name and the rights with which an event is written.
+/// The name and the permissions with which an event is written.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Caller {
     pub(crate) author: Arc<str>,
-    /// `None`: the caller has the rights of the host.
+    /// `None`: the caller has the permissions of the host.
     pub(crate) credential: Option<SealedCredential>,
 }
 
 /// A secret that is encrypted with the key of the node. Its hash would prove nothing to the voters,
 /// because each member knows that.
 ///
-/// The key is in the same data folder. So this protects only a copy of the queue, and a thief of
+/// The key is in the same data directory. So this protects only a copy of the queue, and a thief of
 /// the host gets the secret.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct SealedCredential {

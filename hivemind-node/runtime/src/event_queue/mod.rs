@@ -1,5 +1,5 @@
-//! The events that programs have queued on this host. Each region has an [outbox](crate::outbox)
-//! for them, and a [sender].
+//! The events that applications have queued on this host. Each region has an
+//! [outbox](crate::outbox) for them, and a [sender].
 
 mod credential_reports;
 pub(crate) mod entry;
@@ -56,7 +56,7 @@ const REPORT_TIMEOUT: Duration = Duration::from_secs(1);
 /// What all handles of a node share.
 #[derive(Debug)]
 pub(crate) struct Queues {
-    /// Not set for a node without a data folder.
+    /// Not set for a node without a data directory.
     storage: OnceLock<Storage>,
     regions: Mutex<BTreeMap<Arc<str>, Arc<RegionQueue>>>,
     lengths: watch::Sender<Lengths>,
@@ -95,9 +95,9 @@ impl Queues {
 /// What to do with events that are set aside.
 #[derive(Clone, Copy, Debug)]
 pub enum Disposal<'a> {
-    /// Queue them again, with the rights of their callers.
+    /// Queue them again, with the permissions of their callers.
     Retry,
-    /// Queue them again, with the name and the rights of this client.
+    /// Queue them again, with the name and the permissions of this client.
     Adopt(&'a RegionClient),
     /// Delete them from the disk.
     Drop,
@@ -115,8 +115,8 @@ impl<'a> EventQueue<'a> {
         EventQueue { node }
     }
 
-    /// Keeps the events in this data folder, and sends the stored ones. A predecessor is a former
-    /// host with the same name.
+    /// Keeps the events in this data directory, and sends the stored ones. A predecessor is a
+    /// former host with the same name.
     pub(crate) fn start(self, data_folder: &Path, max_bytes: u64, may_have_predecessor: bool) {
         let queues = &self.node.queues;
         let storage = queues.storage.get_or_init(|| Storage {

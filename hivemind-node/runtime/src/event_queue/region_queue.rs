@@ -89,7 +89,7 @@ impl RegionQueue {
         result
     }
 
-    /// Waits for the present use, and refuses later ones. Then another node can open the folder.
+    /// Waits for the present use, and refuses later ones. Then another node can open the directory.
     pub(super) async fn close(self: Arc<Self>) {
         let close = move || {
             *self.state.lock().unwrap_or_else(PoisonError::into_inner) = State {

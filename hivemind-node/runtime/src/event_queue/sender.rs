@@ -374,8 +374,8 @@ impl Sender {
 
     /// Sets the events of a command aside, or prepares a round that finds the ones at fault.
     async fn handle_refusal(&mut self, run: Vec<Entry>, error: Refusal) -> Result<(), ClientError> {
-        // An earlier attempt may have succeeded without an answer, before the caller lost its
-        // rights.
+        // An earlier attempt may have succeeded without a response, before the caller lost its
+        // permissions.
         let count = self.count_written_from(&run[0]).await?;
         if count > 0 {
             return self.confirm(run, count).await;

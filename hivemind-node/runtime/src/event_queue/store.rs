@@ -379,7 +379,7 @@ impl Store {
     /// Decides about each event that is set aside. Returns how many do not stay.
     pub(super) fn review(&mut self, decide: impl Fn(SetAside) -> Fate) -> io::Result<u64> {
         self.move_set_aside(decide).inspect_err(|_| {
-            // If this fails too, the sender repeats it.
+            // If this fails too, the sender retries it.
             let _ = self.remove_duplicates();
         })
     }

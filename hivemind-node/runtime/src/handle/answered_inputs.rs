@@ -1,5 +1,5 @@
-//! The inputs that the state machine answers at once. Each method fails with [`ReadError::Stopped`]
-//! if the node has stopped.
+//! The inputs that the state machine responds to at once. Each method fails with
+//! [`ReadError::Stopped`] if the node has stopped.
 
 use hivemind_core::ids::{GroupId, NodeId};
 use hivemind_core::internal::CopyChoice;
@@ -46,7 +46,7 @@ impl NodeHandle {
         }
     }
 
-    /// See [`MachineInput::RequestRegionLeader`]. A survey has the answer.
+    /// See [`MachineInput::RequestRegionLeader`]. A survey has the response.
     pub async fn request_region_leader(
         &self,
         group: GroupId,
@@ -59,7 +59,7 @@ impl NodeHandle {
             .map_err(|_| ReadError::Stopped)
     }
 
-    /// See [`MachineInput::CompareCopies`]. A survey has the answer.
+    /// See [`MachineInput::CompareCopies`]. A survey has the response.
     #[doc(hidden)]
     pub async fn request_comparison(
         &self,

@@ -52,11 +52,11 @@ use crate::feed::Feed;
 use crate::measurements::Measurements;
 use crate::table_copies::CopyStatus;
 
-/// A node's copy of a region.
+/// A node's replica of a region.
 pub struct RegionCopy {
     /// The name of the region.
     pub name: String,
-    /// The data. It shares memory with the node's copy.
+    /// The data. It shares memory with the node's replica.
     pub data: regions::Region,
     /// Above this size, the region refuses new records.
     pub max_bytes: u64,
@@ -219,7 +219,7 @@ impl NodeHandle {
     }
 
     /// The lasting problems of the whole cluster, and whether these are all. Otherwise no voter
-    /// that knows them all answered. `None` if the node has stopped.
+    /// that knows them all responded. `None` if the node has stopped.
     pub async fn problems(&self) -> Option<(Vec<MemberProblem>, bool)> {
         let (response, received) = oneshot::channel();
         self.requests
@@ -277,8 +277,8 @@ impl NodeHandle {
         received.await.map_err(|_| ReadError::Stopped)
     }
 
-    /// The snapshot of a region and its files, if this node has a copy, and a majority of the
-    /// region's voters confirms that it is current. A state machine that waits for its program
+    /// The snapshot of a region and its files, if this node has a replica, and a majority of the
+    /// region's voters confirms that it is current. A state machine that waits for its application
     /// needs no confirmation.
     pub(crate) async fn region_backup(
         &self,
@@ -387,8 +387,8 @@ impl NodeHandle {
         self.propose_operation(command.into()).await
     }
 
-    /// Proposes an operation to the control plane, through another voter if one does not answer. It
-    /// is applied at most once.
+    /// Proposes an operation to the control plane, through another voter if one does not respond.
+    /// It is applied at most once.
     pub async fn propose_operation(&self, operation: ControlOperation) -> Outcome {
         let (response, received) = oneshot::channel();
         if self
@@ -434,8 +434,8 @@ impl NodeHandle {
         received.await.unwrap_or(GroupOutcome::Unknown)
     }
 
-    /// Asks about the data of such a group, on a voter if this node has no copy. `None`: no voter
-    /// could answer.
+    /// Asks about the data of such a group, on a voter if this node has no replica. `None`: no
+    /// voter could respond.
     pub(crate) async fn query_group(
         &self,
         group: GroupId,
@@ -455,9 +455,9 @@ impl NodeHandle {
         received.await.ok()?
     }
 
-    /// Waits until all voters have applied the events up to `index`, so that a change of rights is
-    /// in effect for all records. Returns the voters that have not confirmed it after three
-    /// seconds.
+    /// Waits until all voters have applied the events up to `index`, so that a change of
+    /// permissions is in effect for all records. Returns the voters that have not confirmed it
+    /// after three seconds.
     pub async fn confirm_at_voters(&self, index: Index) -> Vec<NodeId> {
         let (response, received) = oneshot::channel();
         if self
@@ -472,7 +472,7 @@ impl NodeHandle {
     }
 
     /// The current data of such a group: everything that was committed before this call. `None` if
-    /// this node has no copy, or if the group has no quorum.
+    /// this node has no replica, or if the group has no quorum.
     pub async fn read_group<D: ReplicatedData>(&self, group: GroupId) -> Option<D> {
         let (response, received) = oneshot::channel();
         self.requests
@@ -487,7 +487,7 @@ impl NodeHandle {
             .ok()?
     }
 
-    /// This node's copies of regions.
+    /// This node's replicas of regions.
     pub async fn region_copies(&self) -> Vec<RegionCopy> {
         let copies = self.query(|machine| {
             let max_bytes = machine.settings().regions.max_bytes;
@@ -568,7 +568,7 @@ impl NodeHandle {
         self.boot
     }
 
-    /// The tables that this node copies because programs read them here.
+    /// The tables that this node caches because clients read them here.
     pub fn table_copies(&self) -> Vec<CopyStatus> {
         self.table_copies.statuses()
     }

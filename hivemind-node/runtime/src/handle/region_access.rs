@@ -1,5 +1,5 @@
 //! Sends the requests of a [`RegionClient`] through this node. The node finds the voters, and
-//! repeats requests that were lost.
+//! retries requests that were lost.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -24,7 +24,7 @@ use crate::NodeHandle;
 use crate::announcements::Announcements;
 use crate::group_calls::{group_of, result_of};
 
-/// How long a node repeats an operation after a refusal that passes by itself.
+/// How long a node retries an operation after a refusal that passes by itself.
 const RETRY_TIMEOUT: Duration = Duration::from_secs(4);
 /// The time between these attempts.
 const ATTEMPT_DELAY: Duration = Duration::from_millis(100);
@@ -55,7 +55,7 @@ impl Link for NodeHandle {
                 Query::Newest { .. } | Query::Records { .. } => {
                     ask_copy_or_voters(self, client, query, consistency).await
                 }
-                // A table has no queued events, so the client can search its copy by time. That
+                // A table has no queued events, so the client can search its cache by time. That
                 // also works without a voter.
                 Query::RevisionBefore { stream, .. }
                     if self.table_copies.has_copy(client.region(), stream) =>
@@ -66,7 +66,7 @@ impl Link for NodeHandle {
                     .await
                     .map(DatedReply::from),
             };
-            // The copies of tables have no clock, and the query may have waited.
+            // The caches of tables have no clock, and the query may have waited.
             let is_answered = matches!(found, Ok(_) | Err(ClientError::Refused(_)));
             if is_answered
                 && client
@@ -94,7 +94,7 @@ impl Link for NodeHandle {
     }
 }
 
-/// Whether this node knows that the lifetime or overlap of a secret is over.
+/// Whether this node knows that the TTL or overlap of a secret is over.
 fn has_ended(node: &NodeHandle, secret: &PresentedSecret) -> bool {
     let Some(view) = node.view() else {
         return false;
@@ -372,7 +372,7 @@ pub(super) async fn ask_voters(
         )
         .await;
     let answer = answer.ok_or(ClientError::Unavailable)?;
-    // On a ship, the node itself ends a wait without news, so that answer proves no contact.
+    // On a ship, the node itself ends a wait without news, so that response proves no contact.
     if matches!(
         query,
         Query::Newest { .. } | Query::Records { wait: false, .. } | Query::StartPage { .. }

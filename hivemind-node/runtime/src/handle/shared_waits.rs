@@ -29,8 +29,8 @@ struct Wait {
 pub(crate) struct SharedWaits(Arc<Mutex<HashMap<Key, Weak<Wait>>>>);
 
 impl SharedWaits {
-    /// The answer for a watcher at `position`. `ask` asks for the records after a revision. The
-    /// answer may have no records. Cancel safe.
+    /// The response for a watcher at `position`. `ask` asks for the records after a revision. The
+    /// response may have no records. Cancel safe.
     pub(super) async fn ask<F: Future<Output = Answer>>(
         &self,
         key: Key,
@@ -62,7 +62,7 @@ impl SharedWaits {
         }
     }
 
-    /// The wait whose answer has all that follows `position`. `None` if the present one is ahead.
+    /// The wait whose response has all that follows `position`. `None` if the present one is ahead.
     fn join(&self, key: Key, position: Revision) -> Option<Arc<Wait>> {
         let mut waits = self.0.lock().unwrap_or_else(PoisonError::into_inner);
         if let Some(wait) = waits

@@ -2,7 +2,7 @@
 //! it connects to the others itself.
 //!
 //! Each node checks whether its machine still has its addresses. Voters also check whether each
-//! member answers at them.
+//! member responds at them.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::{IpAddr, SocketAddr};
@@ -21,12 +21,12 @@ use crate::NodeHandle;
 use crate::rpc::member_checks::answers_at;
 
 /// The time between two checks. Each has one more member, those with new addresses, and all that
-/// did not answer before.
+/// did not respond before.
 const CHECK_INTERVAL: Duration = Duration::from_secs(5);
-/// A member without an answer is a problem after this number of checks. A failed member is removed
-/// sooner.
+/// `hivemind problems` reports a member that does not respond after this number of checks. A failed
+/// member is removed sooner.
 const MIN_FAILURES: u32 = 3;
-/// While this many members do not answer, no further ones are checked.
+/// While this many members do not respond, no further ones are checked.
 const MAX_SILENT: usize = 8;
 
 /// What is known about the addresses of this machine.
@@ -206,7 +206,7 @@ impl AddressMonitor {
         (own.seen || !is_reached().await).then_some(missing.ip())
     }
 
-    /// Whether the member with this key answers at one of the addresses.
+    /// Whether the member with this key responds at one of the addresses.
     async fn answers(&self, addresses: &[SocketAddr], key: PublicKey) -> bool {
         for address in addresses {
             if answers_at(

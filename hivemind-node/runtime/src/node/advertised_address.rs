@@ -8,8 +8,8 @@ use hivemind_net::source_address;
 
 use crate::seeds::Seed;
 
-/// The file in the data folder of an embedded node on a ship, with the address from which it last
-/// reached the cluster.
+/// The file in the data directory of an embedded node on a ship, with the address from which it
+/// last reached the cluster.
 const ADDRESS_FILE: &str = "address";
 
 /// Addresses to advertise. Port 0 stands for the port that the node listens on.

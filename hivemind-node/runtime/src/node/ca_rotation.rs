@@ -23,7 +23,7 @@ pub enum CaRotationError {
     /// This node does not have the CA's key.
     #[error("this node does not have the CA's key; send the request to a voter")]
     NotHeld,
-    /// The program that embeds this node keeps the CA.
+    /// The application that embeds this node keeps the CA.
     #[error("the program that started this node keeps the certificate authority; rotate it there")]
     External,
     /// A rotation to this CA is in progress.

@@ -1,5 +1,5 @@
-//! Watches the disk with the data folder: tells the regions their free space, and reports what an
-//! operator must repair.
+//! Watches the disk with the data directory: tells the regions their free space, and reports what
+//! an operator must repair.
 
 use std::path::PathBuf;
 use std::sync::{Arc, OnceLock};

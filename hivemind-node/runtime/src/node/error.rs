@@ -18,8 +18,9 @@ use crate::driver::StopReason;
 use crate::enroll::{EnrollError, OtherSiteError, TokenFileError};
 use crate::handle::NodePublishError;
 
-/// Any error, for the `main` function of a program: `fn main() -> Result<(), hivemind_node::Error>`
-/// prints its text. The operator `?` converts all other errors to it.
+/// Any error, for the `main` function of an application:
+/// `fn main() -> Result<(), hivemind_node::Error>` prints its text. The operator `?` converts all
+/// other errors to it.
 ///
 /// That conversion rules out an implementation of [`std::error::Error`], but `?` turns this type
 /// into `Box<dyn std::error::Error>`. With `anyhow`, use
@@ -100,7 +101,7 @@ pub enum NodeStartError {
     /// Neither `data_dir` nor `in_memory` was called.
     #[error("no storage is set for the node {0}; call `data_dir` or `in_memory`")]
     NoStorage(NodeName),
-    /// The data folder has no certificate, and the node has no join token.
+    /// The data directory has no certificate, and the node has no join token.
     #[error(
         "the node {0} has no certificate; run `hivemind token create` on a voter, and pass the token with `token_file`"
     )]
@@ -119,19 +120,19 @@ pub enum NodeStartError {
         "this machine has no route to other machines, so the node {0} does not know its own address; call `advertise`"
     )]
     NoAddress(NodeName),
-    /// The data folder has another key than the given identity.
+    /// The data directory has another key than the given identity.
     #[error(
         "the data directory of the node {0} has another key than the identity; choose another \
          directory, or issue a certificate for the directory's key"
     )]
     OtherKey(NodeName),
-    /// The data folder belongs to another cluster than the CA.
+    /// The data directory belongs to another cluster than the CA.
     #[error(
         "the data directory belongs to cluster {found}, but the certificate authority to cluster \
          {expected}; choose the correct directory or CA"
     )]
     OtherCluster {
-        /// The cluster that the folder belongs to.
+        /// The cluster that the directory belongs to.
         found: ClusterId,
         /// The CA's cluster.
         expected: ClusterId,
@@ -147,7 +148,7 @@ pub enum NodeStartError {
     /// The CA could not issue the certificate.
     #[error(transparent)]
     Authority(#[from] CaError),
-    /// The data folder is a copy of that of a running node, which keeps the identity.
+    /// The data directory is a copy of that of a running node, which keeps the identity.
     #[error(
         "the node {name} already runs at {address}, and this is a copy of its data directory; \
          move the content of the copy aside, and join this host under another name with a new \
@@ -159,7 +160,7 @@ pub enum NodeStartError {
         /// The address of the running node.
         address: SocketAddr,
     },
-    /// [`Node::create`](super::Node::create) has an empty data folder, but one of its seeds is a
+    /// [`Node::create`](super::Node::create) has an empty data directory, but one of its seeds is a
     /// member of a cluster.
     #[error(
         "the seed {address} is a member of a cluster, so this node creates no second one; if its \
@@ -178,7 +179,7 @@ pub enum NodeStartError {
     /// The CA's key or certificate could not be read or written.
     #[error(transparent)]
     AuthorityFolder(#[from] CertificateFileError),
-    /// The data folder could not be opened.
+    /// The data directory could not be opened.
     #[error(transparent)]
     Storage(#[from] OpenError),
     /// The listen address could not be bound.
@@ -195,7 +196,7 @@ pub enum NodeStartError {
     /// The state machine rejected the stored data or the settings.
     #[error(transparent)]
     Machine(#[from] StartError),
-    /// The state machine panicked: a bug of this program.
+    /// The state machine panicked: a bug of this binary.
     #[error(
         "the node panicked while it started, which is a bug: {0}; move the content of its data \
          directory aside to join as a new member"

@@ -29,7 +29,7 @@ pub(super) type OpenedStorage = (Storage, RecoveredState, NodeKey);
 pub(super) enum IdentitySource {
     Identity(NodeIdentity),
     CertificateAuthority(Arc<CertificateAuthority>),
-    /// The data folder. If it has no certificate yet, the node gets one from this source.
+    /// The data directory. If it has no certificate yet, the node gets one from this source.
     DataFolder(FirstCertificate),
 }
 
@@ -38,7 +38,7 @@ pub(super) enum FirstCertificate {
     None,
     Token(JoinToken),
     TokenFile(PathBuf),
-    /// The node creates a cluster with this CA, and keeps the CA in its data folder.
+    /// The node creates a cluster with this CA, and keeps the CA in its data directory.
     NewCluster(Arc<CertificateAuthority>),
 }
 
@@ -56,7 +56,7 @@ pub(super) fn site_of_token(
     }
     let token = match source {
         IdentitySource::DataFolder(FirstCertificate::Token(token)) => Some(token.clone()),
-        // The enrollment reports a bad file, after any error of the data folder.
+        // The enrollment reports a bad file, after any error of the data directory.
         IdentitySource::DataFolder(FirstCertificate::TokenFile(path)) => JoinToken::read(path).ok(),
         _ => None,
     };
@@ -65,8 +65,8 @@ pub(super) fn site_of_token(
     Ok(token.site().cloned())
 }
 
-/// Opens the storage on a blocking thread. A new data folder gets the key of `identity`, or a new
-/// one.
+/// Opens the storage on a blocking thread. A new data directory gets the key of `identity`, or a
+/// new one.
 pub(super) async fn open_storage(
     location: StorageLocation,
     identity: &IdentitySource,

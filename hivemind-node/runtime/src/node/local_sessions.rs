@@ -1,7 +1,7 @@
 //! After a reboot, ends the sessions of this host in the regions of its site.
 //!
-//! These regions work while the site is cut off, so they cannot wait for the report to the cluster.
-//! They ignore it when it arrives.
+//! These regions work while the site is partitioned, so they cannot wait for the report to the
+//! cluster. They ignore it when it arrives.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
@@ -16,8 +16,8 @@ use tokio::time::sleep;
 
 use crate::NodeHandle;
 
-/// The file in the data folder with the last boot that each region knows. A line has its name, and
-/// 16 hexadecimal digits.
+/// The file in the data directory with the last boot that each region knows. A line has its name,
+/// and 16 hexadecimal digits.
 const FILE: &str = "region-boots-1";
 const RETRY_INTERVAL: Duration = Duration::from_millis(500);
 
@@ -89,7 +89,7 @@ async fn save(path: PathBuf, boots: &Boots) -> io::Result<()> {
     spawn_blocking(move || hivemind_atomic_file::replace(&path, lines.concat().as_bytes())).await?
 }
 
-/// Returns false if it must be repeated.
+/// Returns false if it must be retried.
 async fn end_own_sessions(node: &NodeHandle, region: &str) -> bool {
     let keys = KeyClient {
         node,

@@ -1,4 +1,4 @@
-//! Joining, leaving and stopping, as a program sees them.
+//! Joining, leaving and stopping, as an application sees them.
 
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -42,10 +42,10 @@ const MAX_LISTED: usize = 4;
 #[derive(Clone, Debug, PartialEq, Eq, Error)]
 #[non_exhaustive]
 pub enum JoinError {
-    /// No member of the cluster answers.
+    /// No member of the cluster responds.
     #[error("no member of the cluster answers at {}; check that one of them runs, and that UDP packets reach it and come back", listed(.0))]
     NoAnswer(Vec<Seed>),
-    /// Members answer, but the cluster does not decide.
+    /// Members respond, but the cluster does not decide.
     #[error(
         "members answer, but the cluster did not admit this node in time; run `hivemind doctor` on a voter to see whether a majority of the voters is running"
     )]
@@ -112,7 +112,7 @@ impl NodeHandle {
     }
 
     /// Ends the node's membership. The node then stops with [`HaltReason::Left`]. To join again, it
-    /// needs an empty data folder and a new token. An [ephemeral](Node::is_ephemeral) node only
+    /// needs an empty data directory and a new token. An [ephemeral](Node::is_ephemeral) node only
     /// needs its token.
     ///
     /// It first waits up to 4 s for the delivery of its queued events, and does not leave if any
@@ -136,7 +136,8 @@ impl NodeHandle {
             })
             .await;
         match proposed {
-            // The answer may be lost when the voters close the connection of a node that has left.
+            // The response may be lost when the voters close the connection of a node that has
+            // left.
             Ok(()) | Err(MembershipError::OutcomeUnknown) => {
                 match timeout(LEAVE_TIMEOUT, left).await {
                     Ok(true) => Ok(()),
@@ -170,7 +171,7 @@ impl NodeHandle {
         };
         let mut request = ChangeRequest::default();
         request.is_shutting_down = true;
-        // If this fails, the instances leave the answers when their ports close.
+        // If this fails, the instances leave the rotation when their ports close.
         drop(timeout(ANNOUNCE_TIMEOUT, registry.change(request)).await);
     }
 

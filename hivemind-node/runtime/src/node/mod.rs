@@ -49,14 +49,14 @@ pub struct Node {
     transport: Transport,
     tasks: TaskTracker,
     shutdown: oneshot::Sender<ShutdownMode>,
-    /// What the data folder said about this member at the start.
+    /// What the data directory said about this member at the start.
     pub(crate) stored_member: Option<MemberInfo>,
 }
 
 impl Node {
-    /// Configures a node that joins a cluster, and keeps its data in this folder. Only the first
+    /// Configures a node that joins a cluster, and keeps its data in this directory. Only the first
     /// start needs a join token: see [`token_file`](NodeBuilder::token_file). Each start with the
-    /// same folder is the same member.
+    /// same directory is the same member.
     ///
     /// Node names have up to 63 characters: lower-case letters, digits and hyphens.
     pub fn join(name: &str, folder: impl Into<PathBuf>) -> NodeBuilder {
@@ -66,8 +66,8 @@ impl Node {
     /// Configures the first node of a new cluster. It is a voter, and admits others with
     /// [`create_token`](NodeHandle::create_token).
     ///
-    /// Only a start with an empty folder creates a cluster; later ones are the same member. So if
-    /// the folder is lost, use [`Node::join`]. Name the other voters as
+    /// Only a start with an empty directory creates a cluster; later ones are the same member. So
+    /// if the directory is lost, use [`Node::join`]. Name the other voters as
     /// [`seeds`](NodeBuilder::seeds): the node then refuses to create a second cluster while one of
     /// them runs.
     ///
@@ -94,12 +94,12 @@ impl Node {
         NodeBuilder::with_name(name).data_dir(folder).founder()
     }
 
-    /// Configures a node without a data folder. Set the storage next.
+    /// Configures a node without a data directory. Set the storage next.
     pub fn builder(name: NodeName) -> NodeBuilder {
         NodeBuilder::new(name)
     }
 
-    /// The handle through which the rest of the program uses the node.
+    /// The handle through which the rest of the application uses the node.
     pub fn handle(&self) -> &NodeHandle {
         &self.handle
     }
@@ -131,7 +131,7 @@ impl Node {
     /// see [`stop_for`](Self::stop_for) and [`leave`](NodeHandle::leave). Returns why the node
     /// stopped, which may have been earlier.
     ///
-    /// Each [`StateMachine`](crate::StateMachine) first stores a snapshot, so that the next program
+    /// Each [`StateMachine`](crate::StateMachine) first stores a snapshot, so that the next binary
     /// replays no command. The node waits for that for at most a minute.
     pub async fn stop(self) -> StopReason {
         self.shut_down(ShutdownMode::Graceful).await

@@ -1,5 +1,5 @@
-//! Tells the cluster if the machine has rebooted since the node last ran. The programs that held
-//! its sessions and bound entries are gone then.
+//! Tells the cluster if the machine has rebooted since the node last ran. The applications that
+//! held its sessions and bound entries are gone then.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -15,7 +15,7 @@ use tokio::time::sleep;
 use super::local_sessions::end_sessions_of_former_boots;
 use crate::NodeHandle;
 
-/// The file in the data folder with the last boot that the cluster knows: 16 hexadecimal digits.
+/// The file in the data directory with the last boot that the cluster knows: 16 hexadecimal digits.
 const FILE: &str = "boot-1";
 const RETRY_INTERVAL: Duration = Duration::from_millis(250);
 

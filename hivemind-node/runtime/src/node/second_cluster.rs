@@ -1,5 +1,5 @@
-//! Guards a first node that has lost its data folder. Its own disk cannot tell that from the first
-//! start, so only other hosts can.
+//! Guards a first node that has lost its data directory. Its own disk cannot tell that from the
+//! first start, so only other hosts can.
 
 use std::time::Duration;
 
@@ -13,7 +13,7 @@ use crate::NodeHandle;
 use crate::rpc::member_checks::find_other_cluster;
 use crate::seeds::{Seed, resolve_all};
 
-/// At the first start of a cluster, no seed answers, so it takes this much longer.
+/// At the first start of a cluster, no seed responds, so it takes this much longer.
 const SEARCH_TIME: Duration = Duration::from_secs(1);
 const CHECK_INTERVAL: Duration = Duration::from_secs(1);
 

@@ -1,5 +1,5 @@
-//! What a node publishes without a role of the program: the services of its machine, and sections
-//! that the program declared.
+//! What a node publishes without a role of the application: the services of its machine, and
+//! sections that the application declared.
 
 use std::net::{IpAddr, SocketAddr};
 
@@ -16,15 +16,15 @@ use hivemind_sections::{
 
 use crate::NodeHandle;
 
-/// The services that the program offers on this machine.
+/// The services that the application offers on this machine.
 pub(super) struct OfferedServices {
     services: Vec<host_config::Section>,
-    /// Whether to publish the addresses of the machine too. Not if the program does it.
+    /// Whether to publish the addresses of the machine too. Not if the application does it.
     with_addresses: bool,
 }
 
 impl OfferedServices {
-    /// Checks the services. Returns `None` if there are none. `declared` lists what the program
+    /// Checks the services. Returns `None` if there are none. `declared` lists what the application
     /// publishes itself.
     pub(super) fn new(
         services: Vec<Service>,
@@ -102,7 +102,7 @@ pub(super) fn unique_addresses(advertised: &[SocketAddr]) -> Vec<IpAddr> {
     addresses
 }
 
-/// Declares what the node publishes without a role of the program. It has the name of the role
+/// Declares what the node publishes without a role of the application. It has the name of the role
 /// `host`, which publishes the same from files, so that a join token for hosts admits it.
 pub(super) struct Publisher {
     publishes: Vec<SectionKind>,

@@ -53,8 +53,8 @@ use crate::runs::{AgentInputs, Commands, spawn_agent};
 use crate::seeds::Seed;
 use crate::table_copies::TableCopies;
 
-/// A refused copy of the data folder stays a problem for this time. The copy has stopped, but may
-/// be started again.
+/// A refused copy of the data directory stays a problem for this time. The copy has stopped, but
+/// may be started again.
 const COPY_LIFETIME: Duration = Duration::from_secs(180);
 /// Requests that may wait for the driver.
 const REQUEST_QUEUE: usize = 256;
@@ -395,7 +395,7 @@ pub(super) fn spawn_transfer_monitor(node: &Node) {
     );
 }
 
-/// Spawns a task that shows copies of this node's data folder as a problem.
+/// Spawns a task that shows copies of this node's data directory as a problem.
 pub(super) fn spawn_copy_monitor(node: &Node, addresses: &[SocketAddr]) {
     let own = addresses
         .first()
@@ -460,7 +460,7 @@ pub(super) fn spawn_own_services_report(node: &Node) {
         |node| {
             Box::pin(async move {
                 if let Some(host) = node.role_handle::<ServiceRegistry>() {
-                    // The role answers only after it has published. If it fails, it reports that
+                    // The role responds only after it has published. If it fails, it reports that
                     // itself.
                     drop(host.change(ChangeRequest::default()).await);
                 }

@@ -319,8 +319,8 @@ impl NodeHandle {
 
 #[doc(hidden)]
 impl NodeHandle {
-    /// Creates a credential with an optional lifetime. With `adopted`, it has this secret instead
-    /// of a new one. All versions know a secret only by its hash, so that needs no feature.
+    /// Creates a credential with an optional TTL. With `adopted`, it has this secret instead of a
+    /// new one. All versions know a secret only by its hash, so that needs no feature.
     ///
     /// # Errors
     /// [`SecretCreationError`]. It is refused if another credential has the secret.
@@ -365,7 +365,7 @@ impl NodeHandle {
             return self.propose_creation(whole).await.map(|()| created);
         }
         // These grants do not fit into the operation. They come second, so the credential never
-        // exists without its lifetime.
+        // exists without its TTL.
         self.propose_creation(issue(Grants::default())).await?;
         match self
             .propose_creation(ControlOperation::ChangeCredential { id, right, grants })
@@ -456,7 +456,7 @@ impl NodeHandle {
     /// Waits for a moment until the view has a committed change. The outcome of a proposal can
     /// arrive before that.
     pub async fn wait_until_visible(&self, position: Position) {
-        // The change stays committed if this node is cut off or stops.
+        // The change stays committed if this node is partitioned or stops.
         let _ = timeout(
             VIEW_TIMEOUT,
             self.wait_for_view(|view| view.cluster_state.position().index >= position.index),

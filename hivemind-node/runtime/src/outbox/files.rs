@@ -60,7 +60,7 @@ pub struct Batch {
 }
 
 impl Outbox {
-    /// Opens the outbox in a folder, or creates both.
+    /// Opens the outbox in a directory, or creates both.
     pub fn open(folder: &Path) -> io::Result<Self> {
         let mut files = list_files(folder)?;
         let position = read_number(&folder.join(POSITION))?.unwrap_or_default();

@@ -24,7 +24,7 @@ const SEPARATOR: char = '@';
 
 #[derive(Default)]
 pub(super) struct Announced {
-    /// The site, the configs, and the revision of the copy at the last update.
+    /// The site, the configs, and the revision of the cache at the last update.
     site: Option<String>,
     configs: OrdMap<NodeId, Arc<SignedConfig>>,
     through: Revision,

@@ -25,7 +25,7 @@ const CHECK_INTERVAL: Duration = Duration::from_secs(1);
 /// The registry is also searched at this interval, because a member can write an entry at the
 /// moment when it leaves.
 const SEARCH_INTERVAL: Duration = Duration::from_mins(5);
-/// The number of entries in one answer.
+/// The number of entries in one response.
 const PAGE: u32 = 1_000;
 
 /// Deletes the entries of former members until the node stops.
@@ -132,8 +132,8 @@ async fn is_orphan(node: &NodeHandle, entry: &Entry) -> Result<bool, ClientError
 }
 
 /// Whether a view shows that the host with this name has left, or has been down for too long. A
-/// node that knows only a part of the cluster cannot tell. A host that is only cut off is not gone:
-/// its site still uses its entries.
+/// node that knows only a part of the cluster cannot tell. A host that is only partitioned is not
+/// gone: its site still uses its entries.
 pub fn is_gone(view: &View, name: &NodeName) -> bool {
     view.cluster_state.is_full() && !view.cluster_state.holds_local_ties_of(name)
 }

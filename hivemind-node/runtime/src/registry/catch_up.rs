@@ -1,4 +1,4 @@
-//! Finds out when the copy of the registry has all that was written before the start of the node.
+//! Finds out when the cache of the registry has all that was written before the start of the node.
 //!
 //! The task that follows the table cannot tell: if nothing has changed, the voters let its query
 //! wait.
@@ -18,7 +18,7 @@ use crate::table_copies::KeptTable;
 /// The time between attempts while the region has no leader.
 const RETRY_DELAY: Duration = Duration::from_millis(200);
 
-/// Ends when the copy is current, or when the view no longer waits for that.
+/// Ends when the cache is current, or when the view no longer waits for that.
 pub(super) async fn until_caught_up(
     node: &NodeHandle,
     table: &StreamName,
@@ -49,7 +49,7 @@ pub(super) async fn until_members_are_current(node: &NodeHandle) {
     }
 }
 
-/// Waits until the copy lacks no record that the leader had at the first comparison.
+/// Waits until the cache lacks no record that the leader had at the first comparison.
 async fn compare_with_leader(
     node: &NodeHandle,
     table: &StreamName,

@@ -90,7 +90,7 @@ impl EntryInstances {
             revision: record.revision,
             ..EntryInstances::default()
         };
-        // Programs can write the record as a key, without any check.
+        // Clients can write the record as a key, without any check.
         let Some(entry) = Entry::of(record) else {
             return Some(EntryInstances {
                 fault: Some("it is not a JSON object".to_owned()),

@@ -209,7 +209,7 @@ fn losers_among(claims: &BTreeSet<Claim>) -> BTreeSet<Subject> {
     losers
 }
 
-/// Programs without a credential share the grants of their host, so `user 0 on web1` is `web1`.
+/// Clients without a credential share the grants of their host, so `user 0 on web1` is `web1`.
 fn owner_of(author: &str) -> &str {
     match author.rsplit_once(" on ") {
         Some((user, host)) if user.starts_with("user ") || user.starts_with(ANONYMOUS) => host,

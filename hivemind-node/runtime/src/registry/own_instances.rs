@@ -1,5 +1,5 @@
-//! Finds the entries of the registry that lead to this node's host. A plain host has no copy of the
-//! registry.
+//! Finds the entries of the registry that lead to this node's host. A non-voter may have no cache
+//! of the registry.
 
 use hivemind_api::registry::{EntryPath, TABLE};
 use hivemind_client::internal::{Query, Refused as _, Requests as _};
@@ -15,7 +15,7 @@ use crate::NodeHandle;
 /// The instances of a service that the registry has for the member `own`.
 ///
 /// # Errors
-/// The region does not answer, or this node may not read the registry.
+/// The region does not respond, or this node may not read the registry.
 pub async fn own_instances(
     node: &NodeHandle,
     own: &MemberInfo,

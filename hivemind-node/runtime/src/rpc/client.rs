@@ -34,7 +34,7 @@ use super::server_failure::ServerFailure;
 
 /// Maximum time to get a decision, over all servers. Long enough for a few leader elections.
 pub(crate) const REQUEST_TIMEOUT: Duration = Duration::from_secs(20);
-/// Maximum time until the first answer of a server, whose round trip is still unknown.
+/// Maximum time until the first response from a server, whose round trip is still unknown.
 const CONNECT_TIMEOUT: Duration = Duration::from_millis(3_500);
 /// Maximum time to wait for a response. The Raft group gives up a proposal after 5 s.
 const RESPONSE_TIMEOUT: Duration = Duration::from_secs(8);
@@ -124,8 +124,8 @@ impl RpcClient {
         })
     }
 
-    /// Repeats its first packet after 30 ms instead of a second. Voters that start together listen
-    /// a moment after each other.
+    /// Retransmits its first packet after 30 ms instead of a second. Voters that start together
+    /// listen a moment after each other.
     pub(crate) fn for_short_waits(mut self) -> Self {
         let mut transport = TransportConfig::default();
         transport.initial_rtt(Duration::from_millis(10));
@@ -141,7 +141,7 @@ impl RpcClient {
         self
     }
 
-    /// Keeps connections open while the server works on an answer. A dead server is still noticed
+    /// Keeps connections open while the server works on a response. A dead server is still noticed
     /// after 30 s.
     pub(crate) fn with_keep_alive(mut self) -> Self {
         let mut transport = TransportConfig::default();
@@ -171,7 +171,7 @@ impl RpcClient {
     }
 
     /// Sends the request to one server after the other, and to the voters that they redirect to.
-    /// Repeats this until a server decides the request, or until the timeout.
+    /// Retries this until a server decides the request, or until the timeout.
     pub(crate) async fn request(
         &self,
         addresses: &[SocketAddr],
@@ -235,7 +235,7 @@ impl RpcClient {
                     .collect();
                 return Err(EnrollError::NoDecision(descriptions));
             }
-            // If no server answers, the link of this host may be slow.
+            // If no server responds, the link of this host may be slow.
             let longest = if results.values().all(|why| *why == ServerFailure::Silent) {
                 CONNECT_TIMEOUT * 2
             } else {
@@ -292,8 +292,8 @@ impl RpcClient {
         Err(EnrollError::NoDecision(results))
     }
 
-    /// Checks that a member of the cluster answers at an address, with a TLS handshake. Returns its
-    /// key.
+    /// Checks that a member of the cluster responds at an address, with a TLS handshake. Returns
+    /// its key.
     pub(crate) async fn check_reachable(
         &self,
         address: SocketAddr,
@@ -311,7 +311,7 @@ impl RpcClient {
         }
     }
 
-    /// Sends a request to one member. `None` if it does not answer, or is not a member of the
+    /// Sends a request to one member. `None` if it does not respond, or is not a member of the
     /// cluster.
     pub(crate) async fn ask(
         &self,
@@ -359,7 +359,7 @@ impl RpcClient {
     }
 
     /// Asks one member for the addresses at which the cluster reaches this node. `None` if it does
-    /// not answer.
+    /// not respond.
     pub(crate) async fn own_addresses(&self, address: SocketAddr) -> Option<Vec<SocketAddr>> {
         match self.ask(address, &EnrollmentRequest::OwnAddresses).await? {
             EnrollmentResponse::OwnAddresses(addresses) => Some(addresses),
@@ -367,8 +367,8 @@ impl RpcClient {
         }
     }
 
-    /// Waits up to `connect_timeout` for the first answer. The time that this takes sets the limit
-    /// for the rest of the handshake.
+    /// Waits up to `connect_timeout` for the first response. The time that this takes sets the
+    /// limit for the rest of the handshake.
     async fn connect(
         &self,
         config: &ClientConfig,

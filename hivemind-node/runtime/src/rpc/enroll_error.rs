@@ -24,7 +24,7 @@ pub enum EnrollError {
         /// Address of the server.
         address: SocketAddr,
     },
-    /// No voter answered, or none could decide. Contains the result for each address.
+    /// No voter responded, or none could decide. Contains the result for each address.
     #[error("no voter answered the request: {}; check that these addresses are reachable by UDP and that a majority of voters is running, then try again", list_results(.0))]
     NoDecision(Vec<(SocketAddr, &'static str)>),
     /// The response does not contain the requested certificate.
@@ -41,7 +41,7 @@ pub enum EnrollError {
     /// The node's own certificate cannot be used.
     #[error(transparent)]
     Identity(#[from] IdentityError),
-    /// The data folder cannot be opened.
+    /// The data directory cannot be opened.
     #[error(transparent)]
     Storage(#[from] OpenError),
     /// A certificate file could not be read or written.

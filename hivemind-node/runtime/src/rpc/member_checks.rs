@@ -17,7 +17,7 @@ use super::server_failure::ServerFailure;
 /// The start of a node waits this long for members that may know another process with its key.
 const OWN_ADDRESSES_TIMEOUT: Duration = Duration::from_millis(500);
 
-/// Checks that a member of this cluster answers at an address, with a TLS handshake.
+/// Checks that a member of this cluster responds at an address, with a TLS handshake.
 ///
 /// # Errors
 /// A description of the failure that continues "the address …".
@@ -33,7 +33,7 @@ pub async fn check_reachable(
         .map_err(ServerFailure::description)
 }
 
-/// The first of these addresses at which a node answers that is not in the cluster of `authority`.
+/// The first of these addresses at which a node responds that is not in the cluster of `authority`.
 pub(crate) async fn find_other_cluster(
     authority: &CertificateAuthority,
     addresses: Vec<SocketAddr>,
@@ -60,7 +60,7 @@ pub(crate) async fn find_other_cluster(
     None
 }
 
-/// Whether the member with this key answers at an address. The timeout grows with `round_trip`.
+/// Whether the member with this key responds at an address. The timeout grows with `round_trip`.
 pub(crate) async fn answers_at(
     identity: &NodeIdentity,
     address: SocketAddr,
@@ -78,8 +78,8 @@ pub(crate) async fn answers_at(
         .is_ok()
 }
 
-/// Asks members for the addresses at which the cluster reaches this node. Returns the first answer.
-/// Empty if none answers soon.
+/// Asks members for the addresses at which the cluster reaches this node. Returns the first
+/// response. Empty if none responds soon.
 pub async fn own_addresses(identity: &NodeIdentity, members: Vec<SocketAddr>) -> Vec<SocketAddr> {
     let Ok(client) = RpcClient::member(identity) else {
         return Vec::new();
@@ -87,8 +87,8 @@ pub async fn own_addresses(identity: &NodeIdentity, members: Vec<SocketAddr>) ->
     ask_for_own_addresses(client.for_short_waits(), members).await
 }
 
-/// Like [`own_addresses`], with one member and no early repetitions. All hosts of a ship may start
-/// together, and would fill its link.
+/// Like [`own_addresses`], with one member and no early retransmissions. All hosts of a ship may
+/// start together, and would fill its link.
 pub(crate) async fn own_addresses_aboard(
     identity: &NodeIdentity,
     mut members: Vec<SocketAddr>,
@@ -122,7 +122,7 @@ async fn ask_for_own_addresses(client: RpcClient, members: Vec<SocketAddr>) -> V
 }
 
 /// Asks the members at these addresses, all at once, whether the cluster works. `roots` are the CAs
-/// that the cluster trusted. Returns the answers.
+/// that the cluster trusted. Returns the responses.
 pub async fn ask_members(
     roots: &[CertificateDer<'static>],
     addresses: impl IntoIterator<Item = SocketAddr>,
@@ -156,7 +156,7 @@ pub(super) async fn ask_all(
 }
 
 /// The first of these addresses at which a node of this cluster hears a leader. Any CA is accepted,
-/// so use the answer only to refuse.
+/// so use the response only to refuse.
 ///
 /// # Errors
 /// [`EnrollError`] if a socket cannot be opened.

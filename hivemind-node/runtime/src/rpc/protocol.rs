@@ -25,9 +25,9 @@ pub(crate) const MAX_MESSAGE_LENGTH: usize = 16 << 10;
 /// CA.
 pub(crate) const MAX_CERTIFICATES: usize = 2;
 pub(crate) const MAX_VOTERS: usize = 16;
-/// A voter that a backup has restored has a copy of each region.
+/// A voter that a backup has restored has a replica of each region.
 const MAX_RESPONSE_LENGTH: usize = 64 << 10;
-/// The maximum number of copies of regions in a response to version 0.1.2.
+/// The maximum number of replicas of regions in a response to version 0.1.2.
 pub(crate) const MAX_COPIES: usize = 64;
 /// The same for later versions.
 pub(crate) const MAX_DETAILED_COPIES: usize = 400;
@@ -59,19 +59,19 @@ pub(crate) enum EnrollmentRequest {
     /// from a backup.
     Status,
     /// Send the addresses of the member with the client's key. Another process may run on a copy of
-    /// its data folder.
+    /// its data directory.
     OwnAddresses,
     /// Send the data of a region, for a backup. Only for voters of the cluster. The response is the
     /// encoded data, not an [`EnrollmentResponse`].
     RegionBackup(GroupId),
-    /// Say how new this node's copy of one Raft group of a region is. The first release asks this
-    /// before recovering the region.
+    /// Say how new this node's replica of one Raft group of a region is. The first release asks
+    /// this before recovering the region.
     RegionCopy {
         group: GroupId,
         /// The generation that the client follows.
         generation: u16,
     },
-    /// List this node's copies of regions. Nodes of the first release close the connection.
+    /// List this node's replicas of regions. Nodes of the first release close the connection.
     RegionCopies {
         /// The regions that the client knows. A client that is not a member does not learn other
         /// names.
@@ -80,7 +80,7 @@ pub(crate) enum EnrollmentRequest {
     /// Use this stream, and the further ones of the connection, as tunnels. Only for members. The
     /// client does not end the stream.
     Tunnel,
-    /// Like `RegionCopies`, with the details of each copy. It needs the feature `v0-1-3`.
+    /// Like `RegionCopies`, with the details of each replica. It needs the feature `v0-1-3`.
     DetailedCopies { known: Vec<RegionName> },
     /// Send a chunk of the file of a run. Only for its targets. It needs the feature `v0-1-3`, and
     /// has a response of its own.
@@ -111,7 +111,7 @@ pub struct ClusterStatus {
     pub generation: u16,
     /// Whether it hears a leader, so a majority of the voters works.
     pub has_leader: bool,
-    /// Whether the node that answers is a voter.
+    /// Whether the node that responds is a voter.
     pub is_voter: bool,
     /// How much it knows: the last event, and the number of changes in the other Raft groups. Of
     /// two voters, the one with the higher value has the newer data.
@@ -123,11 +123,11 @@ pub struct ClusterStatus {
     pub trusted_cas: Vec<Digest256>,
 }
 
-/// What a member says about its copy of a region.
+/// What a member says about its replica of a region.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) enum CopyAnswer {
     NoCopy,
-    /// It has a copy, but does not know the client as a member of its generation.
+    /// It has a replica, but does not know the client as a member of its generation.
     Withheld,
     Copy(RegionCopy),
 }
@@ -159,9 +159,9 @@ pub(crate) enum EnrollmentResponse {
     /// Empty if the client is not a member.
     OwnAddresses(Vec<SocketAddr>),
     RegionCopy(CopyAnswer),
-    /// With at most [`MAX_COPIES`] copies.
+    /// With at most [`MAX_COPIES`] replicas.
     RegionCopies(HostCopies),
-    /// The details are in the order of the copies.
+    /// The details are in the order of the replicas.
     DetailedCopies(HostCopies, Vec<CopyDetails>),
 }
 

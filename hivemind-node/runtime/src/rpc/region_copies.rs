@@ -1,4 +1,4 @@
-//! Asks other hosts for their copies of regions.
+//! Asks other hosts for their replicas of regions.
 
 use std::collections::BTreeSet;
 use std::net::SocketAddr;
@@ -17,7 +17,7 @@ use super::enroll_error::EnrollError;
 use super::member_checks::ask_all;
 use super::protocol::{CopyAnswer, EnrollmentRequest, EnrollmentResponse};
 
-/// The maximum number of members to ask, unless more have a copy in use.
+/// The maximum number of members to ask, unless more have a replica in use.
 const MAX_ASKED_HOSTS: usize = 256;
 
 /// The members to ask. In a large cluster, these are the ones that take part in regions or may
@@ -50,7 +50,7 @@ pub fn likely_hosts_of_copies(state: &ClusterState) -> Vec<&MemberInfo> {
 
 /// Asks the hosts at these addresses, all at once. The client is a member with this identity, or
 /// knows only the CAs of the cluster. In the second case, the hosts name only the regions in
-/// `state`. Returns one answer of each host.
+/// `state`. Returns one response from each host.
 pub async fn ask_for_copies(
     client: Result<&NodeIdentity, &[CertificateDer<'static>]>,
     addresses: impl IntoIterator<Item = SocketAddr>,
@@ -93,7 +93,7 @@ fn copies_in(response: EnrollmentResponse) -> Option<HostCopies> {
     }
 }
 
-/// Asks members of the first release for their copies of one Raft group. This node follows
+/// Asks members of the first release for their replicas of one Raft group. This node follows
 /// `generation`.
 pub async fn ask_for_copies_of_group(
     identity: &NodeIdentity,

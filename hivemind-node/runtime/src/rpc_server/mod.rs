@@ -65,7 +65,7 @@ impl RpcServer {
             };
             let server = Arc::clone(self);
             let tunnels = tunnels.clone();
-            // Not supervised: one request, which the client repeats.
+            // Not supervised: one request, which the client retries.
             tasks.spawn(async move {
                 if let Err(cause) = server
                     .handle_connection(&connection, permit, &tunnels)

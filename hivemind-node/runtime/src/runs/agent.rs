@@ -49,7 +49,7 @@ pub(crate) struct AgentInputs {
     /// The orders and requests for output that the machine has received.
     pub(crate) requests: mpsc::Receiver<ToExecutor>,
     pub(crate) commands: watch::Receiver<Commands>,
-    /// The data folder.
+    /// The data directory.
     pub(crate) folder: Option<PathBuf>,
     /// The labels that the roles give the host.
     pub(crate) role_labels: Vec<String>,
@@ -159,7 +159,7 @@ impl Executors {
             self.owners.truncate(MAX_OWNERS - 1);
             self.owners.push_front((nonce, uses_service));
         }
-        // Voters repeat what is dropped.
+        // Voters retry what is dropped.
         let _ = if uses_service {
             &self.to_service
         } else {
@@ -218,7 +218,7 @@ impl Executors {
                     }
                     FromExecutor::OutputEnd(nonce, end) => self.transfers.handle_output(nonce, end),
                     FromExecutor::Output(request, chunk) => node.send_input(MachineInput::Output { request, chunk }).await,
-                    // The executor repeats what is dropped.
+                    // The executor retries what is dropped.
                     FromExecutor::Rollout(request) => drop(self.to_rollouts.try_send(request)),
                     FromExecutor::Reboot(request) => drop(self.to_reboots.try_send(request)),
                     FromExecutor::Turn { mut request, scope, reboots } => {

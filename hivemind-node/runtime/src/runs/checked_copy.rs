@@ -20,8 +20,8 @@ use thiserror::Error;
 
 use super::signing_key::random_bytes;
 
-/// Other users cannot enter the folder of the executor, so their copies are here. Unlike `/tmp`, it
-/// is on a disk.
+/// Other users cannot enter the directory of the executor, so their copies are here. Unlike `/tmp`,
+/// it is on a disk.
 const SHARED_FOLDER: &str = "/var/tmp";
 const BUFFER_BYTES: usize = 256 << 10;
 
@@ -44,7 +44,7 @@ pub(super) struct FetchedFile {
     pub(super) signed: RunFile,
     /// `None` if the daemon does not have it.
     pub(super) source: Option<PathBuf>,
-    /// The folder for the copies.
+    /// The directory for the copies.
     pub(super) copies: PathBuf,
     pub(super) budget: DiskBudget,
 }
@@ -53,7 +53,7 @@ pub(super) struct FetchedFile {
 #[derive(Debug)]
 pub(super) struct CheckedCopy {
     pub(super) path: PathBuf,
-    /// Its folder among the copies, or a link to that folder.
+    /// Its directory among the copies, or a link to that directory.
     entry: PathBuf,
 }
 
@@ -135,7 +135,7 @@ pub(super) fn remove_leftovers(copies: &Path) {
     }
 }
 
-/// A failure is ignored, because the command may have removed the folder.
+/// A failure is ignored, because the command may have removed the directory.
 fn remove(entry: &Path) {
     if let Ok(folder) = fs::read_link(entry) {
         let _ = fs::remove_dir_all(folder);

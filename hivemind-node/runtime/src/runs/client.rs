@@ -29,17 +29,17 @@ use crate::NodeHandle;
 
 /// The clocks of the sender and of the node may differ by this much, in milliseconds.
 const MAX_CLOCK_DIFFERENCE_MS: u64 = 300_000;
-/// How often a request is sent if it gets no answer. It has the same effect each time.
+/// How often a request is sent if it gets no response. It has the same effect each time.
 const ATTEMPTS: u32 = 3;
 
 /// Why a request about runs failed.
 #[derive(Clone, Debug, PartialEq, Eq, Error)]
 #[non_exhaustive]
 pub enum RunClientError {
-    /// The region refused the request, or did not answer.
+    /// The region refused the request, or did not respond.
     #[error(transparent)]
     Region(#[from] ClientError),
-    /// A voter or a target could not answer.
+    /// A voter or a target could not respond.
     #[error(transparent)]
     Question(#[from] QuestionError),
     /// The command is invalid.
@@ -100,7 +100,7 @@ impl RunClient {
         }
     }
 
-    /// A client for a program without a node. It has all methods but [`hosts`](Self::hosts),
+    /// A client for an application without a node. It has all methods but [`hosts`](Self::hosts),
     /// [`list`](Self::list) and [`changes`](Self::changes), whose results have fields that the HTTP
     /// API leaves out.
     pub fn over_http(http: &HttpClient) -> Self {
@@ -360,7 +360,7 @@ impl RunClient {
     }
 
     /// Waits until all targets have ended, and returns their results. It also waits while no voter
-    /// answers.
+    /// responds.
     ///
     /// # Errors
     /// [`RunClientError`].
@@ -406,8 +406,8 @@ impl RunClient {
         Ok(hosts)
     }
 
-    /// Reads a part of the output from a target, also while the command runs. The voters answer for
-    /// the part that they [keep](RunSpec::keeps_output).
+    /// Reads a part of the output from a target, also while the command runs. The voters serve the
+    /// part that they [keep](RunSpec::keeps_output).
     ///
     /// # Errors
     /// [`RunClientError`].
@@ -427,8 +427,8 @@ impl RunClient {
         Ok(chunk)
     }
 
-    /// `None` after an error too: the request to the target reports a missing right or voter, and
-    /// needs no feature.
+    /// `None` after an error too: the request to the target reports a missing permission or voter,
+    /// and needs no feature.
     async fn kept_output(&self, id: RunId, host: NodeName, offset: u64) -> Option<OutputChunk> {
         // The node at the other end does that.
         if matches!(self.access, Access::Http(_)) {

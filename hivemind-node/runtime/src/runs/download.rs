@@ -79,7 +79,7 @@ pub(super) fn has_link(view: &View) -> bool {
     !view.cluster_state.is_aboard(view.node) || view.home_voter_of(view.node).is_some()
 }
 
-/// Whether a request is worth repeating. A ship can get an offer before it learns of the feature.
+/// Whether a request is worth retrying. A ship can get an offer before it learns of the feature.
 pub(super) fn is_retryable(error: &ClientError) -> bool {
     error.is_temporary() || *error == ClientError::Unsupported
 }

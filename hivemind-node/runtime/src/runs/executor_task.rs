@@ -36,9 +36,9 @@ pub(super) const QUEUE: usize = 256;
 /// The maximum number of commands, reads and writes that go on at once. Further requests for output
 /// are dropped.
 const MAX_JOBS: usize = 128;
-/// The folder with the output of commands, beside the journal.
+/// The directory with the output of commands, beside the journal.
 const OUTPUT_FOLDER: &str = "output";
-/// The folder with the files of the commands that run.
+/// The directory with the files of the commands that run.
 const FILES_FOLDER: &str = "files";
 
 /// Returns the name of the host and its current settings. The error is for people.
@@ -58,7 +58,7 @@ struct RunningCommand {
 }
 
 pub(super) struct ExecutorTask {
-    /// The folder with the journal and the output. `None`: the node keeps nothing on disk.
+    /// The directory with the journal and the output. `None`: the node keeps nothing on disk.
     folder: Option<PathBuf>,
     budget: DiskBudget,
     settings: SettingsSource,
@@ -228,7 +228,7 @@ impl ExecutorTask {
             }
             ToExecutor::Turn(reply, details) => {
                 if let Some(command) = self.running.get(&reply.nonce) {
-                    // The command repeats its request if the queue is full.
+                    // The command retries its request if the queue is full.
                     let _ = command
                         .rollout_replies
                         .try_send(reply.with_details(*details));

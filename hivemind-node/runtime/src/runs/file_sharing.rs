@@ -37,12 +37,12 @@ pub(crate) enum Share {
 #[derive(Default)]
 pub(crate) struct FilePeers {
     connections: BTreeMap<PublicKey, Connection>,
-    /// The last host with a useful answer. It is asked first.
+    /// The last host with a useful response. It is asked first.
     source: Option<PublicKey>,
 }
 
 impl FilePeers {
-    /// Returns the first answer that is not [`Share::Nothing`]. A host ashore has no peers.
+    /// Returns the first response that is not [`Share::Nothing`]. A host ashore has no peers.
     pub(crate) async fn ask(&mut self, node: &NodeHandle, file: &LocalFile, offset: u64) -> Share {
         let Some(view) = node
             .view()
@@ -84,7 +84,7 @@ impl FilePeers {
         peer: &MemberInfo,
         request: &EnrollmentRequest,
     ) -> Result<Share, Cause> {
-        // Only a connection that answers is put back.
+        // Only a connection that responds is put back.
         let connection = match self.connections.remove(&peer.key) {
             Some(connection) if connection.close_reason().is_none() => connection,
             _ => connect(node, peer).await?,
@@ -110,7 +110,8 @@ async fn connect(node: &NodeHandle, peer: &MemberInfo) -> Result<Connection, Cau
     Err(last)
 }
 
-/// Answers the member with this key, until it closes the connection or is not a member any more.
+/// Responds to the member with this key, until it closes the connection or is not a member any
+/// more.
 pub(crate) async fn share_files(
     node: &NodeHandle,
     key: PublicKey,

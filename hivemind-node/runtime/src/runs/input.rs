@@ -1,8 +1,8 @@
 //! The standard input of a command, as a part of the signed run.
 //!
-//! The input is the last environment variable. The folder of the run begins with a path that cannot
-//! exist, so a host that does not know about input refuses the command. Only `shellcommand` may
-//! have variables and a folder, so no other method can get input.
+//! The input is the last environment variable. The directory of the run begins with a path that
+//! cannot exist, so a host that does not know about input refuses the command. Only `shellcommand`
+//! may have variables and a directory, so no other method can get input.
 
 use std::fs::File;
 use std::io::{self, Seek as _, Write as _};
@@ -13,7 +13,7 @@ use rustix::fs::{MemfdFlags, memfd_create};
 
 /// The variable with the input, in base64. The program does not get it.
 const VARIABLE: &str = "HIVEMIND_STDIN";
-/// Precedes the real folder. Older hosts quote it when they refuse the command.
+/// Precedes the real directory. Older hosts quote it when they refuse the command.
 const FOLDER_PREFIX: &str = "/dev/null/upgrade-hivemind-to-use-stdin";
 
 /// Adds input to a valid command of the method `shellcommand`.
@@ -26,7 +26,7 @@ pub fn add_input(spec: &mut RunSpec, input: &[u8]) {
         .push((VARIABLE.to_owned(), BASE64.encode(input)));
 }
 
-/// The folder that the sender has chosen.
+/// The directory that the sender has chosen.
 pub fn chosen_folder(spec: &RunSpec) -> Option<&str> {
     let folder = spec.folder.as_deref()?;
     Some(folder.strip_prefix(FOLDER_PREFIX).unwrap_or(folder)).filter(|folder| !folder.is_empty())

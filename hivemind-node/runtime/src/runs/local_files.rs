@@ -1,6 +1,6 @@
 //! The files of runs that this host has fetched, in whole or in part.
 //!
-//! Each run has a folder with its offer, the content, and a checksum for each chunk. The chunks
+//! Each run has a directory with its offer, the content, and a checksum for each chunk. The chunks
 //! before the first wrong checksum are the only state of a download. So a crash and damage have the
 //! same remedy, and no other host copies the damage.
 
@@ -142,7 +142,7 @@ impl LocalFile {
     /// The next chunk. It is empty at the end of what has arrived intact.
     pub(crate) async fn read(self: &Arc<Self>, offset: u64) -> io::Result<Bytes> {
         self.on_disk(move |file| {
-            // This must create nothing, because the folder may just be removed.
+            // This must create nothing, because the directory may just be removed.
             let content = Content {
                 bytes: File::open(file.path())?,
                 checksums: File::open(file.folder.join(CHECKSUMS))?,

@@ -17,7 +17,7 @@ const MAX_FILES: usize = 256;
 /// The maximum size of these files in bytes.
 const MAX_BYTES: u64 = 256 << 20;
 
-/// A folder with output. All functions block.
+/// A directory with output. All functions block.
 #[derive(Clone, Debug)]
 pub(super) struct OutputStore {
     folder: PathBuf,

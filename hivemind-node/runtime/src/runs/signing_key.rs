@@ -15,7 +15,7 @@ use hivemind_pki::node_keys::Ed25519Keys;
 use ring::rand::{SecureRandom as _, SystemRandom};
 use thiserror::Error;
 
-/// The start of the text. The public half has none, so a secret key cannot be mistaken for it.
+/// The start of the text. The public key has none, so a secret key cannot be mistaken for it.
 const PREFIX: &str = "hivemind-signing-key-";
 
 /// A secret Ed25519 key. Parse the content of the file that `hivemind signing-key` creates, or
@@ -41,7 +41,7 @@ impl SigningKey {
         SigningKey(random_bytes())
     }
 
-    /// The public half, as [`AllowRule`](hivemind_core::runs::AllowRule) needs it.
+    /// The public key, as [`AllowRule`](hivemind_core::runs::AllowRule) needs it.
     pub fn public(&self) -> String {
         Ed25519Keys::from_seed(&self.0).public().to_string()
     }

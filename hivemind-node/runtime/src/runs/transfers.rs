@@ -9,7 +9,7 @@
 //! The step that starts a command also waits, for a last check of the file. That may have been on
 //! the disk for days.
 //!
-//! Voters repeat each step, and the executor then repeats its report. So a held report may be lost
+//! Voters retry each step, and the executor then repeats its report. So a held report may be lost
 //! at any time.
 
 use std::collections::BTreeSet;
@@ -34,7 +34,7 @@ use super::local_files::LocalFile;
 use crate::NodeHandle;
 use crate::driver::ToExecutor;
 
-/// The folder for the files, in the data folder.
+/// The directory for the files, in the data directory.
 const FOLDER: &str = "run-files";
 /// The number of runs that are remembered. A region has fewer open ones.
 const MAX_RUNS: usize = 1_024;
@@ -72,7 +72,7 @@ pub(super) struct Transfers {
 }
 
 impl Transfers {
-    /// Continues with the files in the data folder.
+    /// Continues with the files in the data directory.
     pub(super) fn new(node: &NodeHandle, data_folder: Option<&Path>) -> Self {
         // The root service has another working directory.
         let folder = data_folder.and_then(|folder| std::path::absolute(folder.join(FOLDER)).ok());

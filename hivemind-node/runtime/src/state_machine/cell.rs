@@ -1,5 +1,5 @@
-//! Holds the state of a program, so that the node can clone, decode and drop it without running any
-//! code of the program.
+//! Holds the state of an application, so that the node can clone, decode and drop it without
+//! running any code of the application.
 //!
 //! Clones of a cell share one state. The first cell that changes or encodes it gets a real clone. A
 //! cell that comes from a snapshot keeps the bytes until its state is needed. The group does both
@@ -19,17 +19,17 @@ fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
     mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
-/// Continues a panic of the program, which was printed already.
+/// Continues a panic of the application, which was printed already.
 fn unwind(message: String) -> ! {
     resume_unwind(Box::new(message))
 }
 
-/// It is locked while the program works on it. The error is the panic of a `clone`, after which the
-/// replica has taken the state.
+/// It is locked while the application works on it. The error is the panic of a `clone`, after which
+/// the replica has taken the state.
 struct State<M: StateMachine>(Mutex<Result<M, String>>);
 
 impl<M: StateMachine> Drop for State<M> {
-    /// Freeing a large state takes long, and the program's `drop` may panic.
+    /// Freeing a large state takes long, and the application's `drop` may panic.
     fn drop(&mut self) {
         let state = std::mem::replace(&mut *lock(&self.0), Err(String::new()));
         let thread = std::thread::Builder::new().name("state-drop".to_owned());
@@ -61,7 +61,7 @@ impl<M: StateMachine> Content<M> {
     }
 }
 
-/// What a cell does if it shares its state, and the program's `clone` panics.
+/// What a cell does if it shares its state, and the application's `clone` panics.
 #[derive(Clone, Copy)]
 enum WithoutClone {
     Fail,
@@ -70,7 +70,7 @@ enum WithoutClone {
 }
 
 /// The content of one cell, which its preparation can reach too. It is never locked while code of
-/// the program runs.
+/// the application runs.
 struct Slot<M: StateMachine>(Mutex<Content<M>>);
 
 impl<M: StateMachine> Slot<M> {
@@ -107,8 +107,8 @@ impl<M: StateMachine> Slot<M> {
     }
 }
 
-/// The state of a program. Only `new`, `read`, `change` and `append_snapshot` run its code. The
-/// last three pass its panics on.
+/// The state of an application. Only `new`, `read`, `change` and `append_snapshot` run its code.
+/// The last three pass its panics on.
 pub(super) struct StateCell<M: StateMachine> {
     slot: Arc<Slot<M>>,
     /// The snapshot of the initial state, until that changes.
@@ -124,7 +124,7 @@ impl<M: StateMachine> Clone for StateCell<M> {
 impl<M: StateMachine> StateCell<M> {
     pub(super) fn new(initial: M) -> Self {
         // A group begins with a snapshot, on the thread of the protocol. A panic repeats there, and
-        // becomes a problem.
+        // `hivemind problems` reports it.
         let snapshot = catch_panic(|| initial.snapshot()).ok();
         StateCell::with(Content::new(initial), snapshot.map(Bytes::from))
     }

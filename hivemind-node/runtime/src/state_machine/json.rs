@@ -1,5 +1,5 @@
-//! Converts the commands, queries and results of a program to JSON and back. A panic in its code
-//! for that is an error.
+//! Converts the commands, queries and results of an application to JSON and back. A panic in its
+//! code for that is an error.
 
 use hivemind_types::caught_panic::catch_panic;
 use serde::de::DeserializeOwned;

@@ -1,4 +1,4 @@
-//! A state machine of a program, which the voters replicate in a Raft group of its own.
+//! A state machine of an application, which the voters replicate in a Raft group of its own.
 
 mod cell;
 mod json;
@@ -70,12 +70,12 @@ pub trait StateMachine: Clone + Send + 'static {
     /// Identifies it in the cluster, and must never change. It has the form of a region's name, and
     /// no region may have it. A node that cannot vote needs the grant `write NAME/*` for commands.
     const NAME: &str;
-    /// The highest version that this program supports. Raise it when you change a rule or a
+    /// The highest version that this application supports. Raise it when you change a rule or a
     /// command, and keep the old rules for earlier [versions](CommandContext::version). The state
-    /// machine follows as soon as all its voters support it. It never goes back.
+    /// machine follows as soon as all its voters support it. It is never downgraded.
     const VERSION: u32 = 1;
     /// A change, of at most 1 MiB. A voter that cannot parse a committed one stops this state
-    /// machine until its program is upgraded.
+    /// machine until its application is upgraded.
     type Command: Serialize + DeserializeOwned;
     /// A query, of at most 32 KiB.
     type Query: Serialize + DeserializeOwned;
@@ -84,7 +84,7 @@ pub trait StateMachine: Clone + Send + 'static {
 
     /// Applies a command. All voters must get the same state, so use no clock, random number, file,
     /// or order of a hash map. Return a refusal as a result: a panic stops the state machine on
-    /// each voter, until the program is corrected.
+    /// each voter, until the application is corrected.
     fn apply(&mut self, command: Self::Command) -> Self::Output;
 
     /// Like [`apply`](Self::apply), with the position, time and version of the command. The node
@@ -102,18 +102,18 @@ pub trait StateMachine: Clone + Send + 'static {
     }
 
     /// Converts the state for a new version. All voters call it between the same two commands, once
-    /// for each version from 2 on. Until then, the former program must be able to restore the
+    /// for each version from 2 on. Until then, the former binary must be able to restore the
     /// snapshots of this one.
     fn begin_version(&mut self, _version: u32) {}
 
-    /// Answers a query. It may be slow, but the commands on this voter wait meanwhile. A panic
+    /// Responds to a query. It may be slow, but the commands on this voter wait meanwhile. A panic
     /// fails only this query.
     fn query(&self, query: Self::Query) -> Self::Output;
 
     /// Encodes the whole state, in at most 1 GiB. It runs on a clone, so commands go on meanwhile.
     fn snapshot(&self) -> Vec<u8>;
 
-    /// Decodes a snapshot, also one of an earlier version of the program. With `None`, this voter
-    /// keeps its data, but does not use it.
+    /// Decodes a snapshot, also one of an earlier version of the application. With `None`, this
+    /// voter keeps its data, but does not use it.
     fn restore(snapshot: &[u8]) -> Option<Self>;
 }

@@ -164,7 +164,7 @@ impl<M: StateMachine> ReplicatedData for Replica<M> {
 
     fn apply_with(&mut self, sent: &[u8], context: CommandContext) -> (Vec<u8>, u64) {
         // Skipping it would give this voter another state than the others. The panic stops only
-        // this group, and is a problem.
+        // this group, and `hivemind problems` reports it.
         let command: M::Command = serde_json::from_slice(sent)
             .expect("this version of the program must know each command that the leader knows");
         // A voter that ignores a field can get another state, although its result is the same.
@@ -183,7 +183,7 @@ impl<M: StateMachine> ReplicatedData for Replica<M> {
     }
 
     fn answer(&self, query: &mut Bytes, _may_wait: bool, access: &Access<'_>) -> Option<Vec<u8>> {
-        // An error is an answer too. Without one, the sender would take the query to the next
+        // An error is a response too. Without one, the sender would take the query to the next
         // voter.
         let encoded = match self.run_query(query, access) {
             Ok(output) => encode_output(output),

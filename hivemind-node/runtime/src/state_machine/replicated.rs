@@ -1,4 +1,4 @@
-//! The client of a state machine in a program that runs a node.
+//! The client of a state machine in an application that runs a node.
 
 use std::marker::PhantomData;
 
@@ -27,7 +27,7 @@ pub enum StateMachineError {
     /// changed.
     #[error("{0}")]
     Refused(String),
-    /// There was no answer in time.
+    /// There was no response in time.
     #[error(
         "the state machine did not answer in time, so the command may have been applied or not; query it before you try again"
     )]
@@ -67,7 +67,7 @@ impl NodeHandle {
 
 impl<M: StateMachine> Replicated<M> {
     /// Applies a command at most once, and returns its result. It is then on the disks of a
-    /// majority. The node repeats it at a new leader.
+    /// majority. The node retries it at a new leader.
     ///
     /// # Errors
     /// [`StateMachineError`].
@@ -98,7 +98,7 @@ impl<M: StateMachine> Replicated<M> {
         Err(StateMachineError::Refused(refusal))
     }
 
-    /// Answers a query from a state that has all commands that were acknowledged before
+    /// Responds to a query from a state that has all commands that were acknowledged before
     /// (linearizable).
     ///
     /// # Errors

@@ -1,4 +1,4 @@
-//! Tells a program which version its state machine has.
+//! Tells an application which version its state machine has.
 
 use std::time::Duration;
 
@@ -12,8 +12,7 @@ use super::{Replicated, StateMachine, StateMachineError};
 
 const TIMEOUT: Duration = Duration::from_secs(5);
 const POLL_INTERVAL: Duration = Duration::from_millis(20);
-/// A voter that has just started does not answer, so the request is repeated after this many
-/// polls.
+/// A voter that has just started does not respond, so the request is retried after this many polls.
 const POLLS_PER_SURVEY: u32 = 100;
 
 /// The version of a [`StateMachine`], and what keeps it from rising.
@@ -24,7 +23,7 @@ pub struct StateMachineVersion {
     pub current: u32,
     /// The highest version that one of its voters supports.
     pub newest: u32,
-    /// If that is a later one: the voters that run an older program, or do not answer. Hosts that
+    /// If that is a later one: the voters that run an older binary, or do not respond. Hosts that
     /// are about to vote count too.
     pub held_back_by: Vec<NodeName>,
 }
@@ -34,7 +33,7 @@ impl<M: StateMachine> Replicated<M> {
     /// feature `v0-1-3`.
     ///
     /// # Errors
-    /// [`StateMachineError::Unavailable`] if no voter answers.
+    /// [`StateMachineError::Unavailable`] if no voter responds.
     pub async fn version(&self) -> Result<StateMachineVersion, StateMachineError> {
         let view = self.node.view().ok_or(StateMachineError::Unavailable)?;
         if !view.cluster_state.has_feature(feature::V0_1_3) {
@@ -61,7 +60,7 @@ impl<M: StateMachine> Replicated<M> {
         })
     }
 
-    /// Asks the own copy, or else the voters. `None` if the node has stopped.
+    /// Asks this node's replica, or else the voters. `None` if the node has stopped.
     async fn version_status(&self) -> Option<VersionStatus> {
         let mut polls = interval(POLL_INTERVAL);
         loop {

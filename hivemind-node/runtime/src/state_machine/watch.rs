@@ -11,18 +11,18 @@ use super::replicated::{Replicated, StateMachineError, encode_query};
 /// A voter of version 0.1.2 cannot report a change, so the query is repeated at this interval.
 const REPEAT_INTERVAL: Duration = Duration::from_secs(1);
 
-/// Answers a query again after each change of the state. [`Replicated::watch`] creates it.
+/// Responds to a query again after each change of the state. [`Replicated::watch`] creates it.
 #[derive(Debug)]
 pub struct StateWatch<M> {
     machine: Replicated<M>,
     query: Bytes,
     has_answered: bool,
-    /// The last answer has seen all commands up to this one.
+    /// The last response has seen all commands up to this one.
     seen: Option<StateMark>,
 }
 
 impl<M: StateMachine> Replicated<M> {
-    /// Follows the answer to a query, on any member that may read.
+    /// Follows the response to a query, on any member that may read.
     ///
     /// # Errors
     /// [`StateMachineError::Refused`]: the query is too large, or has no form in JSON.
@@ -35,8 +35,8 @@ impl<M: StateMachine> Replicated<M> {
         })
     }
 
-    /// Returns the first answer to a query that meets a condition. It asks at once, and again after
-    /// each change. Cancel safe.
+    /// Returns the first response to a query that meets a condition. It asks at once, and again
+    /// after each change. Cancel safe.
     ///
     /// # Errors
     /// Those of [`Replicated::query`].
@@ -56,8 +56,8 @@ impl<M: StateMachine> Replicated<M> {
 }
 
 impl<M: StateMachine> StateWatch<M> {
-    /// The first call answers at once. Each later one waits for a command that the last answer may
-    /// lack. One answer can cover several commands, and can equal the last one. Cancel safe.
+    /// The first call responds at once. Each later one waits for a command that the last response
+    /// may lack. One response can cover several commands, and can equal the last one. Cancel safe.
     ///
     /// # Errors
     /// Those of [`Replicated::query`]. The watch stays valid, and misses nothing.
@@ -70,7 +70,7 @@ impl<M: StateMachine> StateWatch<M> {
         Ok(output)
     }
 
-    /// `None` if the voter does not tell it. If a right is missing, the query reports that.
+    /// `None` if the voter does not tell it. If a permission is missing, the query reports that.
     async fn next_mark(&self) -> Result<Option<StateMark>, StateMachineError> {
         loop {
             let answer = self

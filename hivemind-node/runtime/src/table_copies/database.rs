@@ -26,7 +26,7 @@ use thiserror::Error;
 const FORMAT: u8 = 2;
 /// The maximum size of an encoded change.
 pub(super) const MAX_CHANGE_BYTES: usize = MAX_BODY_BYTES + (64 << 10);
-/// The copies are in memory, so only the start reads from the database.
+/// The caches are in memory, so only the start reads from the database.
 const CACHE_BYTES: u64 = 256 << 10;
 /// The maximum size of a value in sled. Up to about 8,000 of them stay in its memory.
 const CHUNK_BYTES: usize = 1 << 10;
@@ -39,7 +39,7 @@ const CHECKSUM_KEY: &[u8] = &[0xff];
 const PROBE_KEY: &[u8] = &[0xff, 0];
 /// The file of sled that has the entries.
 const SLED_FILE: &str = "db";
-/// The extensions of the two other folders that exist during a rewrite.
+/// The extensions of the two other directories that exist during a rewrite.
 const NEW: &str = "new";
 const OLD: &str = "old";
 
@@ -60,7 +60,7 @@ pub(super) enum DatabaseError {
     Io(#[from] io::Error),
 }
 
-/// A folder with keys and values that the node can get again from others. All methods block.
+/// A directory with keys and values that the node can get again from others. All methods block.
 #[derive(Debug)]
 pub(super) struct Database {
     folder: PathBuf,
@@ -142,7 +142,7 @@ impl Database {
             let mut writer = Writer::create(&new)?;
             let bytes = writer.write(changes, u64::MAX)?;
             if self.folder.exists() {
-                // Otherwise, a power failure could lose copies that have been on the disk for a
+                // Otherwise, a power failure could lose caches that have been on the disk for a
                 // long time.
                 writer.file.sync_data()?;
                 fs::rename(&self.folder, self.folder.with_extension(OLD))?;
@@ -156,13 +156,13 @@ impl Database {
         result
     }
 
-    /// Deletes the folder.
+    /// Deletes the directory.
     pub(super) fn clear(&mut self) {
         self.close();
         remove(&self.folder);
     }
 
-    /// Releases the folder.
+    /// Releases the directory.
     pub(super) fn close(&mut self) {
         let writer = self.writer.take();
         // sled panics if its last fsync fails.
@@ -337,7 +337,7 @@ fn guarded<T>(call: impl FnOnce() -> Result<T, DatabaseError>) -> Result<T, Data
     catch_panic(call).unwrap_or_else(|message| Err(DatabaseError::Panic(message)))
 }
 
-/// Removes a folder, or a file in its place. If it stays, the next rewrite fails, and that is
+/// Removes a directory, or a file in its place. If it stays, the next rewrite fails, and that is
 /// reported.
 fn remove(path: &Path) {
     let _ = fs::remove_dir_all(path).or_else(|_| fs::remove_file(path));

@@ -1,5 +1,5 @@
 //! The one thread of the process that calls sled. The allocator keeps about 17 MB for each thread
-//! that has written a large copy, so a pool of threads would multiply that.
+//! that has written a large cache, so a pool of threads would multiply that.
 
 use std::sync::LazyLock;
 

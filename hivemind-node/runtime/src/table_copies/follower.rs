@@ -1,4 +1,4 @@
-//! Starts a task for each copy, which keeps it up to date.
+//! Starts a task for each cache, which keeps it up to date.
 
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -28,19 +28,19 @@ use super::{
 };
 use crate::NodeHandle;
 
-/// The time between attempts while no voter answers.
+/// The time between attempts while no voter responds.
 const RETRY_DELAY: Duration = Duration::from_secs(1);
-/// The first attempts come sooner, because the roles of a node that starts wait for the copy.
+/// The first attempts come sooner, because the roles of a node that starts wait for the cache.
 const RETRIES: Backoff = Backoff::new(Duration::from_millis(50), RETRY_DELAY);
-/// The time between attempts while the voters refuse a copy that the node needs.
+/// The time between attempts while the voters refuse a cache that the node needs.
 const REFUSED_DELAY: Duration = Duration::from_secs(5);
 /// A table that could not be copied, for example because it is too large, is tried again with the
 /// first read after this time.
 const RETRY_AFTER: Duration = Duration::from_secs(60);
 
 impl TableCopies {
-    /// Keeps the copies in this data folder, if there is one, and continues its copies. Call it
-    /// before any program reads a table, and after [`TableCopies::keep_instances`].
+    /// Keeps the caches in this data directory, if there is one, and continues its caches. Call it
+    /// before any client reads a table, and after [`TableCopies::keep_instances`].
     pub(crate) async fn load(
         &self,
         folder: Option<PathBuf>,
@@ -75,7 +75,7 @@ impl TableCopies {
         }
     }
 
-    /// Notes that a program reads a table, and starts to follow it.
+    /// Notes that a client reads a table, and starts to follow it.
     pub(crate) fn note_read(
         &self,
         node: &NodeHandle,
@@ -119,7 +119,8 @@ impl TableCopies {
         entry.follower = FollowerState::Runs(number);
         entries.evict(&id);
         drop(entries);
-        // The copy has the rights of the node. Readers with other rights are checked one by one.
+        // The cache has the permissions of the node. Readers with other permissions are checked one
+        // by one.
         let client = node.region(&id.region).without_copies();
         let follower = Follower {
             copies: self.clone(),
@@ -141,7 +142,7 @@ struct Follower {
     number: u64,
     node: NodeHandle,
     client: RegionClient,
-    /// The next copy, until it has all keys.
+    /// The next cache, until it has all keys.
     next_copy: Option<TableCopy>,
 }
 
@@ -155,17 +156,17 @@ struct Subscription {
 
 /// Why a follower ends.
 enum End {
-    /// The table has no copy any more, or the node stops.
+    /// The table has no cache any more, or the node stops.
     NotNeeded,
     /// The table does not exist.
     Missing,
     /// This node must not read the table, or has all its records already, or the table is larger
-    /// than all copies may be.
+    /// than all caches may be.
     Impossible,
 }
 
 impl Follower {
-    /// Follows the table until the copy is not needed any more.
+    /// Follows the table until the cache is not needed any more.
     async fn run_supervised(mut self) {
         let node = self.node.clone();
         let copies = self.copies.clone();
@@ -223,7 +224,7 @@ impl Follower {
         }
     }
 
-    /// Removes the copy. Returns whether the node still needs one.
+    /// Removes the cache. Returns whether the node still needs one.
     fn give_up(&mut self) -> bool {
         self.next_copy = None;
         let mut entries = self.copies.entries();
@@ -313,7 +314,7 @@ impl Follower {
                     }
                     self.receive(records, position, subscription)
                 }
-                // The copy stays until the salvage. Without it, the roles would take the table for
+                // The cache stays until the salvage. Without it, the roles would take the table for
                 // empty.
                 Err(error) if is_temporary(&error) || error.is_about_lost_records() => {
                     tracing::debug!(table = %self.id.table, %error, "cannot update a table cache; retrying");
@@ -340,7 +341,7 @@ impl Follower {
         }
     }
 
-    /// Shows a problem while the voters refuse a copy that the node needs.
+    /// Shows a problem while the voters refuse a cache that the node needs.
     fn report(&self, error: Option<&ClientError>) {
         if !error.is_some_and(is_temporary) {
             self.show_refusal(
@@ -362,8 +363,8 @@ impl Follower {
             .set_problems_of(&format!("copy of {table}"), ProblemKind::Role, problem);
     }
 
-    /// Whether the voters would send only some keys. Such a copy would give wrong answers to
-    /// readers with more rights.
+    /// Whether the voters would send only some keys. Such a cache would give wrong responses to
+    /// readers with more permissions.
     fn reads_only_paths(&self, view: &View) -> bool {
         let region = &*self.id.region;
         let table = self.id.table.as_str();
@@ -376,7 +377,7 @@ impl Follower {
         })
     }
 
-    /// Whether the node needs the copy also if it is a voter.
+    /// Whether the node needs the cache also if it is a voter.
     fn is_kept(&self) -> bool {
         self.copies
             .entries()
@@ -384,13 +385,13 @@ impl Follower {
             .is_some_and(|entry| entry.subscriber.is_some())
     }
 
-    /// Continues after the copy if it has these keys from this Raft group. Otherwise, lists all
-    /// keys first. The copy serves meanwhile.
+    /// Continues after the cache if it has these keys from this Raft group. Otherwise, lists all
+    /// keys first. The cache serves meanwhile.
     fn start_watcher(&mut self, wanted: &Subscription, view: &View) -> TableWatcher {
         self.next_copy = None;
         let mut entries = self.copies.entries();
         let entry = entries.followed(&self.id, self.number).filter(|entry| {
-            // A copy from the disk may have writes that the voters have lost, and its revision
+            // A cache from the disk may have writes that the voters have lost, and its revision
             // proves that only until they reach it again. A ship saves its link all the same.
             let is_trusted = entry.is_listed() || view.cluster_state.is_aboard(view.node);
             is_trusted && entry.group == Some(wanted.group) && entry.prefixes == wanted.keys
@@ -404,7 +405,7 @@ impl Follower {
         )
     }
 
-    /// Adds records to the copy.
+    /// Adds records to the cache.
     fn receive(
         &mut self,
         received: Option<Records>,
@@ -471,7 +472,7 @@ impl Follower {
                     entry.deletions += u64::from(record.is_deletion);
                     continue;
                 }
-                // A subscriber that catches up waits for the copy to pass this record.
+                // A subscriber that catches up waits for the cache to pass this record.
                 has_changed = true;
                 if copy.get(&record.subject).is_some() {
                     copy.add(&Arc::new(Record {
@@ -500,7 +501,7 @@ impl Follower {
     }
 }
 
-/// Whether an error ends without an operator, or is a problem already.
+/// Whether an error ends without an operator, or `hivemind problems` already reports it.
 fn is_temporary(error: &ClientError) -> bool {
     matches!(
         error,

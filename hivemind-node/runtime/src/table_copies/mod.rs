@@ -1,9 +1,9 @@
-//! Copies of tables on nodes that are not voters of their region. If no voter answers, the node
-//! answers local reads with them.
+//! Caches of tables on nodes that are not voters of their region. If no voter responds, the node
+//! serves local reads with them.
 //!
 //! The first read of a table starts a [follower], which lists all keys and then receives each
-//! change. The copies are also on disk, so that they survive a restart. Their number and size are
-//! limited: the table that was not read for the longest time goes first. Copies that the node
+//! change. The caches are also on disk, so that they survive a restart. Their number and size are
+//! limited: the table that was not read for the longest time goes first. Caches that the node
 //! itself needs do not count: only the size of their region limits them.
 
 mod database;
@@ -41,17 +41,17 @@ use self::silence::Silence;
 use self::stored_copies::{CopyState, CopyStates};
 use crate::NodeHandle;
 
-/// The maximum number of tables that programs read.
+/// The maximum number of tables that clients read.
 const MAX_TABLES: usize = 32;
-/// The maximum size of their copies together, in bytes. The lists of keys that are not complete yet
+/// The maximum size of their caches together, in bytes. The lists of keys that are not complete yet
 /// have the same limit.
 const MAX_BYTES: u64 = 64 << 20;
-/// A copy that got no answer from a voter for this time is stale. Voters answer every two seconds
-/// if nothing changes.
+/// A cache that got no response from a voter for this time is stale. Voters respond every two
+/// seconds if nothing changes.
 const STALE_AFTER: Duration = Duration::from_secs(8);
-/// A query waits this long for a change of a copy, as it would on a voter.
+/// A query waits this long for a change of a cache, as it would on a voter.
 const MAX_WAIT: Duration = Duration::from_secs(2);
-/// A read without an answer for this time makes the node check whether the voters are
+/// A read without a response for this time makes the node check whether the voters are
 /// [silent](silence).
 const DOUBT_AFTER: Duration = Duration::from_millis(100);
 
@@ -75,18 +75,18 @@ impl TableId {
     }
 }
 
-/// The settings that limit the copies of a node.
+/// The settings that limit the caches of a node.
 #[derive(Debug)]
 pub(crate) struct CopySettings {
     pub(crate) prefixes: CopyPrefixes,
     pub(crate) remote_services: RemoteServices,
 }
 
-/// All copies of a node. Clones share them.
+/// All caches of a node. Clones share them.
 #[derive(Clone, Debug)]
 pub(crate) struct TableCopies {
     entries: Arc<Mutex<Entries>>,
-    /// Wakes the [saver], if the node has a data folder.
+    /// Wakes the [saver], if the node has a data directory.
     unsaved: Arc<Notify>,
     settings: Arc<OnceLock<CopySettings>>,
     pub(crate) silence: Silence,
@@ -104,35 +104,35 @@ struct Entries {
 struct Entry {
     /// `None` until all keys were listed, or if the table cannot be copied.
     copy: Option<TableCopy>,
-    /// The Raft group from which the copy is. A region that was created again has another one.
+    /// The Raft group from which the cache is. A region that was created again has another one.
     group: Option<GroupId>,
-    /// The keys that the copy has. After a change of the setting, they differ from it until all
+    /// The keys that the cache has. After a change of the setting, they differ from it until all
     /// keys are listed again.
     prefixes: CopyPrefixes,
-    /// What programs have read, if the table is the registry.
+    /// What clients have read, if the table is the registry.
     read_parts: RegistryParts,
     /// See [`CopyState::list`].
     list: u64,
     /// See [`CopyState::deletions`].
     deletions: u64,
-    /// The size of the next copy in bytes, until it has all keys.
+    /// The size of the next cache in bytes, until it has all keys.
     listed_bytes: u64,
     contact: Contact,
-    /// The last time at which a voter answered, by the clock of this node.
+    /// The last time at which a voter responded, by the clock of this node.
     updated: Timestamp,
     last_read: u64,
     follower: FollowerState,
-    /// Gets each new state of a table that the node itself needs. Such a copy stays as long as the
+    /// Gets each new state of a table that the node itself needs. Such a cache stays as long as the
     /// node runs, also on voters.
     subscriber: Option<watch::Sender<KeptTable>>,
-    /// Wakes the queries that wait for a change of the copy.
+    /// Wakes the queries that wait for a change of the cache.
     changed: watch::Sender<()>,
 }
 
 /// What a node has of a table that it [keeps](TableCopies::keep_instances).
 #[derive(Clone, Debug)]
 pub(crate) enum KeptTable {
-    /// It has no copy yet. Each page of the first list sends this again.
+    /// It has no cache yet. Each page of the first list sends this again.
     Awaited,
     /// All keys, from the disk or from a voter.
     Copied(Box<TableCopy>),
@@ -140,15 +140,15 @@ pub(crate) enum KeptTable {
     Absent,
 }
 
-/// The connection of a copy to the voters.
+/// The connection of a cache to the voters.
 #[derive(Clone, Copy, Debug, Default)]
 enum Contact {
-    /// No voter has answered since the start.
+    /// No voter has responded since the start.
     #[default]
     None,
-    /// The last answer.
+    /// The last response.
     Answered(Instant),
-    /// The last request had no answer.
+    /// The last request had no response.
     Lost,
 }
 
@@ -166,29 +166,29 @@ impl Default for FollowerState {
     }
 }
 
-/// An answer from a copy.
+/// A response from a cache.
 pub(crate) struct CopiedAnswer {
     pub(crate) answer: Result<Reply, Refusal>,
-    /// The answer is as old as this. `None`: the copy is up to date, apart from changes that are on
-    /// their way.
+    /// The response is as old as this. `None`: the cache is up to date, apart from changes that are
+    /// on their way.
     pub(crate) stale_since: Option<Timestamp>,
 }
 
-/// The state of a node's copy of a table.
+/// The state of a node's cache of a table.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct CopyStatus {
     /// The region that has the original.
     pub region: Arc<str>,
     /// The name of the table in that region.
     pub table: StreamName,
-    /// The copy includes all changes up to this revision.
+    /// The cache includes all changes up to this revision.
     pub revision: Revision,
     /// The number of keys.
     pub keys: usize,
     /// The size of the records in bytes.
     pub bytes: u64,
-    /// The last time at which a voter answered, if that was too long ago. `None`: the copy is up to
-    /// date.
+    /// The last time at which a voter responded, if that was too long ago. `None`: the cache is up
+    /// to date.
     pub stale_since: Option<Timestamp>,
 }
 
@@ -199,7 +199,7 @@ impl Entry {
         (!is_current).then_some(self.updated)
     }
 
-    /// Tells the subscriber and the waiting queries that the copy has changed.
+    /// Tells the subscriber and the waiting queries that the cache has changed.
     fn notify(&self) {
         self.changed.send_replace(());
         if let Some(subscriber) = &self.subscriber {
@@ -212,7 +212,7 @@ impl Entry {
         }
     }
 
-    /// Tells a subscriber that waits for its first copy that the list advances.
+    /// Tells a subscriber that waits for its first cache that the list advances.
     fn notify_progress(&self) {
         if let Some(subscriber) = &self.subscriber {
             subscriber.send_if_modified(|table| matches!(table, KeptTable::Awaited));
@@ -224,12 +224,12 @@ impl Entry {
         id.is_registry() && (self.subscriber.is_some() || view.cluster_state.is_aboard(view.node))
     }
 
-    /// Whether this process has listed the keys. Otherwise, a copy is from the disk.
+    /// Whether this process has listed the keys. Otherwise, a cache is from the disk.
     fn is_listed(&self) -> bool {
         self.list > 0
     }
 
-    /// Whether the limits apply to this copy.
+    /// Whether the limits apply to this cache.
     fn is_limited(&self) -> bool {
         self.subscriber.is_none()
     }
@@ -240,7 +240,7 @@ impl Entry {
 }
 
 impl TableCopies {
-    /// A node without copies. `tasks` counts the tasks that follow tables.
+    /// A node without caches. `tasks` counts the tasks that follow tables.
     pub(crate) fn new(tasks: &TaskTracker) -> Self {
         TableCopies {
             entries: Arc::default(),
@@ -251,7 +251,7 @@ impl TableCopies {
         }
     }
 
-    /// Copies the instances in the registry as long as the node runs, beginning with
+    /// Caches the instances in the registry as long as the node runs, beginning with
     /// [`TableCopies::load`]. Returns each new state.
     pub(crate) fn keep_instances(&self) -> watch::Receiver<KeptTable> {
         let id = TableId::registry();
@@ -299,12 +299,12 @@ impl TableCopies {
         CopyPrefixes::of_registry(parts.filters(&remote, view))
     }
 
-    /// Selects the changes that the copy of the registry gets.
+    /// Selects the changes that the cache of the registry gets.
     pub(crate) fn registry_filter(&self, view: &View) -> SubjectFilter {
         filter_for_voters(&self.wanted_keys(&TableId::registry(), view), view)
     }
 
-    /// The copy of the registry, with the keys that it has.
+    /// The cache of the registry, with the keys that it has.
     pub(crate) fn registry(&self) -> Option<TableCopy> {
         self.entries()
             .tables
@@ -313,7 +313,7 @@ impl TableCopies {
             .clone()
     }
 
-    /// Checks whether the voters of the registry are silent, also without a copy.
+    /// Checks whether the voters of the registry are silent, also without a cache.
     pub(crate) fn doubt_registry(&self, node: &NodeHandle) {
         self.silence
             .doubt(node, &TableId::registry().region, &self.tasks);
@@ -329,8 +329,8 @@ impl TableCopies {
             .is_some_and(|entry| entry.copy.is_some())
     }
 
-    /// The error for a query that no voter answers, if the copy of its table leaves out some of its
-    /// keys.
+    /// The error for a query that no voter responds to, if the cache of its table leaves out some
+    /// of its keys.
     pub(crate) fn refusal(&self, region: &Arc<str>, query: &Query) -> Option<ClientError> {
         let (Query::Newest { stream, .. } | Query::Records { stream, .. }) = query else {
             return None;
@@ -357,8 +357,8 @@ impl TableCopies {
         })
     }
 
-    /// Ends when no voter of the region answers. A read waits for it beside its answer. Without a
-    /// copy of a table, it never ends.
+    /// Ends when no voter of the region responds. A read waits for it beside its response. Without
+    /// a cache of a table, it never ends.
     pub(crate) async fn until_silent(&self, node: &NodeHandle, region: &Arc<str>) {
         if !self.silence.is_silent(region) {
             sleep(DOUBT_AFTER).await;
@@ -367,7 +367,7 @@ impl TableCopies {
         }
     }
 
-    /// Checks whether the voters are silent, if copies could answer in their place.
+    /// Checks whether the voters are silent, if caches could serve in their place.
     fn doubt(&self, node: &NodeHandle, region: &Arc<str>) {
         let has_copies = self
             .entries()
@@ -387,8 +387,8 @@ impl TableCopies {
         }
     }
 
-    /// Answers a query from a copy. `is_last_resort`: no voter has answered it. Otherwise the
-    /// result is `None` if it is not known yet whether the copy is up to date.
+    /// Serves a query from a cache. `is_last_resort`: no voter has responded to it. Otherwise the
+    /// result is `None` if it is not known yet whether the cache is up to date.
     pub(crate) fn answer(
         &self,
         query: &Query,
@@ -429,9 +429,9 @@ impl TableCopies {
         })
     }
 
-    /// Answers a query that waits for records from a copy that is up to date. So the voters send
-    /// each change only once, however many programs of this host watch it. `None`: a voter must
-    /// answer.
+    /// Serves a query that waits for records from a cache that is up to date. So the voters send
+    /// each change only once, however many clients of this host watch it. `None`: a voter must
+    /// respond.
     pub(crate) async fn wait_for_records(
         &self,
         query: &Query,
@@ -477,7 +477,7 @@ impl TableCopies {
                 }
                 answer => return Some(answer),
             }
-            // After the timeout, the rights and the copy are checked once more.
+            // After the timeout, the permissions and the cache are checked once more.
             timeout_at(deadline, changed.changed())
                 .await
                 .unwrap_or(Ok(()))
@@ -485,7 +485,7 @@ impl TableCopies {
         }
     }
 
-    /// The state of all copies.
+    /// The state of all caches.
     pub(crate) fn statuses(&self) -> Vec<CopyStatus> {
         let entries = self.entries();
         let status = |(id, entry): (&TableId, &Entry)| {
@@ -509,7 +509,7 @@ impl TableCopies {
 }
 
 impl Entries {
-    /// All copies as they are now.
+    /// All caches as they are now.
     fn states(&self) -> CopyStates {
         let state = |(id, entry): (&TableId, &Entry)| {
             let Entry {
@@ -542,8 +542,8 @@ impl Entries {
             .sum()
     }
 
-    /// Removes copies until the limits are met, but not the one of `current`. Tables without a copy
-    /// have a limit of their own, so that reads of missing tables do not displace copies.
+    /// Removes caches until the limits are met, but not the one of `current`. Tables without a
+    /// cache have a limit of their own, so that reads of missing tables do not displace caches.
     fn evict(&mut self, current: &TableId) {
         loop {
             let limited = || self.tables.values().filter(|entry| entry.is_limited());

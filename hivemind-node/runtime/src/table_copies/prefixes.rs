@@ -1,4 +1,4 @@
-//! The prefixes to which a host limits its copies.
+//! The prefixes to which a host limits its caches.
 
 use std::fmt;
 use std::sync::Arc;
@@ -11,8 +11,8 @@ use thiserror::Error;
 
 use super::registry_parts::RegistryParts;
 
-/// The folders of keys that a host copies of each table. The default has none, and stands for all
-/// keys.
+/// The directories of keys that a host caches of each table. The default has none, and stands for
+/// all keys.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct CopyPrefixes(Arc<[String]>);
 
@@ -56,7 +56,7 @@ impl CopyPrefixes {
         Ok(prefixes)
     }
 
-    /// The keys of a copy that has only [parts of the registry](RegistryParts::filters).
+    /// The keys of a cache that has only [parts of the registry](RegistryParts::filters).
     pub(super) fn of_registry(filters: Vec<String>) -> Self {
         CopyPrefixes(filters.into())
     }
@@ -69,7 +69,7 @@ impl CopyPrefixes {
         self.0.is_empty()
     }
 
-    /// Selects the keys of a copy, which always has the marks of protected paths. `None` if it
+    /// Selects the keys of a cache, which always has the marks of protected paths. `None` if it
     /// would be too long.
     pub(super) fn filter(&self) -> Option<SubjectFilter> {
         if self.is_all() {
@@ -87,7 +87,7 @@ impl CopyPrefixes {
         .filter(SubjectFilter::is_short)
     }
 
-    /// Whether a copy has every key that the query can select. `is_offline`: no voter answers.
+    /// Whether a cache has every key that the query can select. `is_offline`: no voter responds.
     pub(super) fn covers(&self, query: &Query, is_offline: bool) -> bool {
         if let Some(parts) = self.registry_parts() {
             return parts.covers(query, is_offline);

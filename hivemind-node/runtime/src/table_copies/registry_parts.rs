@@ -1,7 +1,7 @@
-//! The parts of the registry that a reader of services, or a host of a ship, copies.
+//! The parts of the registry that a reader of services, or a host of a ship, caches.
 //!
 //! Roles need only the instances. Applications can have passwords, and locks change often, so each
-//! of these is copied only after a program of the host has read it. A *part* is one filter without
+//! of these is copied only after a client of the host has read it. A *part* is one filter without
 //! spaces, such as `app/dm`.
 
 use std::collections::BTreeSet;
@@ -15,11 +15,11 @@ use hivemind_core::wire::region::RegionName;
 use hivemind_records::internal::InstanceFilter;
 use hivemind_sections::internal::RemoteServices;
 
-/// The marks of services with leases. They decide the field `master`, so a copy has them exactly if
-/// it has instances.
+/// The marks of services with leases. They decide the field `master`, so a cache has them exactly
+/// if it has instances.
 const LEASE_MARKS: &str = "srv/*/leader/used";
-/// Beyond this size of all parts, a copy takes whole folders. Each voter accepts a filter of 512
-/// bytes and 32 tokens.
+/// Beyond this size of all parts, a cache takes whole directories. Each voter accepts a filter of
+/// 512 bytes and 32 tokens.
 const MAX_BYTES: usize = 400;
 const MAX_TOKENS: usize = 32;
 
@@ -76,8 +76,8 @@ impl RegistryParts {
         self.0.iter().any(|known| includes(known, part))
     }
 
-    /// Whether a copy can answer a query. A list of instances also has their lease, which counts
-    /// only while a voter answers.
+    /// Whether a cache can serve a query. A list of instances also has their lease, which counts
+    /// only while a voter responds.
     pub(super) fn covers(&self, query: &Query, is_offline: bool) -> bool {
         let lists_instances = is_offline && self.0.contains(LEASE_MARKS);
         parts_of(query)
@@ -133,8 +133,8 @@ pub(super) fn may_read_instances(view: &View) -> bool {
     may_read(LEASE_MARKS, view)
 }
 
-/// Whether the voters send all keys of a part. Otherwise, a copy would give wrong answers to
-/// readers with more rights.
+/// Whether the voters send all keys of a part. Otherwise, a cache would give wrong responses to
+/// readers with more permissions.
 fn may_read(part: &str, view: &View) -> bool {
     let Some(own) = view.member(view.node) else {
         return true;
@@ -170,7 +170,7 @@ fn is_about_instances(part: &str) -> bool {
     (includes("srv/*/*", part) && !part.ends_with("/leader")) || includes(LEASE_MARKS, part)
 }
 
-/// The invalid filter of a program must not make the voters refuse the copy.
+/// The invalid filter of a client must not make the voters refuse the cache.
 fn is_valid(part: &str) -> bool {
     let tokens: Vec<&str> = part.split('/').collect();
     let is_well_formed = !tokens.contains(&"") && !tokens[..tokens.len() - 1].contains(&">");

@@ -1,4 +1,4 @@
-//! The task that writes the copies to the disk. It saves their newest states, so no queue grows and
+//! The task that writes the caches to the disk. It saves their newest states, so no queue grows and
 //! no follower waits for a slow disk.
 
 use std::sync::{Arc, Mutex, PoisonError};
@@ -29,7 +29,7 @@ impl Saver {
         }
     }
 
-    /// Saves the copies until the node has stopped.
+    /// Saves the caches until the node has stopped.
     pub(super) async fn run_supervised(self, node: NodeHandle) {
         let mut supervisor = node.supervisor("saves the copies of tables");
         let run = || async {

@@ -1,8 +1,8 @@
-//! Finds out whether any voter of a region answers, long before a request to them fails.
+//! Finds out whether any voter of a region responds, long before a request to them fails.
 //!
 //! A slow read proves nothing: it may be large, or wait for an election. So the node sends a
-//! *probe*, a tiny query that each voter answers by itself. It probes only after a doubt, and until
-//! the first answer.
+//! *probe*, a tiny query that each voter responds to by itself. It probes only after a doubt, and
+//! until the first response.
 
 use std::collections::BTreeMap;
 use std::pin::pin;
@@ -20,7 +20,7 @@ use tokio::time::{sleep, timeout};
 use crate::NodeHandle;
 use crate::group_calls::group_of;
 
-/// The voters are silent if a probe has no answer for this time and two round trips.
+/// The voters are silent if a probe has no response for this time and two round trips.
 const PROBE_TIMEOUT: Duration = Duration::from_secs(1);
 /// The time between a failed probe and the next one.
 const PAUSE: Duration = Duration::from_millis(250);
@@ -56,7 +56,7 @@ impl Silence {
             .expect("this is a sender of the channel");
     }
 
-    /// A voter has answered another request. A caller must see its own write in the next read.
+    /// A voter has responded to another request. A caller must see its own write in the next read.
     pub(crate) fn note_answer(&self, region: &str) {
         if self.is_silent(region) {
             self.set(region, false);
@@ -71,7 +71,7 @@ impl Silence {
         });
     }
 
-    /// Probes a region until it answers, unless that happens already.
+    /// Probes a region until it responds, unless that happens already.
     pub(super) fn doubt(&self, node: &NodeHandle, region: &Arc<str>, tasks: &TaskTracker) {
         if !self.0.send_if_modified(|regions| {
             !regions.contains_key(region) && regions.insert(Arc::clone(region), false).is_none()
@@ -106,7 +106,7 @@ impl Probing {
         let mut regions = self.silence.0.subscribe();
         tokio::select! {
             () = answer => {}
-            // Another request has got its answer first.
+            // Another request has got its response first.
             _ = regions.wait_for(|regions| regions.get(&self.region) != Some(&true)) => {}
         }
     }

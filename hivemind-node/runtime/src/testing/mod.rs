@@ -1,5 +1,5 @@
 //! Runs a real cluster in a test: several nodes in one process, connected by QUIC over loopback,
-//! with temporary data folders (feature `testing`).
+//! with temporary data directories (feature `testing`).
 //!
 //! ```
 //! # use hivemind_runtime as hivemind_node;
@@ -56,7 +56,7 @@ pub enum TestClusterError {
     /// The number of nodes is zero or too large. Nothing runs.
     #[error("a test cluster cannot have {0} nodes; use 1 to {MAX_NODES}")]
     Size(u16),
-    /// The temporary folder could not be created. Nothing runs.
+    /// The temporary directory could not be created. Nothing runs.
     #[error("cannot create a temporary folder for the nodes' data: {0}; check TMPDIR")]
     Folder(#[from] std::io::Error),
     /// The CA could not be created. Nothing runs.
@@ -96,7 +96,7 @@ pub enum TestClusterError {
 /// Real nodes in this process, named `node1`, `node2` and so on. Dropping the cluster kills all
 /// nodes and deletes their data.
 pub struct TestCluster {
-    // Dropped before the data folder.
+    // Dropped before the data directory.
     nodes: BTreeMap<NodeName, TestNode>,
     factory: NodeFactory,
     options: TestClusterOptions,
@@ -211,7 +211,7 @@ impl TestCluster {
         node
     }
 
-    /// The builder with which [`restart`](Self::restart) starts a node. With another folder and
+    /// The builder with which [`restart`](Self::restart) starts a node. With another directory and
     /// address, it starts an impostor or a clone.
     ///
     /// # Errors

@@ -1,4 +1,4 @@
-//! One node of a test cluster: its name, data folder and address stay the same over restarts.
+//! One node of a test cluster: its name, data directory and address stay the same over restarts.
 
 use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 use std::path::{Path, PathBuf};

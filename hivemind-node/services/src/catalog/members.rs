@@ -33,8 +33,8 @@ pub fn state(view: &View, node: NodeId) -> MemberState {
     }
 }
 
-/// Like [`member_json`], with the site and the labels. A member is not cut off for the hosts of its
-/// own site.
+/// Like [`member_json`], with the site and the labels. A member is not partitioned for the hosts of
+/// its own site.
 pub fn located_member(view: &View, member: &MemberInfo) -> Located<Member> {
     located(view, member, CatalogHost::of(view, member.node).as_ref())
 }

@@ -473,7 +473,7 @@ pub fn can_route(view: &View) -> bool {
 
 /// Whether the node of this view collects the services, and must not list them yet.
 pub fn is_collecting(view: &View) -> bool {
-    // A node whose role is not admitted gets none, and answers like a plain host.
+    // A node whose role is not admitted gets none, and responds like a non-voter without roles.
     view.condition.incomplete && view.member(view.node).is_none_or(|own| own.is_subscriber())
 }
 

@@ -24,8 +24,8 @@ pub(super) async fn follow(node: &NodeHandle, history: &History) {
     let mut events = node.events();
     let mut reports = node.reports();
     let mut views = node.clone();
-    // The driver sends an event before its view, so the feed can begin between the two. It answers
-    // a request only after both.
+    // The driver sends an event before its view, so the feed can begin between the two. It responds
+    // to a request only after both.
     node.history().await;
     let Some(first) = node.wait_for_view(|_| true).await else {
         return;
@@ -219,8 +219,8 @@ impl Follower<'_> {
     }
 
     fn record_reachability(&self, old: &View, new: &View, now: Timestamp) {
-        // A member that was removed or marked as cut off also leaves the set, but it does not
-        // answer again.
+        // A member that was removed or marked as partitioned also leaves the set, but it does not
+        // respond again.
         let members = new
             .unreachable
             .iter()

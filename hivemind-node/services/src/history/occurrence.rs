@@ -56,7 +56,7 @@ pub(super) enum Fact {
 #[derive(Debug, Default)]
 pub(super) struct Whereabouts {
     pub(super) site: Option<String>,
-    /// Whether the event marks it as cut off.
+    /// Whether the event marks it as partitioned.
     pub(super) is_cut_off: bool,
     /// Whether the member was already down, and the event only ends its sessions.
     pub(super) was_down: bool,

@@ -11,7 +11,7 @@ use tokio::time::Instant;
 /// A problem is missing for its tolerance, and for this time, while another member or a new process
 /// takes over its report.
 const HANDOVER_TIME: Duration = Duration::from_secs(3);
-/// An effect may outlast its cause by this time before it is a problem of its own.
+/// An effect may outlast its cause by this time before `hivemind problems` reports it separately.
 const RECOVERY_TIME: Duration = Duration::from_secs(20);
 /// After a start, a node needs up to this time to find its own problems again.
 const START_TIME: Duration = Duration::from_secs(40);

@@ -10,7 +10,7 @@ use tokio::task::spawn_blocking;
 
 use crate::cache_file;
 
-/// The name of the file in the data folder. The number is the version of its format.
+/// The name of the file in the data directory. The number is the version of its format.
 const FILE: &str = "timeline-problems-1";
 
 /// Empty if the file is missing or damaged. The problems that still last then begin again.

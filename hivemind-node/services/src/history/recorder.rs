@@ -27,8 +27,7 @@ const PAUSE: Duration = Duration::from_millis(50);
 /// a series of registrations.
 const PAUSE_PER_INSTANCE: Duration = Duration::from_micros(500);
 
-/// How often a voter looks at the problems of the cluster, and how often a failed write is
-/// repeated.
+/// How often a voter looks at the problems of the cluster, and how often a failed write is retried.
 const INTERVAL: Duration = Duration::from_secs(2);
 
 /// How often another node asks the voters for the problems.
@@ -57,8 +56,8 @@ pub async fn record(node: &NodeHandle, catalog: &SharedCatalog, history: &Histor
     }
 }
 
-/// Adds what only the timeline shows, once the node is a voter or observer.
-/// It would cost each plain host a catalog, and requests to the voters.
+/// Adds what only the timeline shows, once the node is a voter or observer. It would cost each
+/// other non-voter a catalog, and requests to the voters.
 async fn keep_journal(node: &NodeHandle, catalog: &SharedCatalog, history: &History) {
     if node.wait_for_view(keeps_journal).await.is_none() {
         return;

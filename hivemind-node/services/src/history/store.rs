@@ -1,4 +1,4 @@
-//! Keeps the occurrences, and answers the readers.
+//! Keeps the occurrences, and responds to the readers.
 
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
@@ -30,7 +30,7 @@ pub struct History {
 struct Indexes {
     events: EventLog,
     members: MemberIndex,
-    /// The name of this node, since it writes its journal. Plain hosts save that memory.
+    /// The name of this node, since it writes its journal. Other non-voters save that memory.
     witness: Option<String>,
 }
 
@@ -80,7 +80,7 @@ impl History {
     }
 
     fn insert(&self, indexes: &mut Indexes, occurrence: Occurrence) {
-        // No other node knows of a request, so a plain host keeps it too.
+        // No other node knows of a request, so any non-voter keeps it too.
         if indexes.witness.is_some() || matches!(occurrence.fact, Fact::Requested(_)) {
             self.write_to_journal(&occurrence, indexes.witness.as_deref());
         }

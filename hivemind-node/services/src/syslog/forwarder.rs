@@ -32,7 +32,7 @@ const SLOW: Duration = Duration::from_secs(1);
 const MIN_CONNECTION: Duration = Duration::from_secs(5);
 /// The length of the readable part of a consumer's name.
 const MAX_READABLE: usize = 40;
-/// How long it is a problem that the server has missed messages.
+/// How long `hivemind problems` reports that the server has missed messages.
 const GAP_SHOWN: Duration = Duration::from_secs(3600);
 /// The pause after a failure.
 const PAUSE: Duration = Duration::from_secs(2);
@@ -48,7 +48,7 @@ pub(super) struct Forwarder {
     has_gap: bool,
     /// When the server last missed messages.
     last_gap: Option<Instant>,
-    /// Whether the current problem says that the server does not answer.
+    /// Whether the current problem says that the server does not respond.
     is_unanswered: bool,
 }
 
@@ -245,7 +245,7 @@ impl Forwarder {
                 .split('.')
                 .next()
                 .unwrap_or_default();
-            // Other programs can write records with any content. It becomes the text of a message.
+            // Other clients can write records with any content. It becomes the text of a message.
             serde_json::from_slice(&record.body)
                 .unwrap_or_else(|_| SyslogMessage::parse(&record.body, record.time))
                 .to_rfc5424(host)

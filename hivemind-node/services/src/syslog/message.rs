@@ -203,8 +203,8 @@ impl SyslogMessage {
         as_sent.unwrap_or_else(|| structured_data::format(&self.data))
     }
 
-    /// The message in the format of RFC 5424. `host` received it. Any program can write a record,
-    /// so no field is trusted to be valid.
+    /// The message in the format of RFC 5424. `host` received it. Any client can write a record, so
+    /// no field is trusted to be valid.
     pub fn to_rfc5424(&self, host: &str) -> Vec<u8> {
         if let Some(header) = self
             .header_base64

@@ -193,7 +193,7 @@ impl Syslog {
     /// outbox.
     pub async fn stop(self) {
         drop(self.stop);
-        // A task may wait for a disk that does not answer.
+        // A task may wait for a disk that does not respond.
         let _ = timeout(STOP_TIMEOUT, self.tasks.wait_until_empty()).await;
     }
 }

@@ -1,7 +1,7 @@
 //! Writes the events of an outbox to the stream, each exactly once.
 //!
 //! Only this host writes to the subject, and one batch at a time. A batch is refused unless the
-//! newest event of the subject is the last one that this host knows. If an answer was lost, the
+//! newest event of the subject is the last one that this host knows. If a response was lost, the
 //! number of the newest event therefore shows what was written.
 //!
 //! A batch is as large as one chunk, so that each short contact of a slow link makes progress.
@@ -42,7 +42,7 @@ pub(super) struct Sender {
     flood: FloodCheck,
     outbox: Arc<SharedOutbox>,
     counters: Arc<Counters>,
-    /// The revision of the newest event of the subject. `None` if an answer was lost.
+    /// The revision of the newest event of the subject. `None` if a response was lost.
     newest: Option<Revision>,
     /// The maximum size of the next batch.
     size: ChunkSize,

@@ -1,4 +1,4 @@
-//! Which member sends the requests of a web-hook.
+//! Which member sends the requests of a webhook.
 
 use std::cmp::Reverse;
 
@@ -12,7 +12,7 @@ use ring::digest::{SHA256, digest};
 
 use super::hook::WebHook;
 
-/// Whether a member has a right on the registry.
+/// Whether a member has a permission on the registry.
 pub(super) fn has_grant(member: &MemberInfo, right: Right, view: &View) -> bool {
     view.cluster_state
         .allows(&member.grants, right, RegionName::GLOBAL, TABLE)

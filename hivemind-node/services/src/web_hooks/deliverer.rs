@@ -1,10 +1,10 @@
-//! Decides which web-hooks this node delivers, and runs a worker for each.
+//! Decides which webhooks this node delivers, and runs a worker for each.
 //!
 //! The node where a hook was registered delivers it, so that `localhost` means what the client
-//! meant. If that node does not answer, is not a member any more, or may not write to the registry,
-//! one of the voters does. A voter therefore follows all hooks. Other nodes follow them only while
-//! any was registered there. If two nodes deliver the same hook for a moment, the consumer still
-//! keeps the order, but the receiver may get a change twice.
+//! meant. If that node does not respond, is not a member any more, or may not write to the
+//! registry, one of the voters does. A voter therefore follows all hooks. Other nodes follow them
+//! only while any was registered there. If two nodes deliver the same hook for a moment, the
+//! consumer still keeps the order, but the receiver may get a change twice.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -35,7 +35,7 @@ use super::shared::{DelivererSettings, DeliveryCounters, Shared};
 use super::worker::Worker;
 use super::{maintenance, table};
 
-/// The maximum number of open connections to receivers that answer at once, and to all others.
+/// The maximum number of open connections to receivers that respond at once, and to all others.
 const CONNECTIONS: usize = 128;
 const SLOW_CONNECTIONS: usize = 128;
 /// The interval at which nodes that are not voters look for hooks that they should deliver.
@@ -125,7 +125,7 @@ impl WebHookDeliveries {
 
     /// Delivers until the future is dropped. Then the workers finish soon.
     pub async fn run(self, node: NodeHandle, tasks: TaskTracker) {
-        // Reading hooks must not create a copy of the table on each host.
+        // Reading hooks must not create a cache of the table on each host.
         let region = node.region(RegionName::GLOBAL).without_copies();
         let mut deliverer = Deliverer {
             node,
@@ -240,7 +240,7 @@ impl Deliverer {
         !self.workers.is_empty() || self.is_voter() || has_own_hook()
     }
 
-    /// Takes the hooks for problems from the own copy of a voter. If it starts without a quorum, it
+    /// Takes the hooks for problems from a voter's own replica. If it starts without a quorum, it
     /// must still report that.
     async fn start_reporters(&mut self) {
         if !self.is_voter() {
@@ -506,7 +506,7 @@ impl Deliverer {
             .filter(|name| WebHook::owns_consumer(name) && !owned.contains(name));
         let orphans: BTreeSet<StreamName> = orphans.collect();
         for consumer in orphans.intersection(&self.former_orphans) {
-            // If this fails, the next look repeats it.
+            // If this fails, the next look retries it.
             let _ = self
                 .region
                 .propose(requests::DeleteConsumer {

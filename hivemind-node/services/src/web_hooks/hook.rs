@@ -1,4 +1,4 @@
-//! The record of a web-hook.
+//! The record of a webhook.
 
 use std::net::IpAddr;
 
@@ -24,20 +24,20 @@ use super::problem_filter::{ProblemFilter, ProblemFilterError};
 use super::receiver_url::{ReceiverUrl, ReceiverUrlError};
 use super::secrets::{HookSecrets, MissingSecret, SecretError};
 
-/// The field with what hivemind remembers besides the fields of the client. Answers do not contain
-/// it.
+/// The field with what hivemind remembers besides the fields of the client. Responses do not
+/// contain it.
 const STATE: &str = "@state";
-/// The field of a parked hook with the reason, in answers. Clients can send it back, but it has no
-/// effect.
+/// The field of a parked hook with the reason, in responses. Clients can send it back, but it has
+/// no effect.
 const PARKED: &str = "parked";
-/// The names of consumers of web-hooks start with this.
+/// The names of consumers of webhooks start with this.
 const CONSUMER_PREFIX: &str = "web-hook-";
 /// Follows the key of a hook for problems in the key of its ledger.
 const LEDGER_SUFFIX: &str = "/reported";
 /// If a deliverer does not finish a record within this time, another one can get it.
 const ACK_TIMEOUT_MS: u64 = 20_000;
 
-/// A web-hook.
+/// A webhook.
 #[derive(Clone, Debug, PartialEq)]
 pub struct WebHook {
     /// The entry whose changes it reports, such as `app/dm`. Or [`WebHook::PROBLEMS`].
@@ -51,7 +51,7 @@ pub struct WebHook {
     pub revision: Revision,
 }
 
-/// How a web-hook was registered.
+/// How a webhook was registered.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Origin {
     /// The scheme and host with which the client has reached hivemind. Notifications repeat them.
@@ -71,7 +71,7 @@ struct State {
     /// machine. Other clients can write the record as a key, so this is a MAC that only the member
     /// can compute.
     local_proof: Option<String>,
-    /// Whether it has a secret. The secret itself is in the consumer, which a program can delete.
+    /// Whether it has a secret. The secret itself is in the consumer, which a client can delete.
     #[serde(default)]
     is_signed: bool,
     /// Why nothing is delivered.
@@ -81,7 +81,7 @@ struct State {
     credential: Option<String>,
 }
 
-/// Why a client cannot register a web-hook.
+/// Why a client cannot register a webhook.
 #[derive(Debug, Error)]
 pub enum WebHookError {
     #[error(
@@ -107,7 +107,7 @@ pub enum WebHookError {
 impl WebHook {
     /// The resource of the hooks that report the problems of the cluster.
     pub const PROBLEMS: &str = "problems";
-    /// The field in the answer to a dry run that says whether the request has other secrets than
+    /// The field in the response to a dry run that says whether the request has other secrets than
     /// the hook.
     pub const NEW_SECRETS: &str = "@new_secrets";
 
@@ -147,7 +147,7 @@ impl WebHook {
         let url = ReceiverUrl::parse(&endpoint)?;
         let endpoint = hide_password(&endpoint);
         let secrets = HookSecrets::new(secret, &url)?;
-        // Programs on several machines can have the same name and URL on `localhost`.
+        // Applications on several machines can have the same name and URL on `localhost`.
         let machine = match &origin.member {
             Some(member) if url.is_local() => member.as_str(),
             _ => "",
@@ -253,8 +253,8 @@ impl WebHook {
         }
     }
 
-    /// The right on the registry that a host needs to deliver the hooks of a resource. Reading with
-    /// a consumer is a write.
+    /// The permission on the registry that a host needs to deliver the hooks of a resource. Reading
+    /// with a consumer is a write.
     pub fn needed_right(resource: &str) -> Right {
         if resource == WebHook::PROBLEMS {
             Right::Admin
@@ -520,7 +520,7 @@ impl WebHook {
         StreamName::new(&format!("{prefix}{id}")).expect("hexadecimal digits are valid")
     }
 
-    /// Whether a consumer belongs to a web-hook.
+    /// Whether a consumer belongs to a webhook.
     pub fn owns_consumer(name: &StreamName) -> bool {
         name.as_str().starts_with(CONSUMER_PREFIX)
     }
@@ -573,7 +573,8 @@ fn proof_key(keys: &Ed25519Keys) -> hmac::Key {
     hmac::Key::new(hmac::HMAC_SHA256, keys.pkcs8())
 }
 
-/// An id that is the same for the same parts, so that a program can register again at each start.
+/// An id that is the same for the same parts, so that an application can register again at each
+/// start.
 fn id_of(parts: [&str; 4]) -> String {
     let mut context = ring::digest::Context::new(&ring::digest::SHA256);
     for part in parts {
@@ -649,7 +650,7 @@ mod tests {
                 .get("parked"),
             Some("it is off".into())
         );
-        // The tool reads a hook, and sends it back.
+        // The CLI reads a hook, and sends it back.
         let (again, unsent) = WebHook::parse(
             hook.answer().to_string().as_bytes(),
             "srv/dm",
@@ -693,7 +694,7 @@ mod tests {
             at("web2", "http://localhost/").key(),
             "two programs"
         );
-        // The tool resumes it through any node.
+        // The CLI resumes it through any node.
         let mut resumed = at("web2", "http://localhost/");
         assert!(
             resumed.keep_origin_of(&at("web1", "http://localhost/"))

@@ -1,4 +1,4 @@
-//! Changes that the leader makes to stored web-hooks: it parks those of revoked credentials, and
+//! Changes that the leader makes to stored webhooks: it parks those of revoked credentials, and
 //! hides the queries of earlier versions.
 
 use hivemind_client::internal::{Query, Refused as _, Requests as _, requests};

@@ -1,6 +1,6 @@
-//! Web-hooks: after each change of an entry, a node sends an HTTP request to the URL of the hook.
+//! Webhooks: after each change of an entry, a node sends an HTTP request to the URL of the hook.
 //!
-//! A web-hook is a record of the registry ([`WebHook`]), and a consumer of the table, which
+//! A webhook is a record of the registry ([`WebHook`]), and a consumer of the table, which
 //! remembers what was delivered. The consumer is created before the record, and deleted after it.
 //! If a node fails in between, only a consumer is left over, and a voter deletes it. The consumer
 //! also keeps the secrets of the hook, so every client may see the record.

@@ -1,4 +1,4 @@
-//! Which problems a web-hook reports.
+//! Which problems a webhook reports.
 
 use std::time::Duration;
 

@@ -1,4 +1,4 @@
-//! The URL of a web-hook, and the addresses that it may have.
+//! The URL of a webhook, and the addresses that it may have.
 
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
 use std::{fmt, io};
@@ -48,7 +48,7 @@ impl fmt::Debug for ReceiverUrl {
     }
 }
 
-/// Why a text is not a valid URL of a web-hook. The caller is at fault.
+/// Why a text is not a valid URL of a webhook. The caller is at fault.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Error)]
 pub enum ReceiverUrlError {
     /// It lacks a part, or has an invalid one.
@@ -117,7 +117,7 @@ impl ReceiverUrl {
         }
     }
 
-    /// Whether only programs on the same machine can reach it.
+    /// Whether only clients on the same machine can reach it.
     pub(super) fn is_local(&self) -> bool {
         Endpoint {
             host: self.host.clone(),
@@ -199,16 +199,16 @@ pub(super) fn basic_authorization(credentials: &str) -> String {
     format!("Basic {}", STANDARD.encode(decoded))
 }
 
-/// Which addresses a web-hook may have.
+/// Which addresses a webhook may have.
 #[derive(Clone, Debug)]
 pub struct AddressRules {
     /// Whether loopback addresses mean the machine that the client meant.
     pub allows_loopback: bool,
-    /// The TCP ports of this node. A web-hook to them could start further changes, without an end.
+    /// The TCP ports of this node. A webhook to them could start further changes, without an end.
     pub own_ports: Vec<u16>,
 }
 
-/// Why a web-hook cannot have an address. The caller is at fault.
+/// Why a webhook cannot have an address. The caller is at fault.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Error)]
 pub enum ForbiddenAddress {
     #[error(

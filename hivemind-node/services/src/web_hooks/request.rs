@@ -2,7 +2,7 @@
 //!
 //! Its headers follow Standard Webhooks (<https://www.standardwebhooks.com>): `webhook-id` is the
 //! same for each attempt, and `webhook-signature` proves that the sender knows the secret of the
-//! web-hook.
+//! webhook.
 
 use std::io;
 use std::sync::Arc;
@@ -26,12 +26,12 @@ use super::secrets::HookSecrets;
 
 /// The header with the revision of the change. Only notifications have it.
 pub const REVISION_HEADER: &str = "hivemind-revision";
-/// The maximum time of an attempt: name lookup, connection, and the status of the answer.
+/// The maximum time of an attempt: name lookup, connection, and the status of the response.
 const ATTEMPT_TIMEOUT: Duration = Duration::from_secs(10);
-/// The content of an answer has no meaning. It is read for this time, so that the receiver does not
-/// see a broken connection.
+/// The content of a response has no meaning. It is read for this time, so that the receiver does
+/// not see a broken connection.
 const ANSWER_TIMEOUT: Duration = Duration::from_millis(500);
-/// The maximum size of the headers of an answer.
+/// The maximum size of the headers of a response.
 const MAX_HEADER_BYTES: usize = 16 << 10;
 /// How long a connection waits for the next notification. Common servers close theirs after 5 s.
 const IDLE_TIME: Duration = Duration::from_secs(4);
@@ -114,7 +114,7 @@ pub(super) struct NotificationSender {
     proxy: Option<HttpProxy>,
 }
 
-/// The receiver of one web-hook.
+/// The receiver of one webhook.
 pub(super) struct Receiver {
     pub(super) url: ReceiverUrl,
     pub(super) rules: AddressRules,
@@ -278,7 +278,7 @@ mod tests {
         );
 
         let new = HookSecrets::new(Some("A".repeat(32)), &url).unwrap();
-        // A program sends the new secret again at each start.
+        // An application sends the new secret again at each start.
         let rotated = new
             .clone()
             .or(secrets, Timestamp(1_614_265_330_000))

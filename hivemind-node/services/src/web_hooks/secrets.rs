@@ -1,5 +1,5 @@
-//! What only the nodes that deliver a web-hook know: the key for signatures, and the credentials
-//! and the query in the URL.
+//! What only the nodes that deliver a webhook know: the key for signatures, and the credentials and
+//! the query in the URL.
 
 use std::fmt;
 
@@ -19,7 +19,7 @@ const KEY_BYTES: std::ops::RangeInclusive<usize> = 24..=64;
 /// How long notifications also have a signature with a replaced secret, in milliseconds: a day.
 const ROTATION_MS: u64 = 86_400_000;
 
-/// The secrets of a web-hook. `Debug` hides them.
+/// The secrets of a webhook. `Debug` hides them.
 #[derive(Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct HookSecrets {
     /// The secret of Standard Webhooks: `whsec_`, and the key in Base64.
@@ -47,7 +47,7 @@ struct Stored {
     query: Option<String>,
 }
 
-/// Why a text cannot be the secret of a web-hook. The caller is at fault.
+/// Why a text cannot be the secret of a webhook. The caller is at fault.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Error)]
 #[error(
     "it must be `whsec_` and then 24 to 64 bytes in Base64; create one: echo whsec_$(openssl rand -base64 32)"

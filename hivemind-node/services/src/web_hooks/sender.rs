@@ -1,4 +1,4 @@
-//! Makes the attempts of one web-hook, with its secrets and within the limits of the node.
+//! Makes the attempts of one webhook, with its secrets and within the limits of the node.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -17,10 +17,11 @@ use super::secrets::HookSecrets;
 use super::shared::Shared;
 use super::table;
 
-/// This many failures in a row are a problem. A hook is not parked before, so that a node that was
-/// off tries it again.
+/// `hivemind problems` reports a hook after this many failures in a row. A hook is not parked
+/// before, so that a node that was off tries it again.
 pub(super) const MIN_ATTEMPTS: u32 = 5;
-/// A longer `Retry-After` is a problem at once, because the further attempts could take hours.
+/// `hivemind problems` reports a longer `Retry-After` at once, because the further attempts could
+/// take hours.
 const LONG_PAUSE: Duration = Duration::from_secs(30);
 /// A receiver that needs longer than this is slow.
 const SLOW: Duration = Duration::from_secs(1);
@@ -35,7 +36,7 @@ pub(super) struct HookSender {
     is_slow: bool,
     /// The number of attempts that have failed since the last success.
     pub(super) failures: u32,
-    /// Why the attempts fail, if that is a problem.
+    /// Why the attempts fail, if `hivemind problems` should report that.
     pub(super) lasting_error: watch::Sender<Option<String>>,
 }
 

@@ -8,10 +8,10 @@ use tokio::sync::oneshot;
 
 use super::{DelivererSettings, HttpProxy, WebHookDeliveries};
 
-/// Delivers the web-hooks of a node. Dropping it stops it without waiting.
+/// Delivers the webhooks of a node. Dropping it stops it without waiting.
 ///
 /// Each node with an HTTP server needs one. So does each voter, because the voters share the
-/// web-hooks of nodes that have failed.
+/// webhooks of nodes that have failed.
 pub struct WebHookTask {
     deliveries: WebHookDeliveries,
     stop: oneshot::Sender<()>,

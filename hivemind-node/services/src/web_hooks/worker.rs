@@ -1,4 +1,4 @@
-//! Delivers the notifications of one web-hook, one after the other.
+//! Delivers the notifications of one webhook, one after the other.
 //!
 //! To fetch a change from the consumer is a write to the region. If all earlier changes are
 //! settled, the first attempt does not wait for that: the worker sends the notification, and then
@@ -52,7 +52,7 @@ pub(super) struct Worker {
     has_gap: bool,
     /// The number of requests for changes that the region has refused in a row.
     refusals: u32,
-    /// Whether the region has not answered this worker yet.
+    /// Whether the region has not responded to this worker yet.
     is_new: bool,
     /// The highest revision of all attempts.
     attempted: Revision,
@@ -162,8 +162,8 @@ impl Worker {
         }
     }
 
-    /// Makes it a lasting error if the region refuses to give this worker the changes. A region
-    /// that does not answer is a problem of its own.
+    /// Makes it a lasting error if the region refuses to give this worker the changes.
+    /// `hivemind problems` separately reports a region that does not respond.
     fn count_refusal(&mut self, error: Option<&ClientError>) {
         match error {
             Some(
@@ -304,7 +304,7 @@ impl Worker {
             stream: table(),
             revisions: Vec::new(),
         };
-        // If the region does not answer, the next call tries again.
+        // If the region does not respond, the next call tries again.
         let now = match self.region.page(&query, Consistency::Latest).await {
             Ok(now) => now,
             Err(error) => {

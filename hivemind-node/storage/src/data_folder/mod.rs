@@ -1,4 +1,4 @@
-//! The data folder: created if missing, locked by one process, with a format version.
+//! The data directory: created if missing, locked by one process, with a format version.
 
 pub(crate) mod file_lock;
 pub(crate) mod setup_marker;
@@ -16,8 +16,8 @@ use hivemind_atomic_file as atomic_file;
 use crate::disk_budget::Space;
 use crate::error::{OpenError, WriteError};
 
-/// The format of a new folder. It stays until the node sees an enabled feature, so that older
-/// versions can open the folder.
+/// The format of a new directory. It stays until the node sees an enabled feature, so that older
+/// versions can open the directory.
 pub(super) const FIRST_FORMAT: u32 = 1;
 /// The highest [format](hivemind_core::storage::stored_format) that this version reads. A release
 /// with a new feature needs the next number for it.
@@ -26,18 +26,18 @@ const FORMAT_PREFIX: &str = "hivemind data folder, format ";
 const FORMAT_FILE: &str = "format";
 /// The file that [`lock_folder`] locks. It contains the id of the process.
 pub const LOCK_FILE: &str = "lock";
-/// Marker file: the setup of the folder for a new cluster has not finished. The process that sets
-/// it up holds a lock on this file.
+/// Marker file: the setup of the directory for a new cluster has not finished. The process that
+/// sets it up holds a lock on this file.
 pub(super) const SETUP_MARKER: &str = "unfinished";
-/// Files and folders that show that the folder belongs to a node.
+/// Files and directories that show that the directory belongs to a node.
 const NODE_DATA: [&str; 6] = ["identity", "raft", "snapshots", "groups", "own", "cache"];
 /// What file systems and storage servers put into an empty volume.
 const VOLUME_ENTRIES: [&str; 4] = ["lost+found", ".snapshot", ".snapshots", ".zfs"];
-/// The beginning of the names of folders with former content. A mount point cannot be renamed, so
-/// its content moves to such a folder.
+/// The beginning of the names of directories with former content. A mount point cannot be renamed,
+/// so its content moves to such a directory.
 const ASIDE_PREFIX: &str = ".aside";
 
-/// A data folder, locked as long as this value lives.
+/// A data directory, locked as long as this value lives.
 #[derive(Debug)]
 pub(super) struct DataFolder {
     path: PathBuf,
@@ -46,10 +46,10 @@ pub(super) struct DataFolder {
 }
 
 impl DataFolder {
-    /// Creates the folder if it is missing, locks it and checks its format.
+    /// Creates the directory if it is missing, locks it and checks its format.
     ///
     /// # Errors
-    /// [`OpenError`]. A folder with files of another program, or with a newer format, is not
+    /// [`OpenError`]. A directory with files of another program, or with a newer format, is not
     /// changed.
     pub(super) fn open(path: &Path) -> Result<Self, OpenError> {
         create(path)?;
@@ -76,7 +76,7 @@ impl DataFolder {
         &self.path
     }
 
-    /// Gives the folder at least this format number, so that older versions refuse it.
+    /// Gives the directory at least this format number, so that older versions refuse it.
     pub(super) fn raise_format(&self, format: u32) -> Result<(), WriteError> {
         if stated_format(&self.path) >= Some(format) {
             return Ok(());
@@ -87,7 +87,7 @@ impl DataFolder {
     }
 }
 
-/// Another user could place links in the folder, and root would overwrite the files behind them.
+/// Another user could place links in the directory, and root would overwrite the files behind them.
 fn refuse_folder_of_other_user(path: &Path) -> Result<(), OpenError> {
     let metadata = fs::metadata(path).map_err(|error| OpenError::io(path, error))?;
     let owner = metadata.uid();
@@ -103,8 +103,8 @@ fn refuse_folder_of_other_user(path: &Path) -> Result<(), OpenError> {
     }
 }
 
-/// Closes a folder to other users. A volume that belongs to root keeps its mode, and the modes of
-/// the files protect their content.
+/// Closes a directory to other users. A volume that belongs to root keeps its mode, and the modes
+/// of the files protect their content.
 fn make_private(path: &Path) -> io::Result<()> {
     match fs::set_permissions(path, Permissions::from_mode(0o700)) {
         Err(error)
@@ -117,7 +117,7 @@ fn make_private(path: &Path) -> io::Result<()> {
     }
 }
 
-/// Creates a folder, and its missing parents, with mode 0700.
+/// Creates a directory, and its missing parents, with mode 0700.
 pub(super) fn create_private(path: &Path) -> io::Result<()> {
     DirBuilder::new().recursive(true).mode(0o700).create(path)
 }
@@ -137,7 +137,7 @@ pub(super) fn create(path: &Path) -> Result<(), OpenError> {
     atomic_file::sync_parent(path).map_err(|error| OpenError::io(path, error))
 }
 
-/// Whether the disk of a folder can take this many bytes, and a few small writes.
+/// Whether the disk of a directory can take this many bytes, and a few small writes.
 pub(super) fn has_space(path: &Path, bytes: u64) -> io::Result<bool> {
     const SMALL_WRITES: u64 = 64 << 10;
     let space = Space::of(path)?;
@@ -148,11 +148,11 @@ pub(super) fn file_names(path: &Path) -> Result<Vec<String>, OpenError> {
     content_names(path).map_err(|error| OpenError::io(path, error))
 }
 
-/// The sorted names in a folder, without the entries of an empty volume, and without content that
-/// was moved aside.
+/// The sorted names in a directory, without the entries of an empty volume, and without content
+/// that was moved aside.
 ///
 /// # Errors
-/// The folder cannot be read.
+/// The directory cannot be read.
 pub fn content_names(path: &Path) -> io::Result<Vec<String>> {
     let mut names = Vec::new();
     for entry in fs::read_dir(path)? {
@@ -165,7 +165,8 @@ pub fn content_names(path: &Path) -> io::Result<Vec<String>> {
     Ok(names)
 }
 
-/// Refuses a folder without a format file, unless it is empty or a crash interrupted its creation.
+/// Refuses a directory without a format file, unless it is empty or a crash interrupted its
+/// creation.
 fn refuse_foreign_files(path: &Path, existing: &[String]) -> Result<(), OpenError> {
     if existing
         .iter()
@@ -189,7 +190,7 @@ fn refuse_foreign_files(path: &Path, existing: &[String]) -> Result<(), OpenErro
     }
 }
 
-/// Locks a folder against other processes until the returned file is closed.
+/// Locks a directory against other processes until the returned file is closed.
 ///
 /// # Errors
 /// [`OpenError::InUse`], or the lock file cannot be written.
@@ -231,7 +232,7 @@ pub fn lock_folder(path: &Path) -> Result<File, OpenError> {
     }
 }
 
-/// The number in the format file of a folder, whatever follows it.
+/// The number in the format file of a directory, whatever follows it.
 fn stated_format(path: &Path) -> Option<u32> {
     let text = fs::read_to_string(path.join(FORMAT_FILE)).ok()?;
     text.strip_prefix(FORMAT_PREFIX)?
@@ -241,7 +242,7 @@ fn stated_format(path: &Path) -> Option<u32> {
         .ok()
 }
 
-/// Refuses a folder whose format file names a newer format.
+/// Refuses a directory whose format file names a newer format.
 pub(super) fn refuse_newer_format(path: &Path) -> Result<(), OpenError> {
     match stated_format(path) {
         Some(found) if found > FORMAT => Err(OpenError::NewerFormat {
@@ -264,11 +265,11 @@ fn check_format(path: &Path) -> Result<(), OpenError> {
     .map_err(|error| OpenError::io(&file_path, error))
 }
 
-/// Returns whether the folder has a format that this version reads. A folder without a format file
-/// returns `false`.
+/// Returns whether the directory has a format that this version reads. A directory without a format
+/// file returns `false`.
 ///
 /// # Errors
-/// [`OpenError`]: the folder has another format, or the format file is damaged.
+/// [`OpenError`]: the directory has another format, or the format file is damaged.
 pub(super) fn has_format(path: &Path) -> Result<bool, OpenError> {
     let file_path = path.join(FORMAT_FILE);
     let Some(content) =

@@ -1,5 +1,5 @@
-//! Creation of a data folder for a new cluster. A marker file in the folder shows that the setup
-//! has not finished.
+//! Creation of a data directory for a new cluster. A marker file in the directory shows that the
+//! setup has not finished.
 
 use std::fs::{self, File, OpenOptions, TryLockError};
 use std::io;
@@ -13,7 +13,7 @@ use crate::data_folder::{self};
 use crate::error::OpenError;
 
 /// A setup in progress. If this is dropped before [`finish`](Self::finish), the marker stays, and
-/// the next setup empties the folder first.
+/// the next setup empties the directory first.
 #[derive(Debug)]
 pub struct DataFolderSetup {
     path: PathBuf,
@@ -23,9 +23,9 @@ pub struct DataFolderSetup {
 }
 
 impl DataFolderSetup {
-    /// Starts the setup: creates the folder if it is missing, and the marker file in it. Empties
-    /// the folder if an earlier setup did not finish. Returns `None`, and changes nothing, if the
-    /// folder has other files.
+    /// Starts the setup: creates the directory if it is missing, and the marker file in it. Empties
+    /// the directory if an earlier setup did not finish. Returns `None`, and changes nothing, if
+    /// the directory has other files.
     pub fn begin(path: &Path) -> Result<Option<Self>, OpenError> {
         crate::refuse_newer_data(path)?;
         data_folder::create(path)?;
@@ -69,7 +69,7 @@ impl DataFolderSetup {
         }))
     }
 
-    /// Removes the remains of an unfinished setup. Changes nothing in any other folder. Returns
+    /// Removes the remains of an unfinished setup. Changes nothing in any other directory. Returns
     /// whether there was an unfinished setup.
     pub fn discard_unfinished(path: &Path) -> Result<bool, OpenError> {
         if !path.join(SETUP_MARKER).exists() {
@@ -86,14 +86,14 @@ impl DataFolderSetup {
         self.removed_leftovers
     }
 
-    /// Marks the data folder as complete.
+    /// Marks the data directory as complete.
     pub fn finish(self) -> Result<(), OpenError> {
         remove_setup_marker(&self.path)
     }
 }
 
-/// Removes the setup marker if there is one. A daemon calls this when it runs on the folder, since
-/// that proves that the data is complete.
+/// Removes the setup marker if there is one. A daemon calls this when it runs on the directory,
+/// since that proves that the data is complete.
 pub fn remove_setup_marker(path: &Path) -> Result<(), OpenError> {
     let marker_path = path.join(SETUP_MARKER);
     atomic_file::remove(&marker_path).map_err(|error| OpenError::io(&marker_path, error))

@@ -19,7 +19,7 @@ fn reserve_bytes(space: Space) -> u64 {
     (space.size / 8).min(MAX_BYTES)
 }
 
-/// Creates the reserve in a data folder, unless it is there.
+/// Creates the reserve in a data directory, unless it is there.
 ///
 /// # Errors
 /// The disk has no space for it, or cannot allocate space in advance.
@@ -39,7 +39,7 @@ pub fn keep_start_reserve(folder: &Path, budget: &DiskBudget) -> io::Result<()> 
     Ok(fallocate(&file, FallocateFlags::empty(), 0, bytes)?)
 }
 
-/// Deletes dispensable files of a locked data folder until a start has space.
+/// Deletes dispensable files of a locked data directory until a start has space.
 pub(crate) fn free_up_space(folder: &Path, budget: &DiskBudget) {
     let lacks_space = || {
         budget

@@ -1,13 +1,13 @@
-//! Converts the data folder of a node of version 96024b3.
+//! Converts the data directory of a node of version 96024b3.
 //!
 //! That version also wrote "format 1", so the content decides. A crash can interrupt each step, and
 //! the next start continues:
 //!
 //! 1. Write the converted data to `converting/`. The original is only read.
-//! 2. Raise the format number, so that the old version refuses the folder. Rename `converting/` to
-//!    `converted/`.
-//! 3. Move the original to `before-upgrade/`, which is a complete data folder for the old version.
-//!    Rename `converted/` to `installing/`.
+//! 2. Raise the format number, so that the old version refuses the directory. Rename `converting/`
+//!    to `converted/`.
+//! 3. Move the original to `before-upgrade/`, which is a complete data directory for the old
+//!    version. Rename `converted/` to `installing/`.
 //! 4. Move the converted data into place, and remove `installing/`.
 //!
 //! The node removes `before-upgrade/` when it runs in the upgraded cluster.
@@ -35,7 +35,7 @@ use crate::{NodeKey, OpenError, Storage, WriteError};
 const CONVERTING: &str = "converting";
 const CONVERTED: &str = "converted";
 const INSTALLING: &str = "installing";
-/// The folder with the data of the old version.
+/// The directory with the data of the old version.
 pub const ORIGINAL: &str = "before-upgrade";
 
 /// An empty file that shows that the cluster comes from the old version.
@@ -74,7 +74,7 @@ struct OldIdentity {
     reserved_seq: Seq,
 }
 
-/// The converted content of the identity file, if the folder has the old format.
+/// The converted content of the identity file, if the directory has the old format.
 fn old_identity(folder: &Path) -> Option<(Option<Identity>, NodeKey)> {
     let file = fs::read(folder.join("identity")).ok()?;
     let (old, key) = codec::decode::<(Option<OldIdentity>, NodeKey), MAX_BYTES>(
@@ -115,7 +115,7 @@ fn old_identity(folder: &Path) -> Option<(Option<Identity>, NodeKey)> {
     Some((identity, key))
 }
 
-/// Reads the identity from a folder that is not converted yet, or only in part. Changes nothing.
+/// Reads the identity from a directory that is not converted yet, or only in part. Changes nothing.
 pub(crate) fn read_identity(folder: &Path) -> Option<(Option<Identity>, NodeKey)> {
     let is_interrupted = [CONVERTED, INSTALLING]
         .iter()
@@ -127,8 +127,8 @@ pub(crate) fn read_identity(folder: &Path) -> Option<(Option<Identity>, NodeKey)
     }
 }
 
-/// Whether the cluster of this data folder, or of this folder of `hivemind-lite`, comes from the
-/// old version.
+/// Whether the cluster of this data directory, or of this directory of `hivemind-lite`, comes from
+/// the old version.
 pub fn is_converted(folder: &Path) -> bool {
     folder.join(MARKER).exists()
 }
@@ -155,7 +155,7 @@ pub fn has_joined_converted_cluster(folder: &Path) -> bool {
     has_old_ca
 }
 
-/// Converts a locked data folder if it has the old format.
+/// Converts a locked data directory if it has the old format.
 ///
 /// # Errors
 /// [`OpenError`]. The original is complete, and the next call continues.
@@ -210,7 +210,7 @@ pub(super) fn convert_in_steps(
     step(&|| remove_folder(&installing))
 }
 
-/// Creates the data folder `to` with the converted content of `from`.
+/// Creates the data directory `to` with the converted content of `from`.
 fn write_converted(
     from: &Path,
     to: &Path,
@@ -412,7 +412,7 @@ fn rename(from: &Path, to: &Path) -> io::Result<()> {
     atomic_file::sync_parent(from)
 }
 
-/// Removes a folder with its content, if it exists.
+/// Removes a directory with its content, if it exists.
 pub fn remove_folder(path: &Path) -> io::Result<()> {
     if !path.exists() {
         return Ok(());

@@ -1,4 +1,4 @@
-//! What `hivemind-lite` had in version 96024b3: a folder of format 1, and the simulator as a
+//! What `hivemind-lite` had in version 96024b3: a directory of format 1, and the simulator as a
 //! subcommand.
 
 use std::path::Path;
@@ -19,8 +19,8 @@ const RENAMED: [(&str, &str); 3] = [
     ("ports", "addresses"),
 ];
 
-/// Converts a locked folder if it has format 1. Each node converts its own data folder when it
-/// starts.
+/// Converts a locked directory if it has format 1. Each node converts its own data directory when
+/// it starts.
 ///
 /// The old files stay until the format file says that the new ones are complete.
 ///
@@ -56,7 +56,7 @@ const SCENARIOS: [(&str, &str); 4] = [
     ("starve", "starvation"),
 ];
 
-/// The command for `hivemind-lite sim ARGUMENTS`: the program `hivemind-sim` beside this one, or
+/// The command for `hivemind-lite sim ARGUMENTS`: the binary `hivemind-sim` beside this one, or
 /// else on the `PATH`.
 pub fn simulator_command(arguments: &[String]) -> Command {
     let beside = std::env::current_exe()

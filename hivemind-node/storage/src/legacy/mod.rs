@@ -1,4 +1,4 @@
-//! Converts the folders of version 96024b3.
+//! Converts the directories of version 96024b3.
 
 mod data_folder;
 mod lite;

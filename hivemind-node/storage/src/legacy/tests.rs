@@ -1,5 +1,5 @@
-//! Converts the frozen data folders of the old version. The test program `released` runs nodes on
-//! them.
+//! Converts the frozen data directories of the old version. The test binary `released` runs nodes
+//! on them.
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};

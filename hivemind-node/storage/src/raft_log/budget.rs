@@ -79,7 +79,7 @@ impl LogBudget {
     }
 
     /// Whether to open the logs now, which reads all of them. Now and then that is worth it without
-    /// space: only a running copy learns that its records were deleted, and frees their files.
+    /// space: only a running replica learns that its records were deleted, and frees their files.
     pub(crate) fn allows_opening(&mut self) -> bool {
         self.attempts += 1;
         let lacks_space = self

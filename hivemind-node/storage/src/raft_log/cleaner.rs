@@ -282,7 +282,7 @@ impl<F: FileSystem> Shared<F> {
         })
     }
 
-    /// A receipt counts only while the log has the newest file that it names.
+    /// A watermark counts only while the log has the newest file that it names.
     fn save_receipt(&self) -> io::Result<()> {
         let _writing = lock(&self.writing);
         self.failure.check()?;

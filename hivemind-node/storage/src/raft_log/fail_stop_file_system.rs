@@ -6,13 +6,13 @@
 //! checks for it after every call.
 //!
 //! It also adds the syncs that crash recovery relies on:
-//! - The folder is synced after each removal, so that files disappear in the order of their
+//! - The directory is synced after each removal, so that files disappear in the order of their
 //!   removal.
 //! - Files with rewritten old records are synced after every record, as the log is.
 //! - The header of each file is synced before the first record. So each file has at most one torn
 //!   record.
 //!
-//! It notes each file and each record in the [receipt](super::receipt).
+//! It notes each file and each record in the [watermark](super::receipt).
 
 use std::io::{self, Seek, SeekFrom, Write};
 use std::ops::Range;
@@ -151,7 +151,7 @@ impl<F: FileSystem> FileSystem for FailStopFileSystem<F> {
     fn create<P: AsRef<Path>>(&self, path: P) -> io::Result<Self::Handle> {
         self.failure.check()?;
         let created = self.remember_failure(open_patiently(|| self.inner.create(&path)))?;
-        // The receipt must not name a file that a crash can remove.
+        // The watermark must not name a file that a crash can remove.
         self.remember_failure(atomic_file::sync_parent(path.as_ref()))?;
         Ok(self.wrap_handle(path.as_ref(), created))
     }

@@ -526,7 +526,7 @@ impl<F: FileSystem + 'static> RaftLog<F> {
             }
         }
         self.commit()?;
-        // With an older receipt, a hole could hide this record, and the former entries would seem
+        // With an older watermark, a hole could hide this record, and the former entries would seem
         // to continue the next snapshot.
         if let Err(error) = self.receipt.save_durably() {
             tracing::debug!(%error, "cannot save the receipt of a log; the older one stays");
@@ -718,8 +718,8 @@ fn damaged(dir: &Path, why: &str) -> LogError {
     }
 }
 
-/// Removes a folder with its content. Renames it first, so that a crash never leaves half a folder
-/// under the old name. [`remove_discarded`] deletes the rest after a crash.
+/// Removes a directory with its content. Renames it first, so that a crash never leaves half a
+/// directory under the old name. [`remove_discarded`] deletes the rest after a crash.
 pub(super) fn discard(dir: &Path) -> io::Result<()> {
     remove_discarded(dir)?;
     if dir.exists() {
@@ -745,8 +745,8 @@ fn remove_dir_if_exists(dir: &Path) -> io::Result<()> {
     }
 }
 
-/// Syncs the folder of the log and its parent. raft-engine syncs neither when it creates its first
-/// file.
+/// Syncs the directory of the log and its parent. raft-engine syncs neither when it creates its
+/// first file.
 fn sync_with_parent(dir: &Path) -> io::Result<()> {
     atomic_file::sync_folder(dir)?;
     atomic_file::sync_parent(dir)
@@ -900,7 +900,7 @@ mod tests {
 
     #[test]
     fn the_encoding_of_raft_logs_is_as_released() {
-        // The log has the number of the first data folders.
+        // The log has the number of the first data directories.
         hivemind_types::testing::Format::new("raft-log", 1_u8)
             .with::<(LogOwner, SnapshotId)>("Values")
             .with_bytes(

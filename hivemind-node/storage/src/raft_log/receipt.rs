@@ -1,19 +1,19 @@
-//! The *receipt* of a Raft log is its durable watermark: a small file that says how far the disk
-//! has confirmed the log.
+//! The *durable watermark* of a Raft log (`Receipt` in the code) is a small file that says how far
+//! the disk has confirmed the log.
 //!
 //! Raft relies on a voter keeping each entry that it has acknowledged. A voter whose disk has
 //! dropped such entries must notice that, or it could help elect a leader that lacks them.
 //!
-//! A log cannot show that its own end is missing. So the receipt is overwritten after each sync of
-//! the log. A [thread](super::background_sync) syncs it soon afterwards.
+//! A log cannot show that its own end is missing. So the watermark is overwritten after each sync
+//! of the log. A [thread](super::background_sync) syncs it soon afterwards.
 //!
-//! | after | the receipt is |
+//! | after | the watermark is |
 //! |---|---|
 //! | a clean stop, or a kill | exact |
 //! | a power loss | without the writes of about the last 0.2 s |
 //! | a run of version 0.1.2 | without the writes of that run |
 //!
-//! It is never ahead of an intact log, so a torn write is no evidence of a loss. A receipt that
+//! It is never ahead of an intact log, so a torn write is no evidence of a loss. A watermark that
 //! cannot be read or written is ignored.
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -58,12 +58,12 @@ pub(crate) struct GroupSummary {
 
 pub(crate) type Summaries = BTreeMap<GroupId, GroupSummary>;
 
-/// For how long a receipt on disk is known to be the newest one.
+/// For how long a watermark on disk is known to be the newest one.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 enum Exactness {
     #[default]
     Unknown,
-    /// The log was open, so a later receipt may have been only in the page cache. This has a
+    /// The log was open, so a later watermark may have been only in the page cache. This has a
     /// checksum of the boot id.
     DuringBoot([u8; 4]),
     /// The log was closed.
@@ -91,7 +91,7 @@ pub(crate) struct Receipt {
 }
 
 impl Receipt {
-    /// The receipt of the log in `dir`. It is empty if there is no valid one, or if the log has
+    /// The watermark of the log in `dir`. It is empty if there is no valid one, or if the log has
     /// replaced all its files since.
     pub(crate) fn read(dir: &Path) -> io::Result<Receipt> {
         let Some((log_id, path)) = list_files(dir, SUFFIX)?.pop() else {
@@ -112,7 +112,7 @@ impl Receipt {
         })
     }
 
-    /// Whether a power loss may have left acknowledged writes after the end of this receipt.
+    /// Whether a power loss may have left acknowledged writes after the end of this watermark.
     pub(crate) fn may_be_behind(&self) -> bool {
         match self.exactness {
             Exactness::Unknown => true,
@@ -121,7 +121,7 @@ impl Receipt {
         }
     }
 
-    /// Lets the receipt in `dir` be of an earlier boot.
+    /// Lets the watermark in `dir` be of an earlier boot.
     #[cfg(test)]
     pub(crate) fn simulate_reboot(dir: &Path) {
         let (log_id, path) = list_files(dir, SUFFIX).unwrap().remove(0);
@@ -132,7 +132,7 @@ impl Receipt {
         fs::write(path, receipt.encode(log_id)).unwrap();
     }
 
-    /// Whether the log ends where the receipt does, but has other content. Then it lacks an old
+    /// Whether the log ends where the watermark does, but has other content. Then it lacks an old
     /// file.
     pub(crate) fn contradicts(&self, files: &Extents, groups: &Summaries) -> bool {
         self.files.last_key_value() == files.last_key_value() && self.groups != *groups
@@ -144,7 +144,7 @@ impl Receipt {
         bytes
     }
 
-    /// The rest of a longer receipt may follow the checksum.
+    /// The rest of a longer watermark may follow the checksum.
     fn decode(bytes: &[u8], log_id: u64) -> Option<Receipt> {
         let ((version, found_id, receipt), length) =
             codec::decode_prefix::<(u8, u64, Receipt), MAX_BYTES>(bytes).ok()?;
@@ -156,18 +156,18 @@ impl Receipt {
     }
 }
 
-/// The receipt of an open log, shared by the threads that write, clean and check it.
+/// The watermark of an open log, shared by the threads that write, clean and check it.
 #[derive(Debug)]
 pub(crate) struct OpenReceipt {
     path: PathBuf,
-    /// Is in the name and in the content, so that the receipt of another log is invalid here.
+    /// Is in the name and in the content, so that the watermark of another log is invalid here.
     log_id: u64,
     /// `None` if the disk had no space for it.
     file: Option<Arc<File>>,
     /// `None` without a file, or if the thread could not start.
     sync: Option<BackgroundSync>,
     content: Mutex<Receipt>,
-    /// Whether a file of the log may not match the receipt. Each check sets it anew.
+    /// Whether a file of the log may not match the watermark. Each check sets it anew.
     pub(crate) is_suspect: AtomicBool,
     /// A save follows each sync of the log, so only its first failure is logged.
     has_logged_failure: AtomicBool,
@@ -177,7 +177,7 @@ pub(crate) struct OpenReceipt {
 }
 
 impl OpenReceipt {
-    /// `files` must be durable. The former receipt stays until [`OpenReceipt::save`].
+    /// `files` must be durable. The former watermark stays until [`OpenReceipt::save`].
     pub(crate) fn new(dir: &Path, files: Extents) -> io::Result<Self> {
         let log_id = list_files(dir, SUFFIX)?
             .pop()
@@ -194,7 +194,7 @@ impl OpenReceipt {
             })
             .ok()
             .map(Arc::new);
-        // After a failed sync, the disk has an older receipt.
+        // After a failed sync, the disk has an older watermark.
         let sync = file
             .clone()
             .and_then(|file| BackgroundSync::start(move || drop(file.sync_data())).ok());
@@ -246,10 +246,10 @@ impl OpenReceipt {
         content.groups = groups;
     }
 
-    /// Writes the receipt, and does not wait for its sync. All its records must be durable, and its
-    /// groups up to date.
+    /// Writes the watermark, and does not wait for its sync. All its records must be durable, and
+    /// its groups up to date.
     pub(crate) fn save(&self) {
-        // After a failure, the older receipt stays.
+        // After a failure, the older watermark stays.
         if let Some(file) = &self.file
             && let Err(error) = self.write_to(file)
             && !self.has_logged_failure.swap(true, Ordering::Relaxed)

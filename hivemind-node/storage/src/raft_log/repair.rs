@@ -18,8 +18,8 @@
 //! Files are not recycled and content is [scrambled](super::scramble), so missing bytes read as
 //! zeros or lie beyond the end of the file, and written data never looks like that. A record counts
 //! as damaged if it is complete but does not match its checksums, or if a valid record follows it.
-//! In doubt, it counts as damaged. A record that the [receipt](super::receipt) confirms is
-//! never torn.
+//! In doubt, it counts as damaged. A record that the [watermark](super::receipt) confirms is never
+//! torn.
 
 use std::fs::{self, OpenOptions};
 use std::io;

@@ -1,8 +1,8 @@
 //! Reads what is left of a damaged Raft log, and tells what each group has lost. It changes
 //! nothing.
 //!
-//! 1. The [receipt](super::receipt) and the records after it say what a group *should* have:
-//!    its hard state and its last entry.
+//! 1. The [watermark](super::receipt) and the records after it say what a group *should* have: its
+//!    hard state and its last entry.
 //! 2. The [links](super::stored_entry) join the entries that it still *has*, from its snapshot up
 //!    to the first missing one.
 //!
@@ -13,7 +13,7 @@
 //!
 //! Within one [history](HistoryId), an index and a term identify an entry and all entries before it
 //! (section 5.3 of the Raft paper). So the joined entries are the beginning of some leader's log,
-//! wherever the disk has put them. A hole after the receipt can hide anything. So the end of a
+//! wherever the disk has put them. A hole after the watermark can hide anything. So the end of a
 //! group is unknown then, unless a hard state and entries of that group follow the hole.
 
 use std::collections::BTreeMap;
@@ -142,7 +142,7 @@ struct Salvage {
     /// The number of holes so far.
     holes: usize,
     has_hole_after_receipt: bool,
-    /// Whether each write is in the receipt or in a valid record. Without a receipt, the oldest
+    /// Whether each write is in the watermark or in a valid record. Without a watermark, the oldest
     /// files can vanish without a hole.
     knows_all_writes: bool,
 }

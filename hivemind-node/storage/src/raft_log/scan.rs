@@ -22,7 +22,7 @@ pub(crate) struct Span<'a> {
     pub(crate) queue: Queue,
     /// `None` for a hole. A record has valid checksums, but the disk may have misplaced it.
     pub(crate) record: Option<&'a [u8]>,
-    /// Whether the receipt already says what it has changed.
+    /// Whether the watermark already says what it has changed.
     pub(crate) is_in_receipt: bool,
 }
 
@@ -34,7 +34,7 @@ pub(crate) fn scan(
 ) -> io::Result<()> {
     for queue in Queue::ALL {
         let files = queue.files(dir)?;
-        // The receipt may be old, so it covers a missing file only if it names a later one.
+        // The watermark may be old, so it covers a missing file only if it names a later one.
         let missing = |number| Span {
             queue,
             record: None,
@@ -62,7 +62,7 @@ pub(crate) fn scan(
     Ok(())
 }
 
-/// The offset up to which the receipt knows the changes in a file. A rewritten record changes
+/// The offset up to which the watermark knows the changes in a file. A rewritten record changes
 /// nothing.
 fn receipt_end(receipt: &Receipt, file: LogFile) -> usize {
     match receipt.files.last_key_value() {
@@ -72,7 +72,8 @@ fn receipt_end(receipt: &Receipt, file: LogFile) -> usize {
     }
 }
 
-/// Whether a record is newer than the receipt. A misplaced one is older, or belongs to another log.
+/// Whether a record is newer than the watermark. A misplaced one is older, or belongs to another
+/// log.
 fn is_later(record: &[u8], receipt: &Receipt) -> bool {
     let items = decode_items(record).unwrap_or_default();
     items
@@ -80,7 +81,7 @@ fn is_later(record: &[u8], receipt: &Receipt) -> bool {
         .any(|(region, item)| group_of(*region).is_some_and(|group| advances(group, item, receipt)))
 }
 
-/// Whether an item takes a group further than the receipt says.
+/// Whether an item takes a group further than the watermark says.
 fn advances(group: GroupId, item: &Item, receipt: &Receipt) -> bool {
     let Some(known) = receipt.groups.get(&group) else {
         // The control plane shares its log with no other group.
@@ -137,7 +138,7 @@ impl FileScan<'_> {
         };
         let mut end = FILE_HEADER.len();
         for record in records {
-            // No record that was written here crosses the end of the receipt.
+            // No record that was written here crosses the end of the watermark.
             if record.start < receipt_end && receipt_end < record.end {
                 continue;
             }
@@ -179,7 +180,7 @@ impl FileScan<'_> {
         }
     }
 
-    /// Whether the block in which the receipt ends is damaged, and nothing follows it.
+    /// Whether the block in which the watermark ends is damaged, and nothing follows it.
     fn ends_with_block_of(&self, receipt_end: usize, records: &[Range<usize>]) -> bool {
         let is_intact = receipt_end <= FILE_HEADER.len()
             || records

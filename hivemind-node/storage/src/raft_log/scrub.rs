@@ -1,4 +1,4 @@
-//! Compares the logs and snapshots of a running node with their [receipts](super::receipt). No
+//! Compares the logs and snapshots of a running node with their [watermarks](super::receipt). No
 //! write waits for that.
 
 use std::collections::BTreeSet;
@@ -23,7 +23,7 @@ use crate::snapshot_files::{self, SnapshotFiles};
 #[derive(Clone, Debug)]
 pub struct LogScrubber {
     folders: RaftFolders,
-    /// The receipt of the log while that is open.
+    /// The watermark of the log while that is open.
     receipt: Arc<Mutex<Weak<OpenReceipt>>>,
 }
 
@@ -60,7 +60,7 @@ impl LogScrubber {
         let Some(owner) = receipt.owner else {
             return BTreeSet::new();
         };
-        // The node deletes files meanwhile. It removes each from the receipt first.
+        // The node deletes files meanwhile. It removes each from the watermark first.
         let latest = || {
             self.receipt()
                 .filter(|latest| Arc::ptr_eq(latest, &open))

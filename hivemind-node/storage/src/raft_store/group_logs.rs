@@ -26,11 +26,11 @@ pub struct Written {
     pub groups_error: Option<String>,
 }
 
-/// The logs of the regions and other Raft groups in a data folder. Clones are the same.
+/// The logs of the regions and other Raft groups in a data directory. Clones are the same.
 #[derive(Clone)]
 pub struct GroupLogs {
     logs: Arc<Mutex<Logs>>,
-    /// The folder stays locked while a thread may write.
+    /// The directory stays locked while a thread may write.
     folder: Arc<DataFolder>,
 }
 

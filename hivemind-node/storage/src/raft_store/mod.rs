@@ -121,7 +121,7 @@ impl RaftStore {
         Ok((RaftStore::without_log(folders), BTreeMap::new()))
     }
 
-    /// Returns a store that ignores what the folders contain.
+    /// Returns a store that ignores what the directories contain.
     pub(super) fn without_log(folders: RaftFolders) -> Self {
         RaftStore {
             check: LogScrubber::new(folders.clone()),
@@ -131,7 +131,7 @@ impl RaftStore {
         }
     }
 
-    /// Closes the log, and continues with that of another store of the same folders.
+    /// Closes the log, and continues with that of another store of the same directories.
     pub(super) fn replace(&mut self, other: RaftStore) {
         self.set_log(other.log);
     }

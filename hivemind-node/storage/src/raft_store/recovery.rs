@@ -68,7 +68,7 @@ pub(crate) fn recover<F: FileSystem + 'static>(
         .filter(|written| snapshot_id.is_none_or(|snapshot_id| snapshot_id.index < written.index))
     {
         // A crash interrupted the node after it wrote the snapshot, and before it updated the log.
-        // Or the sync of its folder failed.
+        // Or the sync of its directory failed.
         if let Some(snapshot) = &snapshot {
             snapshots.write(log.owner(), snapshot)?;
         }

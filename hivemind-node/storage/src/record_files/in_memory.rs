@@ -1,5 +1,5 @@
-//! The files of records on a node without a data folder. It needs them to follow a leader that has
-//! some.
+//! The files of records on a node without a data directory. It needs them to follow a leader that
+//! has some.
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex};

@@ -1,5 +1,5 @@
-//! The folder `records`, with the files of all regions. The machine decides what they contain, and
-//! when they are not needed any more.
+//! The directory `records`, with the files of all regions. The machine decides what they contain,
+//! and when they are not needed any more.
 
 mod block_cache;
 pub(crate) mod in_memory;
@@ -58,7 +58,7 @@ pub(super) fn run_in_background(job: Job) {
     }
 }
 
-/// The files of records in a data folder. Clones are the same.
+/// The files of records in a data directory. Clones are the same.
 #[derive(Clone, Debug)]
 pub struct RecordFiles(Arc<Folder>);
 
@@ -66,9 +66,9 @@ pub struct RecordFiles(Arc<Folder>);
 struct Folder {
     path: PathBuf,
     files: Mutex<BTreeMap<FileId, Arc<RecordFile>>>,
-    /// Held while a name in the folder changes. The machine never waits for it.
+    /// Held while a name in the directory changes. The machine never waits for it.
     changing: Mutex<()>,
-    /// The data folder is not locked any more, so no name may change.
+    /// The data directory is not locked any more, so no name may change.
     is_closed: AtomicBool,
     free_space: AtomicI64,
     budget: DiskBudget,
@@ -151,7 +151,7 @@ pub(super) fn parse_name(name: &str) -> Option<FileId> {
 }
 
 impl RecordFiles {
-    /// Lists the files, and removes unfinished ones. The folder is created with the first file.
+    /// Lists the files, and removes unfinished ones. The directory is created with the first file.
     pub(super) fn open(data_folder: &Path, budget: DiskBudget) -> Result<Self, OpenError> {
         let path = data_folder.join(FOLDER);
         let free_space = AtomicI64::new(i64::MAX / 2);

@@ -74,8 +74,8 @@ pub(super) struct SnapshotFiles {
 }
 
 impl SnapshotFiles {
-    /// Opens the folder and removes unfinished files. A missing folder is created with the first
-    /// snapshot.
+    /// Opens the directory and removes unfinished files. A missing directory is created with the
+    /// first snapshot.
     pub(super) fn open(dir: PathBuf) -> Result<Self, OpenError> {
         for path in list_folder(&dir).map_err(|error| OpenError::io(&dir, error))? {
             if path
@@ -89,7 +89,7 @@ impl SnapshotFiles {
         Ok(SnapshotFiles { dir })
     }
 
-    /// The files in a folder that was opened before.
+    /// The files in a directory that was opened before.
     pub(super) fn new(dir: PathBuf) -> Self {
         SnapshotFiles { dir }
     }

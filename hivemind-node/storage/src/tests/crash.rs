@@ -24,7 +24,7 @@ const OWNER: LogOwner = LogOwner {
 /// Small files, so that the tests rotate and delete some.
 const SMALL: u64 = 16 << 10;
 
-/// Creates a folder in memory. [`CrashFileSystem`] simulates the disk failures.
+/// Creates a directory in memory. [`CrashFileSystem`] simulates the disk failures.
 fn temporary_folder() -> tempfile::TempDir {
     tempfile::tempdir_in("/dev/shm").unwrap()
 }

@@ -59,8 +59,8 @@ fn assert_damaged(dir: &Path, part: &str) {
     }
 }
 
-/// Opens a folder twice, expects that the control plane has no log, and returns the only folder
-/// with damaged files.
+/// Opens a directory twice, expects that the control plane has no log, and returns the only
+/// directory with damaged files.
 fn assert_set_aside(dir: &Path, names: &[&str]) -> PathBuf {
     for _ in 0..2 {
         let recovered = reopen(dir).1;

@@ -1,4 +1,4 @@
-//! Tests of data folders that are in use, not writable, or not a node's.
+//! Tests of data directories that are in use, not writable, or not a node's.
 
 use std::fs;
 use std::io::{self, Read as _};
@@ -44,7 +44,7 @@ fn a_path_to_a_file_is_refused() {
 
 #[test]
 fn a_folder_that_cannot_be_created_is_reported_as_not_writable() {
-    // Not even root can create folders in sysfs.
+    // Not even root can create directories in sysfs.
     let error = open_error(Path::new("/sys/hivemind-data"));
     assert!(matches!(error, OpenError::NotWritable { .. }), "{error}");
     let read_only = OpenError::io(

@@ -138,8 +138,8 @@ fn logs(dir: &TempDir) -> BTreeMap<GroupId, RecoveredRaftLog> {
     reopen(dir.path()).1.raft_logs
 }
 
-/// Opens the folder of the voter 3. Asserts that each group has only right entries, and either all
-/// of them or evidence. Returns that.
+/// Opens the directory of the voter 3. Asserts that each group has only right entries, and either
+/// all of them or evidence. Returns that.
 fn losses(dir: &TempDir) -> BTreeMap<GroupId, LogLoss> {
     let logs = logs(dir);
     assert!(logs.keys().eq(&GROUPS), "{:?}", logs.keys());
@@ -337,7 +337,7 @@ fn a_torn_end_is_no_evidence() {
     assert_eq!(losses(&dir), [].into());
 }
 
-/// A power loss leaves an old receipt, and so does version 0.1.2.
+/// A power loss leaves an old watermark, and so does version 0.1.2.
 #[test]
 fn an_old_foreign_or_damaged_receipt_is_no_evidence() {
     let (dir, mut storage) = voter(3);

@@ -156,14 +156,14 @@ impl NodeBuilder {
     }
 
     /// Joins the cluster with the token in this file, which `hivemind token create` printed. The
-    /// file is only read if the data folder has no certificate yet, so you can delete it after the
-    /// first start.
+    /// file is only read if the data directory has no certificate yet, so you can delete it after
+    /// the first start.
     pub fn token_file(mut self, path: impl Into<PathBuf>) -> Self {
         self.identity = IdentitySource::DataFolder(FirstCertificate::TokenFile(path.into()));
         self
     }
 
-    /// Joins the cluster with this token. It is only used if the data folder has no certificate
+    /// Joins the cluster with this token. It is only used if the data directory has no certificate
     /// yet.
     pub fn token(mut self, token: JoinToken) -> Self {
         self.identity = IdentitySource::DataFolder(FirstCertificate::Token(token));
@@ -171,7 +171,7 @@ impl NodeBuilder {
     }
 
     /// Creates a cluster at the first start, with this node as its first voter. The node keeps the
-    /// certificate authority (CA) in its data folder.
+    /// certificate authority (CA) in its data directory.
     #[doc(hidden)]
     pub fn new_cluster(mut self, authority: impl Into<Arc<CertificateAuthority>>) -> Self {
         self.identity = IdentitySource::DataFolder(FirstCertificate::NewCluster(authority.into()));
@@ -187,7 +187,7 @@ impl NodeBuilder {
         self
     }
 
-    /// Declares that the program publishes sections of this type with
+    /// Declares that the application publishes sections of this type with
     /// [`NodeHandle::publish`](super::NodeHandle::publish). A role can declare them instead.
     pub fn publishes<S: Section>(mut self) -> Self {
         self.publishes.push(S::kind());
@@ -203,7 +203,7 @@ impl NodeBuilder {
     }
 
     /// The commands that others may [run](crate::runs) on this node, and its labels. The node needs
-    /// a data folder for that. Default: none.
+    /// a data directory for that. Default: none.
     pub fn commands(mut self, commands: Commands) -> Self {
         self.commands = commands;
         self
@@ -280,8 +280,8 @@ impl NodeBuilder {
         self
     }
 
-    /// Keeps the node's key and data in this folder, and creates it if it is missing. Each start
-    /// with the same folder is the same member.
+    /// Keeps the node's key and data in this directory, and creates it if it is missing. Each start
+    /// with the same directory is the same member.
     pub fn data_dir(mut self, folder: impl Into<PathBuf>) -> Self {
         self.storage = Some(StorageLocation::Folder(folder.into()));
         self
@@ -295,7 +295,7 @@ impl NodeBuilder {
         self
     }
 
-    /// Uses this key and certificate. The data folder must be empty or contain the same key.
+    /// Uses this key and certificate. The data directory must be empty or contain the same key.
     #[doc(hidden)]
     pub fn identity(mut self, identity: NodeIdentity) -> Self {
         self.identity = IdentitySource::Identity(identity);
@@ -303,7 +303,7 @@ impl NodeBuilder {
     }
 
     /// Uses the node's own key and a certificate that this CA issues at each start. For tests and
-    /// for programs that keep the CA themselves.
+    /// for applications that keep the CA themselves.
     #[doc(hidden)]
     pub fn certificate_authority(mut self, authority: Arc<CertificateAuthority>) -> Self {
         self.identity = IdentitySource::CertificateAuthority(authority);
@@ -351,7 +351,7 @@ impl NodeBuilder {
         self
     }
 
-    /// Limits the node's copies of tables to some folders of keys. A read of other keys needs a
+    /// Limits the node's caches of tables to some directories of keys. A read of other keys needs a
     /// voter. Default: all keys.
     pub fn copy_prefixes(mut self, prefixes: CopyPrefixes) -> Self {
         self.copy_prefixes = prefixes;
@@ -381,8 +381,8 @@ impl NodeBuilder {
 
     /// Runs the connections to other nodes and the state machine on this tokio runtime, and
     /// everything else on the one that calls [`start`](Self::start). With a runtime of one thread
-    /// for each node, busy roles and programs cannot delay the protocol, and a request costs less
-    /// CPU time. Default: everything runs on the caller's runtime.
+    /// for each node, busy roles and applications cannot delay the protocol, and a request costs
+    /// less CPU time. Default: everything runs on the caller's runtime.
     pub fn protocol_runtime(mut self, runtime: Handle) -> Self {
         self.protocol_runtime = Some(runtime);
         self

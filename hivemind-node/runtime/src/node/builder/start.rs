@@ -468,7 +468,7 @@ impl NodeBuilder {
         }
     }
 
-    /// Starts service discovery, the copies of tables, the announcements and the event queue.
+    /// Starts service discovery, the caches of tables, the announcements and the event queue.
     async fn spawn_data_tasks(&mut self, node: &Node, profile: &Profile) {
         if profile.reads_services && self.keeps_silent_instances {
             spawn_port_prober(node).await;

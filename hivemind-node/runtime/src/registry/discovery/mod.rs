@@ -1,11 +1,11 @@
-//! Shows the hosts in the registry to the roles of this node. DNS servers, proxies and programs
+//! Shows the hosts in the registry to the roles of this node. DNS servers, proxies and applications
 //! find them in the view, like the services that hosts publish themselves.
 //!
 //! An endpoint on `localhost` belongs to the member through which it was registered, and so does
 //! one with the address or name of a member. Any other address is a host outside the cluster. A
 //! private address that is registered on a ship means a machine of that ship. An entry can also
 //! name a node outside the cluster, as Consul's catalog does. All entries with that name are one
-//! host. An entry that the roles do not get completely is a problem.
+//! host. `hivemind problems` reports an entry that the roles do not get completely.
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::net::IpAddr;
@@ -511,7 +511,7 @@ impl RegisteredServices {
         if registered == RegistryHost::default() {
             return self.shown.remove(&host).map(|_| None);
         }
-        // A program that renews its entry every minute must not change the view each time.
+        // An application that renews its entry every minute must not change the view each time.
         if self.shown.get(&host) == Some(&registered) {
             return None;
         }

@@ -28,7 +28,7 @@ use tokio::time::timeout;
 
 use crate::rollout_messages::UNKNOWN_CONNECTIONS;
 
-/// A survey must end before the executor repeats its request.
+/// A survey must end before the executor retries its request.
 const COUNT_TIMEOUT: Duration = Duration::from_secs(5);
 const CONNECT_TIMEOUT: Duration = Duration::from_millis(500);
 /// The number of addresses of one instance that get a test connection.

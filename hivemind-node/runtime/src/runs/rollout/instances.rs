@@ -15,7 +15,7 @@ const NO_ROLE: &str = "this node lacks the role host, so it cannot drain a servi
 pub(super) async fn change_services(node: &NodeHandle, change: Change) -> Result<(), String> {
     let registry = node.role_handle::<ServiceRegistry>().ok_or(NO_ROLE)?;
     match registry.change(ChangeRequest::new(vec![change])).await {
-        // A program that registers itself has no instance to check while it restarts.
+        // An application that registers itself has no instance to check while it restarts.
         Ok(_) | Err(ServiceRequestError::NotFound(_)) => Ok(()),
         Err(error) => Err(error.to_string()),
     }

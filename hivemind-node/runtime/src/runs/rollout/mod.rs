@@ -1,8 +1,8 @@
 //! The part of a rollout on one host. The run decides when it is the turn of the host.
 //!
 //! The executor leads the turn, because it has verified the signature and keeps the result. The
-//! daemon has the services, and answers the requests of the executor. It stores the
-//! drain, so a turn in the root service survives its restart.
+//! daemon has the services, and responds to the requests of the executor. It stores the drain, so a
+//! turn in the root service survives its restart.
 //!
 //! | module | runs in | job |
 //! |---|---|---|
@@ -11,7 +11,7 @@
 //! | `reboot` | the executor | the steps for a whole host, before and after its boot |
 //! | `boot` | the executor | reboots the machine, and remembers the turn |
 //! | `context` | the executor | what these steps share |
-//! | `link` | the executor | repeats each request until the daemon replies |
+//! | `link` | the executor | retries each request until the daemon replies |
 //! | `own_service` | the daemon | drains, checks and resumes the instances of this host |
 //! | `instances` | the daemon | reads and changes them, through the role `host` |
 //! | `releases` | the daemon | watches them after their resume, and reports their failure |

@@ -16,7 +16,7 @@ use tokio::time::timeout;
 
 use crate::NodeHandle;
 
-/// Enough for an election. The executor may repeat its request meanwhile, which does no harm.
+/// Enough for an election. The executor may retry its request meanwhile, which does no harm.
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(3);
 
 /// `None` without the feature, and if the region does not respond.

@@ -49,7 +49,7 @@ pub(in crate::runs) async fn answer_reboots(
                 request = later;
             }
             let state = Box::pin(answer(node, &readers, &drain, &request)).await;
-            // The executor repeats its request if the queue is full.
+            // The executor retries its request if the queue is full.
             let _ = replies.try_send(request.reply(state));
         }
     };

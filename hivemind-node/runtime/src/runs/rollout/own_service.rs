@@ -73,7 +73,7 @@ impl Responder {
             let is_survey = matches!(request.action, Action::Survey | Action::Guard);
             let respond = self.clone().respond(request, replies.clone());
             if is_survey {
-                // Not supervised: the executor repeats a request without a reply.
+                // Not supervised: the executor retries a request without a reply.
                 surveys.spawn(respond);
             } else {
                 respond.await;
@@ -83,7 +83,7 @@ impl Responder {
 
     async fn respond(self, request: RolloutRequest, replies: mpsc::Sender<RolloutReply>) {
         let state = Box::pin(self.answer(&request)).await;
-        // The executor repeats its request if the queue is full.
+        // The executor retries its request if the queue is full.
         let _ = replies.try_send(request.reply(state));
     }
 

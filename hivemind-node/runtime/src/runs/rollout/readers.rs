@@ -1,5 +1,5 @@
-//! Asks the *readers* of services what they serve: DNS servers, proxies and observers. A plain host
-//! does not know the other instances.
+//! Asks the *readers* of services what they serve: DNS servers, proxies and observers. A non-voter
+//! may not know the other instances.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
@@ -26,7 +26,7 @@ use crate::rollout_messages::{InstanceState, ReaderState, ServiceState};
 
 /// The number of readers that are asked. Each host of a fleet may be a DNS server.
 const MAX_READERS: usize = 8;
-/// The survey must end before the executor repeats its request.
+/// The survey must end before the executor retries its request.
 const ANSWER_TIMEOUT: Duration = REPEAT_AFTER.saturating_sub(Duration::from_secs(2));
 const IDLE_TIME: Duration = Duration::from_secs(5);
 const PAGE_LENGTH: usize = 16;
@@ -48,7 +48,7 @@ impl Readers {
         }
     }
 
-    /// Adds the answers of the readers to `state`, and what they mean for a drain.
+    /// Adds the responses of the readers to `state`, and what they mean for a drain.
     pub(super) async fn ask_all(&self, selection: Selection<'_>, state: &mut ServiceState) {
         self.ask_about_service(selection, state, true).await;
     }
@@ -96,7 +96,8 @@ impl Readers {
         state.details.last_instance_of = Some(selection.service.to_owned());
     }
 
-    /// Adds the answers of the readers about all services of this host, also those in the registry.
+    /// Adds the responses of the readers about all services of this host, also those in the
+    /// registry.
     pub(super) async fn ask_about_host(&self, query: HostQuery, state: &mut ServiceState) {
         self.collect(Query::Host(query), state).await;
     }
@@ -117,7 +118,7 @@ impl Readers {
             state.silent_readers.push(reader.name.to_string());
             let peer = reader.name.clone();
             let answer = Box::pin(self.clone().ask(reader.clone(), Arc::clone(&query)));
-            // Not supervised: a reader without an answer counts as silent.
+            // Not supervised: a reader without a response counts as silent.
             answers.spawn(async move {
                 let result = timeout(ANSWER_TIMEOUT, answer).await;
                 match &result {
@@ -130,7 +131,7 @@ impl Readers {
         }
         while let Some(ended) = answers.join_next().await {
             if let Ok(Ok(Ok(reader))) = ended {
-                // A plain host does not know the DNS servers that have failed.
+                // A non-voter may not know the DNS servers that have failed.
                 state
                     .silent_readers
                     .extend_from_slice(&reader.silent_dns_servers);
@@ -231,7 +232,7 @@ fn choose_readers(view: &View) -> Vec<&MemberInfo> {
     readers
 }
 
-/// Fails if the reader does not answer, or lacks the data of some hosts.
+/// Fails if the reader does not respond, or lacks the data of some hosts.
 async fn read_state(
     connection: &mut Connection,
     reader: &MemberInfo,

@@ -5,7 +5,7 @@
 //! second process:  a new boot id -> its votes count -> its checks pass -> resume
 //! ```
 //!
-//! The shutdown kills the first process without a result. The voters repeat their step, and the
+//! The shutdown kills the first process without a result. The voters retry their step, and the
 //! executor then finds the turn in its journal, and starts only the second part. That part has no
 //! way to reboot, so a turn reboots at most once.
 

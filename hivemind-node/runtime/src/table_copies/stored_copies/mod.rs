@@ -1,7 +1,7 @@
-//! The copies on disk: for each table a head, and the newest record of each key.
+//! The caches on disk: for each table a head, and the newest record of each key.
 //!
 //! Each save appends the difference to the last one. Former values stay in the database until it is
-//! rewritten from the copies in memory.
+//! rewritten from the caches in memory.
 
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -20,17 +20,17 @@ use tokio::time::Instant;
 use super::database::{Change, Database, DatabaseError, MAX_CHANGE_BYTES};
 use super::{CopyPrefixes, TableId};
 
-/// The folder of the database, in the data folder.
+/// The directory of the database, in the data directory.
 const FOLDER: &str = "table-copies";
 /// The file in which `f1457315` has the same keys and values.
 const FORMER_FILE: &str = "copies";
-/// How often the time of the last answer is saved if nothing changes, in milliseconds.
+/// How often the time of the last response is saved if nothing changes, in milliseconds.
 const HEAD_INTERVAL_MS: u64 = 60_000;
-/// The database is rewritten when it exceeds this multiple of the size of the copies by
+/// The database is rewritten when it exceeds this multiple of the size of the caches by
 /// [`SPARE_BYTES`].
 const MAX_GROWTH: u64 = 3;
 const SPARE_BYTES: u64 = 8 << 20;
-/// A new database takes up to this multiple of the size of the copies.
+/// A new database takes up to this multiple of the size of the caches.
 const REWRITE_GROWTH: u64 = 2;
 /// A deletion causes a rewrite, but only this long after the last one. That limits the cost of
 /// frequent deletions.
@@ -43,25 +43,25 @@ const REPLACED_STAYS: Duration = Duration::from_mins(10);
 const RETRY_DELAY: Duration = Duration::from_secs(60);
 
 /// The region, the table, and the key of a record. Without a key: the head of the table. The
-/// removal of a head removes the whole copy.
+/// removal of a head removes the whole cache.
 type StoredKey = (String, StreamName, Option<Subject>);
-/// The cluster and the Raft group that the copy is from, up to which revision it is complete, and
-/// when a voter answered last.
+/// The cluster and the Raft group that the cache is from, up to which revision it is complete, and
+/// when a voter responded last.
 type Head = (ClusterId, GroupId, Revision, Timestamp);
-/// The head of a copy that has only some keys. Earlier versions cannot decode it, so they never
-/// take such a copy for the whole table.
+/// The head of a cache that has only some keys. Earlier versions cannot decode it, so they never
+/// take such a cache for the whole table.
 type LimitedHead = (Head, CopyPrefixes);
 
-/// A copy at one moment. It shares its memory with later states.
+/// A cache at one moment. It shares its memory with later states.
 #[derive(Clone, Debug)]
 pub(super) struct CopyState {
     pub(super) copy: TableCopy,
     pub(super) group: GroupId,
     pub(super) prefixes: CopyPrefixes,
-    /// The last time at which a voter answered.
+    /// The last time at which a voter responded.
     pub(super) updated: Timestamp,
-    /// Identifies the list of all keys from which the copy continues. Only states with the same one
-    /// are compared.
+    /// Identifies the list of all keys from which the cache continues. Only states with the same
+    /// one are compared.
     pub(super) list: u64,
     /// Counts the deletions. Two states do not show otherwise that a key was deleted and written
     /// again.
@@ -70,7 +70,7 @@ pub(super) struct CopyState {
 
 pub(super) type CopyStates = BTreeMap<TableId, CopyState>;
 
-/// The copies that outlive a restart. All methods block.
+/// The caches that outlive a restart. All methods block.
 #[derive(Debug)]
 pub(super) struct StoredCopies {
     cluster: ClusterId,
@@ -93,7 +93,7 @@ enum Difference<'a> {
 }
 
 impl StoredCopies {
-    /// Also returns the copies in a data folder that are from this cluster.
+    /// Also returns the caches in a data directory that are from this cluster.
     pub(super) fn open(
         data_folder: &Path,
         budget: DiskBudget,
@@ -129,7 +129,7 @@ impl StoredCopies {
         };
         if former.is_some() && file.exists() {
             stored.save(&states, now);
-            // If it stays, the next start has older copies, which are still correct.
+            // If it stays, the next start has older caches, which are still correct.
             let _ = std::fs::remove_file(file);
         }
         (stored, states)
@@ -309,7 +309,7 @@ impl CopyState {
 }
 
 impl Difference<'_> {
-    /// Encodes one record at a time, so that no copy is in memory twice.
+    /// Encodes one record at a time, so that no cache is in memory twice.
     fn changes<'a>(
         &'a self,
         cluster: ClusterId,
@@ -335,7 +335,7 @@ fn decode_head(bytes: &[u8]) -> Option<LimitedHead> {
         .ok()
 }
 
-/// What the stored changes add up to. A copy counts only if it has a head.
+/// What the stored changes add up to. A cache counts only if it has a head.
 #[derive(Default)]
 struct FoundCopies {
     heads: BTreeMap<TableId, LimitedHead>,

@@ -14,7 +14,7 @@ fn id() -> TableId {
     }
 }
 
-/// A data folder, and a copy of one table.
+/// A data directory, and a cache of one table.
 struct Host {
     stored: StoredCopies,
     states: CopyStates,
@@ -23,7 +23,7 @@ struct Host {
 }
 
 impl Host {
-    /// The saved copy has the key `db/password`.
+    /// The saved cache has the key `db/password`.
     fn new() -> Self {
         let folder = tempfile::tempdir().unwrap();
         let now = Instant::now();
@@ -108,7 +108,7 @@ impl Host {
     }
 }
 
-/// The bytes of all files in a folder.
+/// The bytes of all files in a directory.
 fn content_of(path: &Path) -> Vec<u8> {
     match fs::read_dir(path) {
         Ok(entries) => entries
@@ -119,7 +119,7 @@ fn content_of(path: &Path) -> Vec<u8> {
     }
 }
 
-/// A change after which the copy lacks the secret, and the time for which the disk may still have
+/// A change after which the cache lacks the secret, and the time for which the disk may still have
 /// it.
 type Removal = (fn(&mut Host), Duration);
 

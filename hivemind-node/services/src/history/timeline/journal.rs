@@ -13,7 +13,7 @@ use tokio::sync::watch;
 
 use super::selection::Selection;
 
-/// The name of the file in the data folder. The number is the version of its format.
+/// The name of the file in the data directory. The number is the version of its format.
 pub const JOURNAL_FILE: &str = "timeline-1";
 
 /// The maximum number of entries. The file has up to twice as many lines.

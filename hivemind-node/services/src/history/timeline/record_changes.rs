@@ -30,7 +30,7 @@ const MAX_COUNTED: u32 = 5_000;
 /// The maximum number of new changes in each region that a follower gets at once.
 const MAX_NEW: u32 = 1_000;
 
-/// A region that does not answer within this time is left out.
+/// A region that does not respond within this time is left out.
 const TIMEOUT: Duration = Duration::from_secs(1);
 
 /// The same for `global`. It leaves time to pass over several dead voters.

@@ -1,4 +1,4 @@
-//! The body of a request about problems: lists for programs, and a text for chats.
+//! The body of a request about problems: lists for clients, and a text for chats.
 
 use std::cmp::Reverse;
 use std::time::Duration;

@@ -1,4 +1,4 @@
-//! Follows the problems for one web-hook, and reports them while this node is its sender.
+//! Follows the problems for one webhook, and reports them while this node is its sender.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -34,7 +34,7 @@ const BATCH_DELAY: Duration = Duration::from_secs(4);
 const PAUSES: Backoff = Backoff::new(INTERVAL, Duration::from_secs(30));
 /// For the same reason, `Retry-After` counts only up to this time.
 const MAX_RETRY_AFTER: Duration = Duration::from_mins(1);
-/// The time in which a preferred sender must answer while the quorum is lost.
+/// The time in which a preferred sender must respond while the quorum is lost.
 const ANSWER_TIMEOUT: Duration = Duration::from_secs(3);
 
 pub(in crate::web_hooks) struct Reporter {
@@ -90,7 +90,7 @@ impl Reporter {
         let mut last_look = Instant::now();
         loop {
             // They must be known before the voters are lost. If they stay unknown, the attempts
-            // fail, which is a problem.
+            // fail, which `hivemind problems` reports.
             let consistency = if self.has_quorum() {
                 Consistency::Latest
             } else {
@@ -268,7 +268,7 @@ impl Reporter {
     }
 }
 
-/// Whether no preferred sender answers this node. Without a quorum, the view shows only the
+/// Whether no preferred sender responds to this node. Without a quorum, the view shows only the
 /// failures of neighbors.
 async fn is_first_to_answer(node: &NodeHandle, hook: &WebHook, view: &View) -> bool {
     let preferred: Vec<_> = candidates(hook, view)

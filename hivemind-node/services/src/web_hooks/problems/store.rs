@@ -22,7 +22,7 @@ const STORE_TIMEOUT: Duration = Duration::from_secs(2);
 pub(super) struct LedgerStore {
     region: RegionClient,
     key: Subject,
-    /// `None` if the node has no data folder.
+    /// `None` if the node has no data directory.
     file: Option<PathBuf>,
     /// The content of the key, with the unshared changes.
     ledger: Ledger,
@@ -79,7 +79,7 @@ impl LedgerStore {
         let revision = record
             .as_ref()
             .map_or(Revision(0), |record| record.revision);
-        // The copy of a follower may lack the last write of this node.
+        // The replica of a follower may lack the last write of this node.
         if revision == self.revision
             || (consistency == Consistency::Stale && page.through < self.revision)
         {
@@ -151,7 +151,7 @@ impl LedgerStore {
             }
             hivemind_atomic_file::replace(&path, &serde_json::to_vec(&unshared)?)
         });
-        // The changes stay in memory. A disk that fails is a problem of its own, and must not stop
+        // The changes stay in memory. A disk that fails is reported separately, and must not stop
         // its own report.
         if let Ok(Ok(Err(error))) = timeout(STORE_TIMEOUT, save).await {
             tracing::debug!(%error, "cannot save which problems were reported");
